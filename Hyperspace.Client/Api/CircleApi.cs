@@ -35,7 +35,10 @@ public sealed record CircleMembers([MaxLength(64)] string Name) : IRequest<IRead
 [Method("circle.promote"), Repeatable]
 public sealed record CirclePromote([MaxLength(64)] string Name, [MaxLength(128)] string PeerId) : IRequest<Circle>;
 
-/// <summary>Removes a member, rotates the circle's key and revokes all tickets. The peer keeps the records that it already has. Requires an admin.</summary>
+/// <summary>
+/// Removes a member, rotates the circle's key and revokes all tickets. The removed member keeps the records that it already has. Only admins can remove
+/// members.
+/// </summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="PeerId">The member's peer ID or display name.</param>
 [Method("circle.remove")]
@@ -54,12 +57,12 @@ public sealed record CircleSetDefault([MaxLength(64)] string Name, [MaxLength(40
 
 /// <summary>Changes the settings of a circle. An omitted setting stays unchanged.</summary>
 /// <param name="Name">The circle's name.</param>
-/// <param name="ShareResults">Whether the runs that agents report over MCP include tool results when they are shared with the circle.</param>
+/// <param name="ShareResults">Whether to include tool results when a run that an agent reports over MCP is shared with the circle.</param>
 /// <param name="ReviewLessons">Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members.</param>
 [Method("circle.configure"), Repeatable]
 public sealed record CircleConfigure([MaxLength(64)] string Name, bool? ShareResults = null, bool? ReviewLessons = null) : IRequest<Circle>;
 
-/// <summary>Returns the default audience for text.</summary>
+/// <summary>Returns the default audience for runs, lessons and shared notes.</summary>
 /// <param name="Folder">The absolute path of the agent's working directory. If omitted, the peer-wide default is returned.</param>
 [Method("circle.getDefault"), Repeatable]
 public sealed record CircleGetDefault([MaxLength(4096)] string? Folder = null) : IRequest<DefaultAudience>;
@@ -82,7 +85,7 @@ public sealed record TrustList : IRequest<IReadOnlyList<TrustSetting>>;
 /// <param name="Name">The circle's name on this peer.</param>
 /// <param name="Role">This peer's role: "admin", "member" or "removed".</param>
 /// <param name="Members">The number of members, including this peer.</param>
-/// <param name="IsDefault">Whether text goes to this circle by default.</param>
+/// <param name="IsDefault">Whether this circle is the default audience for runs, lessons and shared notes.</param>
 /// <param name="ShareResults">Whether the runs that agents report over MCP include tool results.</param>
 /// <param name="Folders">The project folders that use this circle by default.</param>
 /// <param name="ReviewLessons">Whether members' new lessons need an admin's approval.</param>
@@ -100,7 +103,7 @@ public sealed record CircleMember(string PeerId, string DisplayName, string Role
 /// <param name="ExpiresAt">The time at which the ticket expires.</param>
 public sealed record CircleInvitation(string Ticket, DateTimeOffset ExpiresAt);
 
-/// <summary>The default audience for text.</summary>
+/// <summary>The default audience for runs, lessons and shared notes.</summary>
 /// <param name="Audience">A circle's name, or "private". Pass it as the "audience" parameter of other methods.</param>
 /// <param name="ShareResults">Whether the runs that agents report over MCP include tool results.</param>
 public sealed record DefaultAudience(string Audience, bool ShareResults);

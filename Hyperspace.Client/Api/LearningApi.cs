@@ -16,15 +16,16 @@ namespace Hyperspace.Client.Api;
 /// <param name="Output">The output of the run.</param>
 /// <param name="SessionId">The ID of the session in which the run took place. This ID is not shared with other peers.</param>
 /// <param name="ContextId">
-/// The context ID that learning.context returned for this run. The context is credited with the run's outcome once. This ID is not shared with other peers.
+/// The context ID that learning.context returned for this run. The run's outcome counts once as feedback on that context. This ID is not shared with other
+/// peers.
 /// </param>
-/// <param name="Repairs">The trajectory ID of a failed run with the same input that this run repairs.</param>
+/// <param name="Repairs">The trajectory ID of a failed run that this run repairs. Both runs have the same input.</param>
 /// <param name="Audience">
 /// The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or private if there is none. With
 /// "private", no outline is published.
 /// </param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
-/// <param name="PrivateTaskType">Whether to leave the task type out of the outline. Set this if a model chose the name.</param>
+/// <param name="PrivateTaskType">Whether to omit the task type from the public outline. Set this if a model chose the task type's name.</param>
 /// <param name="Preview">Whether to return the data that would be shared, without recording anything.</param>
 [Method("selfImproving.recordTrajectory")]
 [TakesBack(typeof(Run))]
@@ -59,7 +60,7 @@ public sealed record SelfImprovingRecordTrajectory(
 /// "private", no outline is published.
 /// </param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
-/// <param name="PrivateTaskType">Whether to leave the task type out of the outline. Set this if a model chose the name.</param>
+/// <param name="PrivateTaskType">Whether to omit the task type from the public outline. Set this if a model chose the task type's name.</param>
 [Method("selfImproving.preview"), Repeatable]
 [TakesBack(typeof(Run))]
 public sealed record SelfImprovingPreview(
@@ -133,13 +134,13 @@ public sealed record SelfImprovingGet([Optional, DefaultParameterValue("general"
     : IRequest<Run>;
 
 /// <summary>Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights.</summary>
-/// <param name="Outcome">The outcome of the run. It does not rate the insights: call lessons.rate for that.</param>
+/// <param name="Outcome">The outcome of the run. The outcome does not rate the insights. Use lessons.rate to rate them.</param>
 /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
 /// <param name="Execution">The run that produced the insights, as a trajectory ID or a free-form description.</param>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Audience">
-/// The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay within that run's audience. Otherwise,
-/// the default is the default circle, or private if there is none.
+/// The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay within that run's audience. Other
+/// lessons go to the default circle by default, or stay private if there is none.
 /// </param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle and names the project.</param>
 /// <param name="Preview">Whether to return the data that would be shared, without recording anything.</param>
@@ -161,8 +162,8 @@ public sealed record LearningReflect(
 public sealed record LearningRetract([Optional, DefaultParameterValue("general")] string TaskType, [MaxLength(64)] string Id) : IRequest<Retraction>;
 
 /// <summary>
-/// Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. It persists across restarts, and pauses while the task
-/// type is unused or exceeds its traffic budget. Circle records arrive without a subscription.
+/// Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists across restarts, and
+/// pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no subscription.
 /// </summary>
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 [Method("learning.follow"), Repeatable]
@@ -171,7 +172,7 @@ public sealed record LearningFollow(string TaskType) : IRequest<FollowedTaskType
 /// <summary>Lists the task types that this peer, its circles or its connected peers use. The types that best match the query come first.</summary>
 /// <param name="Query">A natural-language description of the task. If omitted, all task types match.</param>
 /// <param name="Limit">The maximum number of task types to return.</param>
-/// <param name="TrustedOnly">Whether to omit the task types that only strangers use. Strangers choose those names.</param>
+/// <param name="TrustedOnly">Whether to omit the task types that only strangers use, whose names are untrusted text.</param>
 [Method("learning.taskTypes"), Repeatable]
 public sealed record LearningTaskTypes([MaxLength(2048)] string? Query = null, [Range(1, 1000)] int Limit = 100, bool TrustedOnly = false)
     : IRequest<IReadOnlyList<KnownTaskType>>;
@@ -196,7 +197,9 @@ public sealed record LearningPlaybook(string TaskType = "general", bool IncludeP
 /// peers for the public notes of trusted authors. "none" skips the search.
 /// </param>
 /// <param name="IncludePublic">Whether to also return strangers' lessons, in publicBullets. This subscribes to the task type, like learning.follow.</param>
-/// <param name="PrivateTaskType">Whether includePublic must not subscribe to the task type. Set this if a model chose the name.</param>
+/// <param name="PrivateTaskType">
+/// Whether to skip the subscription that includePublic creates, which other peers can see. Set this if a model chose the task type's name.
+/// </param>
 [Method("learning.context"), Repeatable]
 public sealed record LearningContext(
     string TaskType = "general",
@@ -265,7 +268,7 @@ public sealed record Replacement(string Field, string Kind, int Count);
 /// <param name="Successes">The number of known successful attempts with this input.</param>
 /// <param name="BodyBytes">The size in bytes of the content that the record refers to by hash, or null if the record is complete.</param>
 /// <param name="SharedWith">The run's audience: "private", "public" or a circle's name.</param>
-/// <param name="Trusted">Whether the run comes from this peer, one of its circles or a trusted peer. Do not show other runs to a model.</param>
+/// <param name="Trusted">Whether the run comes from this peer, one of its circles or a trusted peer. Do not show untrusted runs to a model.</param>
 /// <param name="Outline">Whether the record is only the outline of a run, without any text.</param>
 /// <param name="TrajectoryId">The trajectory ID, which identifies the run on all peers. Omitted in a preview.</param>
 /// <param name="Full">Whether the run is complete (true) or has truncated strings (false). Returned only by selfImproving.get.</param>
@@ -342,7 +345,7 @@ public sealed record PublicBullet(string Id, string Author, string UntrustedText
 /// <param name="Sources">The trajectory IDs of the runs that the bullet was learned from.</param>
 /// <param name="Authors">The number of peers that contributed the bullet.</param>
 /// <param name="LearntAt">The time at which the oldest retained evidence for the bullet was signed.</param>
-/// <param name="Author">The ID of the peer that wrote the bullet, or that recorded the earliest run that supports it.</param>
+/// <param name="Author">The ID of the peer that wrote the bullet or recorded its earliest supporting run.</param>
 /// <param name="AuthorName">The author's display name, or null if the author is not in one of this peer's circles.</param>
 /// <param name="Audience">The bullet's audience: "private", "public" or a circle's name.</param>
 public sealed record Bullet(

@@ -47,7 +47,9 @@ public sealed record LedgerAudit([MaxLength(240)] string? Account = null) : IReq
 /// result also shows whether the two sides of each debt report the same amount.
 /// </summary>
 /// <param name="Round">Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned.</param>
-/// <param name="PeerId">Fetches this peer's settlements from the network, and lists only the received settlements by or about it.</param>
+/// <param name="PeerId">
+/// The ID of a peer whose settlements to fetch from the network. The received settlements are then limited to those by or about that peer.
+/// </param>
 [Method("ledger.settlements"), Repeatable]
 public sealed record LedgerSettlements([MaxLength(32)] string? Round = null, [MaxLength(128)] string? PeerId = null) : IRequest<Settlements>;
 
@@ -120,13 +122,14 @@ public sealed record LedgerIncome([AllowedValues("tool", "buyer", "day")] string
 
 /// <summary>The total income for one tool, buyer or day.</summary>
 /// <param name="Name">
-/// The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by a version that did not store the tool.
+/// The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by an older version that did not store the
+/// tool.
 /// </param>
 /// <param name="Currency">The currency of the amount.</param>
 /// <param name="Amount">The amount earned, net of refunds.</param>
 /// <param name="Calls">The number of calls that earned the amount.</param>
 /// <param name="Paid">The part of the amount that was received as money: settled on chain, or recorded with ledger.received.</param>
-/// <param name="Owed">The part of the amount that has not been received and that no escrow holds, such as payments on credit.</param>
+/// <param name="Owed">The part of the amount that is neither received nor held in escrow, such as payments on credit.</param>
 /// <param name="Claimable">The part of the amount that an escrow holds until this peer claims it.</param>
 public sealed record Income(string? Name, string Currency, ExactNumber Amount, long Calls, ExactNumber Paid, ExactNumber Owed, ExactNumber Claimable);
 
@@ -265,7 +268,9 @@ public sealed record SettlementPair(
 /// <param name="Currency">The currency of the amounts.</param>
 /// <param name="Limit">The maximum net amount that the counterparty may owe.</param>
 /// <param name="Used">The credit in use: the counterparty's debt to this peer, minus this peer's debt to the counterparty. Never negative.</param>
-/// <param name="Left">The counterparty's remaining credit. For a stranger, this is at most the rest of today's allowance for all strangers.</param>
+/// <param name="Left">
+/// The counterparty's remaining credit. For a stranger, this is capped by the remainder of today's shared allowance for all strangers.
+/// </param>
 /// <param name="Promised">The part of the remaining credit that is allocated to deposits of the counterparty's open channels.</param>
 /// <param name="Position">The net position: positive if the counterparty owes this peer, negative if this peer owes the counterparty.</param>
 public sealed record Credit(

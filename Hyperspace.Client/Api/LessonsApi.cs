@@ -46,8 +46,8 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 /// <param name="Text">The lesson, in one or two sentences.</param>
 /// <param name="TaskType">An optional tag. The default is "general". A correction always has the tag of the replaced lesson.</param>
 /// <param name="Replaces">
-/// The ID, or a unique prefix, of a lesson that this lesson corrects. The new lesson has the same tag and audience. The correction of a public lesson is
-/// published only if the audience is "public".
+/// The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's tag and audience. A correction of a public lesson is
+/// published only if the audience parameter is "public".
 /// </param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="Audience">The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or private.</param>
@@ -78,7 +78,7 @@ public sealed record LessonsRate([MaxLength(64)] string Id, [AllowedValues("help
 [Method("lessons.delete")]
 public sealed record LessonsDelete([MaxLength(64)] string Id) : IRequest<Retraction>;
 
-/// <summary>Sends one of this peer's lessons to a further audience.</summary>
+/// <summary>Shares one of this peer's lessons with an additional audience.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 /// <param name="Audience">"public" or a circle's name.</param>
 [Method("lessons.publish"), Repeatable]
@@ -86,7 +86,7 @@ public sealed record LessonsPublish([MaxLength(64)] string Id, [MaxLength(64)] s
 
 /// <summary>Approves or rejects a pending lesson. Only an admin of the lesson's circle can review it.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
-/// <param name="Approve">Whether the members' agents receive the lesson.</param>
+/// <param name="Approve">Whether to approve the lesson, so that the members' agents receive it.</param>
 [Method("lessons.review")]
 public sealed record LessonsReview([MaxLength(64)] string Id, bool Approve) : IRequest<LessonReview>;
 
@@ -145,7 +145,9 @@ public sealed record PeerRating(string PeerId, string? Name, ulong Helpful, ulon
 /// <param name="Id">The bullet ID, trajectory ID or note ID.</param>
 /// <param name="ShortId">An 8-character ID to show to people and models.</param>
 /// <param name="Text">A lesson's text, a run's input, or the matching passage of a note.</param>
-/// <param name="Relevance">How well the item matches the query, from 0 to 1. 0 for a lesson that only concerns one of the requested tools.</param>
+/// <param name="Relevance">
+/// How well the item matches the query, from 0 to 1. The value is 0 for a lesson that is returned only because it is about a requested tool.
+/// </param>
 /// <param name="Author">The author's peer ID.</param>
 /// <param name="AuthorName">The author's display name, or null if it is unknown.</param>
 /// <param name="CreatedAt">The time at which the item was recorded, by the author's clock.</param>

@@ -3,16 +3,19 @@ using System.ComponentModel.DataAnnotations;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for
-/// similar tasks across the network. Fitting results from this peer, its circles and trusted peers come before those of strangers.
-/// If nothing fits, waits for the network's index, like tool.discover. By default, the query is not sent. If still nothing fits, a peer that runs with
-/// --matrix peers sends the query to its circle, and with --matrix api then also to a search API.
+/// Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked
+/// for similar tasks across the network. Suitable results from this peer, its circles and trusted peers rank ahead of strangers' results. If no result is
+/// suitable, the search waits for the network's index, like tool.discover. By default, the query never leaves this peer. With --matrix peers, a search that
+/// still has no suitable result sends the query to the circle. With --matrix api, it then also sends the query to a search API.
 /// </summary>
 /// <param name="Query">A natural-language description of the task.</param>
 /// <param name="Types">The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.</param>
 /// <param name="Limit">The maximum number of results to return.</param>
-/// <param name="LocalOnly">Whether to skip the fallbacks of --matrix.</param>
-/// <param name="Folder">The absolute path of the agent's working directory, which selects the circle. In a private folder, there are no fallbacks.</param>
+/// <param name="LocalOnly">Whether to skip the fallback searches that --matrix enables.</param>
+/// <param name="Folder">
+/// The absolute path of the agent's working directory, which selects the circle to query. If the folder's default audience is private, fallback searches
+/// are skipped.
+/// </param>
 [Method("matrix.search"), Repeatable]
 public sealed record MatrixSearch(
     [MaxLength(2048)] string Query,
@@ -48,14 +51,15 @@ public sealed record MatrixUnregister([AllowedValues("skill", "agent")] string T
 
 /// <summary>
 /// Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes,
-/// unless the peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings.
+/// unless this peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings.
 /// </summary>
 /// <param name="Vote">The vote: 1 if the result was useful, or -1 if it was not.</param>
 /// <param name="Id">The capability ID, as returned by matrix.search. Pass either id or result.</param>
 /// <param name="Query">The search query. Not required if result comes from matrix.search.</param>
 /// <param name="Result">A complete search result. A result from matrix.search replaces id and query. A result from tool.discover replaces only id.</param>
 /// <param name="Audience">
-/// The peers that receive the query: "private", "public" or a circle's name. The default is the default circle. With "private", no numbers are shared either.
+/// The peers that receive the query: "private", "public" or a circle's name. The default is the default circle. With "private", the vote counts are not
+/// shared either.
 /// </param>
 /// <param name="Folder">The absolute path of the agent's working directory, which selects the default circle.</param>
 [Method("matrix.feedback")]
@@ -112,5 +116,5 @@ public sealed record CapabilityName(string Id);
 /// The peers that received the query: "private", "public" or a circle's name. A vote never leaves the audience of its capability, and a vote on an unknown
 /// capability stays private.
 /// </param>
-/// <param name="CountsPublished">Whether all peers receive the vote as a number.</param>
+/// <param name="CountsPublished">Whether the vote is included in the vote counts that all peers receive.</param>
 public sealed record Feedback(ulong Outcomes, string Audience, bool CountsPublished);

@@ -15,16 +15,17 @@ namespace Hyperspace.Client.Api;
 /// <param name="Tags">Tags to filter by in memory.recall.</param>
 /// <param name="ExpiresAt">The time at which the note is deleted automatically. If omitted, the note does not expire.</param>
 /// <param name="Replaces">
-/// The ID, or its first 8 or more characters, of an older note of yours that this note supersedes. The older note is retained, and its replacedBy field
-/// refers to the new note.
+/// The ID of one of your older notes that this note supersedes. A prefix of at least 8 characters is enough. The older note is retained, and its replacedBy
+/// field refers to the new note.
 /// </param>
 /// <param name="Audience">The peers that can read the note: "private", "public" or a circle's name. Takes precedence over "shared".</param>
-/// <param name="Preview">Whether to only return the data that would leave this peer and its recipients, without storing anything.</param>
+/// <param name="Preview">Whether to return the data that would leave this peer, and the recipients, without storing anything.</param>
 /// <param name="Folder">
 /// The absolute path of the agent's working directory, which selects the default circle and names the note's project. A public note has no project.
 /// </param>
 /// <param name="At">
-/// The time at which the note was written, to import a note from memory.export. A note with the same time, session and content is not stored again.
+/// The time at which the note was written. Set this when importing a note from memory.export. A note with the same time, session and content is not stored
+/// again.
 /// </param>
 [Method("memory.store")]
 public sealed record MemoryStore(
@@ -40,7 +41,7 @@ public sealed record MemoryStore(
     DateTimeOffset? At = null
 ) : IRequest<StoredMemory>;
 
-/// <summary>Searches notes by content and returns the best matches first. A replaced note follows its replacement.</summary>
+/// <summary>Searches notes by content and returns the best matches first. A replaced note is listed after the note that replaces it.</summary>
 /// <param name="Query">The natural-language search query.</param>
 /// <param name="Scope">
 /// The notes to search. "circles" searches your notes and the notes of your circles. "mine" searches your notes, and "session" those from one session.
@@ -63,7 +64,7 @@ public sealed record MemoryRecall(
 ) : IRequest<IReadOnlyList<RecalledMemory>>;
 
 /// <summary>Returns one of your notes, a note of your circles or a public note, by ID.</summary>
-/// <param name="Id">The note ID. For an own or circle note, the first 8 characters are enough.</param>
+/// <param name="Id">The note ID. For your own notes and circle notes, the first 8 characters are enough.</param>
 [Method("memory.get"), Repeatable]
 public sealed record MemoryGet([MaxLength(67)] string Id) : IRequest<KeptMemory>;
 
@@ -107,7 +108,10 @@ public sealed record MemoryGetStatus : IRequest<MemoryState>;
 /// <param name="PublicCopies">The number of strangers that have accepted the note. A stranger may delete it at any time.</param>
 /// <param name="Audience">The peers that can read the note: "private", "public" or a circle's name.</param>
 /// <param name="Refusal">The reason that a replica peer rejected the note, such as an exceeded quota, or null if no peer rejected it.</param>
-/// <param name="Notice">Explains how to share a note that stayed private because there is no default circle, or that an imported note exists.</param>
+/// <param name="Notice">
+/// A message for the user. It explains how to share a note that stayed private because there is no default circle, or reports that an imported note already
+/// exists.
+/// </param>
 /// <param name="Preview">The data that would leave this peer, if a preview was requested.</param>
 public sealed record StoredMemory(
     string Id,
@@ -196,5 +200,5 @@ public sealed record RestoredMemories(int Restored);
 /// <param name="Own">The number of notes that you have written.</param>
 /// <param name="Held">The number of records that this peer stores as a replica, not counting circle notes.</param>
 /// <param name="Vnodes">The number of vnodes (partitions) for which this peer stores records, out of 750.</param>
-/// <param name="Holders">The number of peers in the ring that stores this peer's notes, at most 8.</param>
+/// <param name="Holders">The number of storage peers in this peer's replica ring, at most 8.</param>
 public sealed record MemoryState(int Own, int Held, int Vnodes, int Holders);

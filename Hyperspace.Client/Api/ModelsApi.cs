@@ -2,7 +2,7 @@ using System.ComponentModel.DataAnnotations;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Sells the models of a model server, and returns them. Models with the same names are replaced.</summary>
+/// <summary>Offers a model server's models for sale, and returns them. Existing offers with the same names are replaced.</summary>
 /// <param name="Backend">The URL of an Ollama, llama.cpp, vLLM or other OpenAI-compatible server. If omitted, servers on this machine are detected.</param>
 /// <param name="BackendKey">The server's API key. It stays on this peer, and no method returns it.</param>
 /// <param name="Models">The names of the models to sell. If omitted, all of the server's models are sold.</param>
@@ -56,7 +56,7 @@ public sealed record ModelsKeyRevoke([MaxLength(64)] string Name) : IRequest<Mod
 public sealed record ModelCatalog(IReadOnlyList<OfferedModel> Sold, IReadOnlyList<AvailableModel> Available);
 
 /// <summary>A model that this peer sells.</summary>
-/// <param name="Name">The model's name. Its earnings are listed under "model:" and this name.</param>
+/// <param name="Name">The model's name. Its earnings are listed under the name "model:NAME".</param>
 /// <param name="PriceIn">The price of input tokens, in USDC per million.</param>
 /// <param name="PriceOut">The price of output tokens, in USDC per million.</param>
 /// <param name="PriceCached">The price of cached input tokens, in USDC per million.</param>

@@ -44,7 +44,10 @@ public sealed record MicropaymentsChannelPay(
 [Method("micropayments.channel.topUp")]
 public sealed record MicropaymentsChannelTopUp([MaxLength(66)] string ChannelId, decimal Amount) : IRequest<Channel>;
 
-/// <summary>Closes a channel. An escrow pays the amount spent and refunds the rest. On credit, no money moves and the debt remains.</summary>
+/// <summary>
+/// Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit channel, no money moves and
+/// the debt remains.
+/// </summary>
 /// <param name="ChannelId">The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.</param>
 [Method("micropayments.channel.close"), Repeatable]
 public sealed record MicropaymentsChannelClose([MaxLength(66)] string ChannelId) : IRequest<Channel>;

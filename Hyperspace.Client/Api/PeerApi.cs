@@ -30,10 +30,12 @@ public sealed record NodeDisk : IRequest<DiskUse>;
 /// <summary>The disk use of a peer and its retention settings.</summary>
 /// <param name="TotalBytes">The size of all stores.</param>
 /// <param name="Stores">The size of each store, largest first.</param>
-/// <param name="MaxBytes">The size above which traces are deleted earlier, or null if there is no limit.</param>
+/// <param name="MaxBytes">The total size above which traces are deleted before their retention period ends, or null if there is no limit.</param>
 /// <param name="RetentionDays">The current retention period of traces, idle sessions and ended tasks, or null if it is unlimited.</param>
 /// <param name="LedgerRetentionDays">The time after which payments are compacted into totals, or null if they never are.</param>
-/// <param name="DaysToFirstDeletion">The time until records from before an upgrade are first deleted, or null if no such deletion is pending.</param>
+/// <param name="DaysToFirstDeletion">
+/// The number of days until retention first deletes records that predate an upgrade, or null if no such deletion is pending.
+/// </param>
 public sealed record DiskUse(
     long TotalBytes,
     IReadOnlyList<StoreUse> Stores,
@@ -146,7 +148,7 @@ public sealed record ReputationRate(
 /// <param name="ProcessId">The operating system's process ID.</param>
 /// <param name="Underway">The long-running operations in progress, such as the initial indexing of documents.</param>
 /// <param name="Network">The network mode, reachability and connectivity steps.</param>
-/// <param name="Traffic">The bytes by protocol, and the cap on background traffic.</param>
+/// <param name="Traffic">The traffic per protocol, and the cap on background traffic.</param>
 public sealed record PeerInfo(
     string PeerId,
     string DisplayName,
@@ -169,22 +171,24 @@ public sealed record PeerInfo(
 );
 
 /// <summary>The traffic with other peers since the peer started.</summary>
-/// <param name="Protocols">The bytes of each protocol, largest first.</param>
+/// <param name="Protocols">The traffic of each protocol, largest first.</param>
 /// <param name="BackgroundBytes">The bytes sent and received that count toward the cap.</param>
 /// <param name="MaxBytesPerDay">The cap on background traffic, or null if there is none.</param>
-/// <param name="CapReached">Whether the cap is reached, so that the peer has paused its background work for strangers.</param>
+/// <param name="CapReached">Whether the cap is reached. If so, the peer has paused its background work for strangers.</param>
 public sealed record TrafficStatus(IReadOnlyList<ProtocolTraffic> Protocols, long BackgroundBytes, long? MaxBytesPerDay, bool CapReached);
 
-/// <summary>The bytes of one protocol.</summary>
-/// <param name="Protocol">The protocol, such as "rpc/tool" or "dht". Handshakes, keep-alives, framing and estimated TCP/IP headers are "connection".</param>
+/// <summary>The traffic of one protocol.</summary>
+/// <param name="Protocol">
+/// The protocol, such as "rpc/tool" or "dht". Handshakes, keep-alives, framing and estimated TCP/IP headers are counted under "connection".
+/// </param>
 /// <param name="Sent">The number of bytes sent.</param>
 /// <param name="Received">The number of bytes received.</param>
 public sealed record ProtocolTraffic(string Protocol, long Sent, long Received);
 
-/// <summary>The way in which a peer joins the network and is reached.</summary>
+/// <summary>A peer's network mode and reachability.</summary>
 /// <param name="Mode">The network mode: "public", "circles" or "off".</param>
 /// <param name="LoopbackOnly">Whether the peer listens only on loopback addresses. Such a peer does not join the public network in any mode.</param>
-/// <param name="Reachability">Whether other peers can dial this peer: "public", "private" behind a NAT or firewall, or "unknown" until it is tested.</param>
+/// <param name="Reachability">Whether other peers can dial this peer: "public", "private" (behind a NAT or firewall) or "unknown" (not tested yet).</param>
 /// <param name="Relays">The peer IDs of the relays at which this peer has a reservation.</param>
 /// <param name="Steps">The latest result of each connectivity step. A step that is disabled or has not finished is omitted.</param>
 public sealed record NetworkStatus(

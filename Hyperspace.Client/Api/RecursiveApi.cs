@@ -17,12 +17,15 @@ namespace Hyperspace.Client.Api;
 /// <param name="SessionId">The ID of the session to charge. If omitted, the task is limited only by its own budget parameter.</param>
 /// <param name="Budget">The maximum total cost. Defaults to the session's remaining budget. The amount is reserved in the session until the task ends.</param>
 /// <param name="TimeoutMs">The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total.</param>
-/// <param name="Wait">Whether to wait for the task to end or ask. If false, the call returns immediately, and you can poll recursive.get.</param>
+/// <param name="Wait">
+/// Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll recursive.get.
+/// </param>
 /// <param name="Share">Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.</param>
 /// <param name="Audience">
-/// The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and
-/// trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID always uses that tool.
+/// The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle
+/// and trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID uses that tool regardless of the
+/// audience.
 /// </param>
 /// <param name="Reward">The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.</param>
 /// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded run.</param>
@@ -74,12 +77,14 @@ public sealed record RecursiveAnswer(
 ) : IRequest<TaskResult>;
 
 /// <summary>
-/// Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. A repeated call returns the same new
-/// task, or resumes it if it has failed too. A task with a denied approval cannot be resumed.
+/// Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Calling this method again returns
+/// the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed.
 /// </summary>
 /// <param name="TaskId">The ID of the failed or canceled task.</param>
 /// <param name="SessionId">The ID of the session to charge. Defaults to the session of the earlier task.</param>
-/// <param name="Budget">The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget.</param>
+/// <param name="Budget">
+/// The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget, capped by the session's remaining budget.
+/// </param>
 /// <param name="TimeoutMs">The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.</param>
 /// <param name="Wait">Whether to wait until the new task ends or has an open question.</param>
 [Method("recursive.resume")]
@@ -139,8 +144,8 @@ public sealed record RecursiveProgress([MaxLength(64)] string TaskId, [MaxLength
 /// <summary>Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded.</summary>
 /// <param name="TaskId">The task ID from the recursive.task notification.</param>
 /// <param name="Output">
-/// The result, as a string or structured data. To ask the caller, pass {"state": "input-required", "taskId": ID, "question": TEXT}. The answer arrives as a new
-/// task whose replyTo is that ID.
+/// The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT}. The answer
+/// arrives as a new task whose replyTo is that ID.
 /// </param>
 /// <param name="Blocks">Files and links that accompany the output, as MCP content blocks.</param>
 [Method("recursive.complete")]
@@ -174,10 +179,13 @@ public sealed record TaskPlan([MaxLength(64)] IReadOnlyList<TaskStep> Steps);
 /// <param name="Tries">The maximum number of attempts. If no other worker is available, a worker that failed is called again. 1 turns off retries.</param>
 /// <param name="Output">A JSON Schema that the step's output must match. If the output does not match, another worker is tried.</param>
 /// <param name="TimeoutMs">
-/// The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt gets half of the task's
-/// remaining time, provided that another worker can take over.
+/// The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. Defaults to half of the task's remaining
+/// time if another worker is available to retry the step.
 /// </param>
-/// <param name="Approval">A question that the task's caller must approve. The caller sees the step's input, which becomes its output if approved.</param>
+/// <param name="Approval">
+/// The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input becomes the step's
+/// output.
+/// </param>
 public sealed record TaskStep(
     [MaxLength(64)] string Id,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? TaskType = null,
@@ -235,7 +243,7 @@ public sealed record TaskResult(
 /// <param name="Text">The question.</param>
 /// <param name="Data">Structured data that came with the question, or the input to approve.</param>
 /// <param name="Approval">Whether the plan requests an approval. Otherwise, a worker asked the question.</param>
-/// <param name="Round">The number of earlier questions in the step's attempt. It distinguishes a question from its repetition.</param>
+/// <param name="Round">The number of earlier questions in the step's attempt. Use it to distinguish questions that have the same text.</param>
 public sealed record OpenQuestion(string StepId, string Text, JsonElement? Data, bool Approval, int Round);
 
 /// <summary>One attempt to run a step, including the worker's questions and their answers.</summary>
@@ -249,7 +257,7 @@ public sealed record TaskAttempt(string? Worker, DateTimeOffset? StartedAt, Date
 /// <summary>The status and result of one step of a task.</summary>
 /// <param name="Id">The step's ID within the plan, or "task" if the task has no plan.</param>
 /// <param name="Status">The status of the step.</param>
-/// <param name="Work">The task type or tool that the step requires, "plan" or "approval".</param>
+/// <param name="Work">The task type or tool that the step requires. For a nested plan or an approval, the value is "plan" or "approval".</param>
 /// <param name="Worker">The ID of the tool that executes the step, or null until a worker is chosen.</param>
 /// <param name="Attempts">The number of attempts.</param>
 /// <param name="Cost">The cost of the step, including failed attempts.</param>
@@ -258,7 +266,9 @@ public sealed record TaskAttempt(string? Worker, DateTimeOffset? StartedAt, Date
 /// <param name="Progress">The worker's latest progress message.</param>
 /// <param name="TaskId">The ID of the subtask that runs the step's nested plan, if any.</param>
 /// <param name="Blocks">The step's files and links as MCP content blocks, unless the task's blocks include them.</param>
-/// <param name="History">The attempts, oldest first. Of a busy worker's refusals, only the latest is listed. Empty for a step that was not run.</param>
+/// <param name="History">
+/// The attempts, oldest first. If a busy worker declined several times, only its latest refusal is listed. Empty for a step that was not run.
+/// </param>
 public sealed record TaskStepResult(
     string Id,
     [AllowedValues("waiting", "working", "input-required", "completed", "failed", "canceled")] string Status,
@@ -307,7 +317,7 @@ public sealed record NotedTask(string TaskId);
 /// <param name="Data">The task's structured data, if any.</param>
 /// <param name="SessionId">The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks.</param>
 /// <param name="Traceparent">The task's W3C Trace Context traceparent, if any. Propagate it with your calls.</param>
-/// <param name="ReplyTo">The taskId of your question if this task is the answer to it, or null for a new task.</param>
+/// <param name="ReplyTo">If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task.</param>
 [Notification("recursive.task")]
 public sealed record AssignedTask(
     string TaskId,

@@ -2,7 +2,7 @@ using System.ComponentModel.DataAnnotations;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Lists the data that has left this peer and its recipients, newest first. Repeated messages share one entry.</summary>
+/// <summary>Lists the data that has left this peer, newest first, with its recipients. Repeated messages share one entry.</summary>
 /// <param name="Kind">Returns only entries of this kind.</param>
 /// <param name="To">
 /// Returns only entries for this recipient: "public", a circle's name, a peer ID, a display name or a URL. "circle", "peer" and "url" match all recipients of

@@ -79,8 +79,9 @@ public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [Cur
 public sealed record ToolList : IRequest<IReadOnlyList<Tool>>;
 
 /// <summary>
-/// Searches for tools in the local registry, this peer's circles and the cached records. Only if no tool fits, waits for the network's index. The query is
-/// matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools.
+/// Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool
+/// is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all
+/// strangers' tools.
 /// </summary>
 /// <param name="Query">A natural-language description of the task.</param>
 /// <param name="Capabilities">The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.</param>
@@ -125,10 +126,10 @@ public sealed record ToolDiscover(
 /// <param name="TimeoutMs">The timeout for the call, in milliseconds.</param>
 /// <param name="Folder">
 /// The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the
-/// peer's open folders. The path is never sent to other peers.
+/// folders that the peer is configured to allow. The path is never sent to other peers.
 /// </param>
 /// <param name="ProgressId">
-/// A caller-chosen ID that requests the tool's progress as tool.progress notifications. Requires the WebSocket (/ws) or an NDJSON response.
+/// A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the WebSocket (/ws) or an NDJSON response.
 /// </param>
 [Method("tool.invoke")]
 public sealed record ToolInvoke(
@@ -239,8 +240,8 @@ public sealed record BridgeRegisterMcpServer(
 /// </summary>
 /// <param name="Url">The server's URL: https://, or http:// on this machine.</param>
 /// <param name="Login">
-/// An object with tokenType, accessToken and obtainedAt. A refresh also requires refreshToken, clientId and authorizationServer, and uses expiresIn,
-/// clientSecret and tokenEndpointAuthMethod if they are present.
+/// An object with tokenType, accessToken and obtainedAt. To let the peer refresh the token, also include refreshToken, clientId and authorizationServer.
+/// The fields expiresIn, clientSecret and tokenEndpointAuthMethod are optional.
 /// </param>
 [Method("bridge.storeMCPLogin"), Repeatable]
 public sealed record BridgeStoreMcpLogin([MaxLength(2048)] string Url, [JsonObject, MaxLength(64 * 1024)] JsonElement Login) : IRequest<StoredLogin>;
@@ -371,7 +372,7 @@ public sealed record Receipt(string ChannelId, string RequestId, decimal Accepte
 /// </param>
 /// <param name="Available">The names of the server's tools. Present only if the request listed no tools.</param>
 /// <param name="Note">Instructions for offering the available tools. Present only if the request listed no tools.</param>
-/// <param name="Warning">A warning that no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise.</param>
+/// <param name="Warning">A warning if no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise.</param>
 public sealed record BridgedTools(
     IReadOnlyList<string> ToolIds,
     IReadOnlyList<string> Skipped,

@@ -13,12 +13,14 @@ public sealed record WalletGet : IRequest<WalletSummary>;
 public sealed record WalletReloadChains : IRequest<ReloadedChains>;
 
 /// <summary>The result of reloading chains.json.</summary>
-/// <param name="RestartRequired">Whether the peer is a cluster, whose processes apply new chain settings only when they restart.</param>
+/// <param name="RestartRequired">
+/// Whether a restart is required because the peer is a cluster. Cluster processes apply new chain settings only when they restart.
+/// </param>
 public sealed record ReloadedChains(bool RestartRequired);
 
 /// <summary>
-/// Deploys Hyperspace's own escrow at its deterministic address, unless it exists. The wallet pays for gas. If the transaction is not final within a minute,
-/// the call fails, and a repeated call waits for the same transaction. The peer uses the escrow only if chains.json lists it.
+/// Deploys Hyperspace's own escrow contract at its deterministic address, unless it is already deployed. The wallet pays for gas. The call fails if the
+/// transaction is not final within a minute. A retry then waits for the same transaction. The peer uses the escrow only if chains.json lists it.
 /// </summary>
 /// <param name="ChainId">The EIP-155 ID of a configured chain.</param>
 [Method("wallet.deployEscrow"), Repeatable]
@@ -46,7 +48,7 @@ public sealed record WalletSummary(string Address, IReadOnlyList<WalletChain> Ch
 /// <param name="Gas">The native coins (ETH) in the wallet, or null if the chain cannot be queried.</param>
 /// <param name="Payout">The address that receives the earnings of new channels, or null if the wallet receives them.</param>
 /// <param name="Facilitator">Whether a facilitator is configured to pay for gas.</param>
-/// <param name="WithdrawDelaySeconds">The shortest time for which a buyer must wait to withdraw a deposit without this peer's consent.</param>
+/// <param name="WithdrawDelaySeconds">The minimum time that a buyer must wait before withdrawing a deposit without this peer's consent, in seconds.</param>
 /// <param name="Channels">The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer.</param>
 /// <param name="Problems">Problems with this chain, each with its remedy.</param>
 public sealed record WalletChain(

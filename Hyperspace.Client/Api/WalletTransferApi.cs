@@ -3,8 +3,8 @@ using System.ComponentModel.DataAnnotations;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Starts a token transfer for 'hyperspace wallet send' or 'hyperspace ledger settle'. The transfer is exempt from the daily limit, so the API token is not
-/// enough: the call fails with OPERATION_DENIED unless the wallet key has approved it.
+/// Starts a token transfer for 'hyperspace wallet send' or 'hyperspace ledger settle'. The transfer is exempt from the daily limit, so it requires a
+/// signature from the wallet key in addition to the API token. Without that signature, the call fails with OPERATION_DENIED.
 /// </summary>
 /// <param name="Id">The ID of the transfer. A repeated call returns the same transfer.</param>
 /// <param name="ChainId">The EIP-155 ID of a configured chain, as a decimal string.</param>
@@ -27,7 +27,9 @@ public sealed record WalletSend(
 [Method("wallet.transfers"), Repeatable]
 public sealed record WalletTransfers([MaxLength(128)] string? Id = null) : IRequest<IReadOnlyList<WalletTransfer>>;
 
-/// <summary>Returns this peer's net debts, and asks each creditor for its address and its own figure. Starts no payment.</summary>
+/// <summary>
+/// Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own ledger. No payment is made.
+/// </summary>
 /// <param name="Peer">The creditor's peer ID. If omitted, all circle members and trusted peers are included.</param>
 [Method("ledger.debts"), Repeatable]
 public sealed record LedgerDebts([MaxLength(240)] string? Peer = null) : IRequest<IReadOnlyList<Debt>>;
@@ -39,7 +41,9 @@ public sealed record LedgerDebts([MaxLength(240)] string? Peer = null) : IReques
 /// <param name="Amount">The amount.</param>
 /// <param name="Currency">The currency of the amount.</param>
 /// <param name="Creditor">The peer to which the transfer pays a debt, or null for a plain transfer.</param>
-/// <param name="Status">pending (can still take effect), failed (no tokens moved), confirmed, or acknowledged (the creditor has also recorded it).</param>
+/// <param name="Status">
+/// The status: "pending" (can still take effect), "failed" (no tokens moved), "confirmed", or "acknowledged" (the creditor has also recorded the transfer).
+/// </param>
 /// <param name="TransactionHash">The hash of the transaction, or null until the transfer is confirmed.</param>
 /// <param name="Error">The reason that the transfer failed or is delayed.</param>
 public sealed record WalletTransfer(
@@ -58,7 +62,7 @@ public sealed record WalletTransfer(
 /// <param name="Creditor">The creditor's peer ID.</param>
 /// <param name="Currency">The currency of the amounts.</param>
 /// <param name="Owed">The net debt according to this peer.</param>
-/// <param name="Payable">The lower of the two peers' figures, or zero if there is a problem.</param>
+/// <param name="Payable">The lower of the amounts that this peer and the creditor report as owed, or zero if there is a problem.</param>
 /// <param name="ChainId">The EIP-155 ID of the chain on which the debt can be paid, or null if there is a problem.</param>
 /// <param name="To">The creditor's payout address or wallet, or null if there is a problem.</param>
 /// <param name="Problem">The reason that the debt cannot be paid now.</param>
