@@ -5,7 +5,7 @@ using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The part of the escrow that repeats the steps of an operation until the confirmed state shows its result.</summary>
+/// <summary>The part of the escrow that runs an operation. It repeats the operation's steps until the confirmed chain state shows the result.</summary>
 internal sealed partial class BatchEscrow
 {
     // Public nodes limit the range of a log query.
@@ -51,7 +51,9 @@ internal sealed partial class BatchEscrow
     private Task<BatchState> ReadStateAsync(BatchOperation operation, EvmBlock? block) =>
         ReadStateAsync([.. operation.Channels.Select(channel => channel.Terms)], (operation as BatchOperation.Deposit)?.Nonce, block, CancellationToken.None);
 
-    /// <summary>Returns whether the latest block shows progress since a state. Checks repeatedly for the specified time.</summary>
+    /// <summary>
+    /// Returns whether the latest block shows that the operation has progressed since the given state. Polls the chain for up to the specified time.
+    /// </summary>
     private async Task<bool> HasProgressedAsync(BatchOperation operation, BatchState state, TimeSpan wait = default)
     {
         var started = _services.Time.GetTimestamp();

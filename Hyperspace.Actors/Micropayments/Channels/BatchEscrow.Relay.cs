@@ -5,10 +5,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The part of the escrow that pays the gas for the other side of a channel.</summary>
+/// <summary>The part of the escrow that relays transactions for a channel's counterparty and pays their gas.</summary>
 internal sealed partial class BatchEscrow
 {
-    /// <summary>Queues the signed calls of another peer as a transaction from this peer's wallet. Returns null, or the reason for declining.</summary>
+    /// <summary>Queues another peer's signed calls as a transaction from this peer's wallet. Returns null on success, or the reason for declining.</summary>
     /// <param name="calls">Calls whose channels all belong to this escrow.</param>
     /// <param name="budget">The gas budget that applies to the caller, or null if the caller is trusted.</param>
     /// <exception cref="IOException">The chain could not be queried.</exception>

@@ -10,14 +10,14 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The part of the escrow that gets a step onto the chain: through the facilitator, then with this peer's gas, then through the other peer. The contract
-/// executes each signed call at most once, so a second route is safe even if the first one is only slow.
+/// The part of the escrow that submits transactions. It tries three routes in order: the facilitator, this peer's wallet, and the counterparty. The
+/// contract executes each signed call at most once, so trying the next route is safe even if the previous one is merely slow.
 /// </summary>
 internal sealed partial class BatchEscrow
 {
     private const int MaxIntentsPerStep = 100;
 
-    /// <summary>Tries each route until the escrow's state changes. Returns null if it did, or a result that explains why no route worked.</summary>
+    /// <summary>Tries each submission route until the escrow's state changes. Returns null on success, or a result that explains why no route worked.</summary>
     private async Task<EscrowResult?> SendAsync(BatchOperation operation, BatchStep step, BatchState state, bool isPeerOnly)
     {
         var (calls, data) = (step.Calls, step.PayerCall);
@@ -130,7 +130,10 @@ internal sealed partial class BatchEscrow
         }
     }
 
-    /// <summary>Returns the ID of the pending intent for a transaction, or an unused ID. A final intent did not complete the step, so it is skipped.</summary>
+    /// <summary>
+    /// Returns the intent ID for a transaction: the ID of its pending intent, or else an unused ID. Finished intents are skipped, because they did not
+    /// complete the step.
+    /// </summary>
     private async Task<(string IntentId, bool IsPending)> FindIntentAsync(BatchCalls? calls, byte[] data, BatchState state)
     {
         // The call data of a payout is always the same, so the ID also depends on the total that was paid out before.
@@ -163,8 +166,8 @@ internal sealed partial class BatchEscrow
     }
 
     /// <summary>
-    /// Returns the signed part of the calls that the contract accepts, or null if there is none. One bad voucher, or a payer that the token has blocked, must
-    /// not delay the other claims until their payers withdraw.
+    /// Removes the calls that the contract would revert, and signs the rest. Returns null if no call remains. This prevents one bad voucher, or one payer
+    /// that the token has blocked, from delaying the other claims until their payers withdraw.
     /// </summary>
     private async Task<(BatchCalls Calls, ulong Gas)?> RemoveRevertingAsync(BatchCalls calls, BatchState state)
     {
@@ -217,6 +220,6 @@ internal sealed partial class BatchEscrow
 
     /// <summary>The outcome of one route.</summary>
     /// <param name="Problem">The message to report if the escrow's state does not change.</param>
-    /// <param name="MayBeSent">Whether a transaction may be on its way, so that it is worth waiting before the next route.</param>
+    /// <param name="MayBeSent">Whether a transaction may have been sent. If true, the caller waits before trying the next route.</param>
     private sealed record Attempt(string Problem, bool MayBeSent);
 }

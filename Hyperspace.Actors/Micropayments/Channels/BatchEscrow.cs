@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// x402's standard <c>batch-settlement</c> escrow (ADR-0065). A facilitator, this peer's wallet or the other side of the channel sends each transaction, and
-/// the chain alone decides the result.
+/// x402's standard <c>batch-settlement</c> escrow (ADR-0065). Transactions are sent by a facilitator, this peer's wallet or the counterparty. The result of
+/// an operation is always read from the chain.
 /// </summary>
 internal sealed partial class BatchEscrow : IEscrow
 {
@@ -132,7 +132,9 @@ internal sealed partial class BatchEscrow : IEscrow
     private async Task<bool> HasCodeAsync(ReadOnlyMemory<byte> address, CancellationToken cancellationToken) =>
         RpcValue.ReadData(await _node.InvokeAsync("eth_getCode", cancellationToken, Hex.Encode(address.Span), "latest").ConfigureAwait(false)).Length > 0;
 
-    /// <summary>Reads channels and a deposit's authorization at a confirmed block, or at the latest block if the block is null.</summary>
+    /// <summary>
+    /// Reads the state of channels, and whether a deposit's authorization has been used. Reads the given confirmed block, or the latest block if null.
+    /// </summary>
     private async Task<BatchState> ReadStateAsync(IReadOnlyList<ChannelTerms> channels, byte[]? depositNonce, EvmBlock? block, CancellationToken stop)
     {
         try

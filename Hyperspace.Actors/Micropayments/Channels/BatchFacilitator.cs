@@ -13,7 +13,10 @@ internal static class BatchFacilitator
 {
     private const int MaxTimeoutSeconds = 300;
 
-    /// <summary>Sends the first transaction of the calls. A facilitator combines claims with a refund, but needs a separate request to settle.</summary>
+    /// <summary>
+    /// Sends the first transaction that the calls require. A facilitator accepts claims and a refund in one request, but needs a separate request to
+    /// settle.
+    /// </summary>
     /// <param name="chain">A chain that has a facilitator.</param>
     /// <param name="calls">The signed calls.</param>
     /// <param name="voucher">The voucher that a facilitator requires with a deposit. It must exceed the channel's claimed total.</param>

@@ -15,8 +15,8 @@ internal sealed record BatchStep(EscrowResult? Result = null, BatchCalls? Calls 
 }
 
 /// <summary>
-/// An operation on channels of the <c>batch-settlement</c> escrow that have the same receiver and token. The next step depends only on the escrow's state, so
-/// an operation needs no journal, and no answer of a relay can mislead it. This type does no I/O.
+/// An operation on channels of the <c>batch-settlement</c> escrow that have the same receiver and token. The next step depends only on the escrow's state.
+/// An operation therefore needs no journal and does not rely on a relay's response. This type does no I/O.
 /// </summary>
 /// <param name="Name">The operation's name in messages.</param>
 /// <param name="Channels">The channels.</param>
@@ -25,12 +25,12 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
     /// <summary>The terms of the first channel.</summary>
     public ChannelTerms Terms => Channels[0].Terms;
 
-    /// <summary>Returns the next step in a state.</summary>
+    /// <summary>Returns the operation's next step, given the escrow's state.</summary>
     public abstract BatchStep Decide(BatchState state);
 
     /// <summary>
-    /// Returns whether a later state shows the effect of the step for an earlier state, or makes that step obsolete. Changes that another party can cause at
-    /// will, such as deposits, do not count. A payer could otherwise postpone a claim until its withdrawal matures.
+    /// Returns whether the pending step took effect or became obsolete between two states of the escrow. Changes that another party can cause at will, such
+    /// as deposits, do not count. A payer could otherwise postpone a claim until its withdrawal delay has passed.
     /// </summary>
     public virtual bool HasProgressed(BatchState before, BatchState after) => before.First.CloseRequestedAt != after.First.CloseRequestedAt;
 
@@ -38,7 +38,9 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
     /// <param name="Channel">The channel.</param>
     /// <param name="Authorization">The signed deposit.</param>
     /// <param name="Voucher">The payer's voucher for a facilitator, or null if this peer is the payer.</param>
-    /// <param name="MinDepositMicro">The total deposit that proves the execution. A payer can also use up the authorization without depositing.</param>
+    /// <param name="MinDepositMicro">
+    /// The minimum total deposit that proves success. A used authorization is not proof, because a payer can use it up without depositing.
+    /// </param>
     public sealed record Deposit(EscrowTarget Channel, BatchDeposit Authorization, Voucher? Voucher, ulong MinDepositMicro)
         : BatchOperation("deposit", [Channel])
     {
@@ -102,7 +104,7 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
             before.Channels.Zip(after.Channels, (a, b) => a.Settled != b.Settled || a.RefundNonce != b.RefundNonce || b.Deposit < a.Deposit).Contains(true)
             || (before.PaidOut != after.PaidOut && Decide(before).Calls is { Claims.Count: 0, Refund: null });
 
-        /// <summary>Returns the earnings that pay for the gas of the next step. A channel's earlier claims pay for its first refund.</summary>
+        /// <summary>Returns the earnings that justify the gas cost of the next step. For a channel's first refund, its earlier claims also count.</summary>
         public UInt128 GetEarnedMicro(BatchState state) =>
             Claims
                 .Zip(state.Channels, (claim, channel) => UInt128.Clamp(claim.TotalMicro, channel.Settled, channel.Deposit) - channel.Settled)
@@ -150,6 +152,6 @@ internal abstract record BatchOperation(string Name, IReadOnlyList<EscrowTarget>
 
     private static BatchStep Fail(string message) => new(EscrowResult.Failed(message));
 
-    /// <summary>Converts an amount from the chain for a message.</summary>
+    /// <summary>Converts an on-chain amount for display in a message.</summary>
     public static Amount Format(UInt128 micro) => Amount.MicroUsdc((ulong)UInt128.Min(micro, Amount.MaxMicroUnits));
 }

@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed class BatchSigner(ChainOptions chain, IWallet wallet)
 {
     /// <summary>
-    /// Signs the step from one total deposit to another. The authorization's nonce depends only on the channel and the two totals, so the step executes at most
-    /// once, however often it is signed or sent.
+    /// Signs a deposit that raises the channel's total from one amount to another. The authorization's nonce depends only on the channel and the two
+    /// totals, so the deposit executes at most once, even if it is signed or sent repeatedly.
     /// </summary>
     public BatchDeposit SignDeposit(ChannelTerms terms, ulong depositMicro, ulong newDepositMicro, ulong validBefore)
     {

@@ -23,7 +23,9 @@ internal sealed class ChainSubmitter(IReadOnlyActorRegistry registry)
     public async Task<bool> QueueAsync(string intentId, ulong chainId, ReadOnlyMemory<byte> to, byte[] data) =>
         await AskAsync(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data))).ConfigureAwait(false) is { IsRefused: false };
 
-    /// <summary>Sends a transaction at most once per intent ID, and waits up to a minute until it is final. Does not wait for missing gas.</summary>
+    /// <summary>
+    /// Sends a transaction at most once per intent ID, and waits up to a minute until it is final. Stops waiting early if the wallet cannot pay for gas.
+    /// </summary>
     public async Task<EscrowResult> RunAsync(string intentId, ulong chainId, ReadOnlyMemory<byte> to, byte[] data)
     {
         var reply = await AskAsync(new ChainCommands.Submit(intentId, chainId, Hex.Encode(to.Span), Hex.Encode(data))).ConfigureAwait(false);

@@ -11,7 +11,7 @@ internal static class ChannelFaults
     /// <summary>The fault point after the payer has funded the escrow, if the channel uses one, and before the payer contacts the payee.</summary>
     public const string PayerFunded = "payer.funded";
 
-    /// <summary>The test crash point after the payer learns whether a voucher was accepted but before it persists that outcome.</summary>
+    /// <summary>The fault point after the payer learns whether a voucher was accepted and before it persists that outcome.</summary>
     public const string PayerReporting = "payer.reporting";
 
     /// <summary>The fault point after the payee has responded to a top-up and before the payer persists the response.</summary>

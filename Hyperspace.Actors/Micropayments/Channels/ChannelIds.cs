@@ -100,7 +100,10 @@ internal static class ChannelIds
     /// <summary>Returns the ID of a payer that is identified only by its on-chain address: <c>eip155:{chainId}:{0x…}</c>, in lowercase.</summary>
     public static PayerId GetPayerId(ulong chainId, ReadOnlySpan<byte> address) => new($"eip155:{chainId}:{Hex.Encode(address)}");
 
-    /// <summary>Returns an incoming channel as the target of an escrow operation. Only a payer that is a peer can relay a transaction.</summary>
+    /// <summary>
+    /// Creates the escrow target for an incoming channel. The target has a counterparty only if the payer is a peer, because only peers can relay
+    /// transactions.
+    /// </summary>
     public static EscrowTarget ToTarget(ChannelId id, ChannelTerms terms, PayerId payer) =>
         new(id, terms, payer == GetPayerId(terms.ChainId, terms.Payer.Span) ? null : payer.Value);
 

@@ -14,7 +14,10 @@ internal static class ChannelLimits
     /// </summary>
     public const int MaxChannels = 10_000;
 
-    /// <summary>The number of incoming channels from which strangers can open no more credit channels. The rest is reserved for trusted peers.</summary>
+    /// <summary>
+    /// The limit on incoming channels that applies when a stranger opens a credit channel. The remaining capacity is reserved for trusted peers and funded
+    /// channels.
+    /// </summary>
     public const int MaxChannelsForStrangers = MaxChannels / 2;
 
     /// <summary>
@@ -24,8 +27,8 @@ internal static class ChannelLimits
     public const int MaxChannelsPerPayer = 16;
 
     /// <summary>
-    /// The maximum total of one stranger's deposits and debt, as a number of daily credit allowances. A deposit reserves none of the allowance, but becomes
-    /// usable in full if the stranger is trusted later.
+    /// The limit on one stranger's deposits plus debt, as a multiple of the daily credit allowance. Deposits do not reserve any of the allowance. They are
+    /// limited because they become fully usable if the stranger is trusted later.
     /// </summary>
     public const int StrangerDebtDays = 10;
 
@@ -33,8 +36,8 @@ internal static class ChannelLimits
     public const ulong MinStrangerDebtMicro = 10_000_000;
 
     /// <summary>
-    /// The maximum estimated growth of the payments journal per day that all strangers together cause on credit channels, in bytes. The limit is multiplied by
-    /// the number of whole USDC in the daily credit allowance, if that number is greater than one.
+    /// The daily limit on the estimated journal bytes written for all strangers' credit channels. The limit is multiplied by the daily credit allowance in
+    /// whole USDC, if that allowance exceeds 1 USDC.
     /// </summary>
     public const ulong StrangerJournalBytes = 2_000_000;
 
@@ -70,7 +73,7 @@ internal static class ChannelLimits
     /// </summary>
     public const int MaxAwaitedRefunds = 256;
 
-    /// <summary>The maximum number of consecutive attempts to close a channel that a payer postpones because a query for a pending refund failed.</summary>
+    /// <summary>The maximum number of consecutive times that a payer postpones closing a channel because a refund query failed.</summary>
     public const int MaxPostponedCloses = 8;
 
     /// <summary>
@@ -79,7 +82,7 @@ internal static class ChannelLimits
     /// </summary>
     public const int MaxLastPaid = 16;
 
-    /// <summary>The number of requests that a payee retains beyond the retention period, because a returning payer queries its last calls.</summary>
+    /// <summary>The number of requests that a payee retains beyond the retention period, so that a returning payer can still query its last calls.</summary>
     public const int MinRetainedRequests = 256;
 
     /// <summary>The maximum number of calls that a payer can ask about in one request, when it checks its payment records against the payee's.</summary>
@@ -100,7 +103,7 @@ internal static class ChannelLimits
     /// <summary>The minimum amount that a transaction must move for this peer to pay its gas on behalf of another peer, in micro-units.</summary>
     public const ulong MinRelayedMicro = ChainStatus.MinDepositMicro;
 
-    /// <summary>The gas that this peer spends per day for all strangers together, on relayed and unprofitable transactions. It covers about 30.</summary>
+    /// <summary>The daily gas budget for relayed and unprofitable transactions, shared by all strangers. The budget covers about 30 transactions.</summary>
     public const ulong RelayGasPerDay = 5_000_000;
 
     /// <summary>The maximum fee per gas at which this peer accepts a transaction to relay, in wei.</summary>
@@ -109,16 +112,18 @@ internal static class ChannelLimits
     /// <summary>The maximum number of relay requests per minute from all strangers together. Each request causes several requests to the RPC node.</summary>
     public const int MaxRelayRequestsPerMinute = 30;
 
-    /// <summary>The validity of a deposit's authorization. Payments to the payee fail for this long if the deposit cannot reach the chain.</summary>
+    /// <summary>
+    /// The validity period of a deposit's authorization. If the deposit cannot reach the chain, payments to the payee fail until this period ends.
+    /// </summary>
     public static readonly TimeSpan DepositLifetime = TimeSpan.FromMinutes(5);
 
     /// <summary>The time after a failed deposit during which a payer uses credit instead.</summary>
     public static readonly TimeSpan DepositBackoff = TimeSpan.FromMinutes(30);
 
-    /// <summary>The minimum interval at which payments on credit check whether the wallet can now cover a deposit.</summary>
+    /// <summary>The minimum interval between checks of whether the wallet can cover a deposit, while this peer is paying on credit.</summary>
     public static readonly TimeSpan BalanceCheckInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>The minimum interval at which payments on credit check again for a usable escrow.</summary>
+    /// <summary>The minimum interval between checks for a usable escrow, while this peer is paying on credit.</summary>
     public static readonly TimeSpan OfferCheckInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>The maximum time that a payee has to acknowledge a deposit or to close a channel before the payer reclaims the deposit.</summary>

@@ -128,9 +128,6 @@ internal sealed partial class ChannelListActor
             : 0;
     }
 
-    /// <summary>
-    /// A message with the amount that this peer owes a counterparty. The amount was loaded to decide whether to accept a payment channel from that
-    /// counterparty, so the message also carries that request.
-    /// </summary>
+    /// <summary>A message with a request to admit an incoming channel, and the amount that this peer owes the channel's payer.</summary>
     private sealed record AmountOwedLoaded(ChannelListCommands.AdmitPayee Admit, ulong Micro);
 }

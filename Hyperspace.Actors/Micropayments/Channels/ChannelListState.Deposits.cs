@@ -14,7 +14,9 @@ internal sealed partial record ChannelListState
     /// <summary>The deposits that may still leave the wallet, in micro-units. Not persisted, because the payer channels report them periodically.</summary>
     private ImmutableDictionary<ChannelKey, ulong> PendingDeposits { get; init; } = ImmutableDictionary<ChannelKey, ulong>.Empty;
 
-    /// <summary>Returns the largest deposit that the total limit and the wallet allow, as the report that reserves it, or a refusal.</summary>
+    /// <summary>
+    /// Reserves the largest deposit that the total deposit limit and the wallet's balance allow. Returns the reservation as a report, or a refusal.
+    /// </summary>
     public (DepositCommands.Report? Granted, Refusal? Refusal) Decide(DepositCommands.Reserve reserve, ulong limitMicro)
     {
         var reserved = SumOthers(Deposits) + reserve.UnspentMicro;
@@ -47,7 +49,7 @@ internal sealed partial record ChannelListState
             ? new ChannelListEvents.DepositReserved(report.ChannelKey, report.UnspentMicro)
             : null;
 
-    /// <summary>Returns the state with the pending deposit of a report.</summary>
+    /// <summary>Returns the state after recording the pending deposit that a channel reported.</summary>
     public ChannelListState WithPending(DepositCommands.Report report) =>
         this with
         {

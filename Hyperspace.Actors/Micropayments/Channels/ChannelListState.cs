@@ -11,7 +11,7 @@ internal static class ChannelListEvents
     /// <summary>An outgoing channel was added to the channel list.</summary>
     public sealed record PayerListed(ChannelKey ChannelKey);
 
-    /// <summary>The part of the total deposit limit that is reserved for a payee changed. Zero means that no escrow holds a deposit for the payee.</summary>
+    /// <summary>A payee's reserved share of the total deposit limit changed. Zero means that no escrow holds a deposit for the payee.</summary>
     public sealed record DepositReserved(ChannelKey ChannelKey, ulong AmountMicro);
 
     /// <summary>

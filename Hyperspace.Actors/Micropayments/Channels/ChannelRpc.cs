@@ -66,7 +66,9 @@ internal sealed partial class ChannelRpc(
             RequestRunning = view.RequestRunning,
         };
 
-    /// <summary>Returns the command for an opening that arrived with a voucher, or null if the opening is absent, malformed or for another channel.</summary>
+    /// <summary>
+    /// Converts an open request that arrived with a voucher to a command. Returns null if the request is absent, malformed or for another channel.
+    /// </summary>
     public static PayeeChannelCommands.Open? ToFirstOpen(OpenChannel? opening, ByteString channelId, PayerId caller) =>
         opening is { Terms: { } channel, Binding: { } binding, Funded: false }
         && ChannelIds.AreWellFormed(channel)
@@ -141,8 +143,8 @@ internal sealed partial class ChannelRpc(
         query.Abandoned && view is { RequestPaid: true, RequestRunning: false, RequestRefund: null };
 
     /// <summary>
-    /// Refunds a paid call that the payer abandoned, or that was interrupted when this peer's process stopped. This happens when the payer asks for the call's
-    /// status. A payer asks only if it received no result, so the call is treated as failed.
+    /// Refunds a paid call that the payer abandoned, or that was interrupted when this peer's process stopped. The payer's status query triggers the
+    /// refund. A payer sends that query only if it received no result, so the call is treated as failed.
     /// </summary>
     private async Task<ChannelStanding> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {

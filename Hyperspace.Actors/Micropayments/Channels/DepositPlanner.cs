@@ -12,8 +12,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// Selects the escrow and the amount of a deposit, and signs nothing. A refusal is PAYMENT_OVER_DEPOSIT if funds or the total limit are insufficient,
-/// CHANNEL_REFUSED if the payee's terms are unacceptable, and PEER_UNREACHABLE if the chain cannot be queried.
+/// Selects the escrow and the amount of a deposit, without signing anything. Refuses with PAYMENT_OVER_DEPOSIT if funds or the total limit are
+/// insufficient, CHANNEL_REFUSED if the payee's terms are unacceptable, and PEER_UNREACHABLE if the chain cannot be queried.
 /// </summary>
 internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry registry)
 {
@@ -65,7 +65,10 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
         return granted.Value is { } grant ? new DepositPlan(source.Terms, state.Funded ? state.DepositMicro : 0, grant.AmountMicro) : granted.Refusal!;
     }
 
-    /// <summary>Returns the first offered escrow that can take a deposit, standard escrows first, or the problem with the preferred one.</summary>
+    /// <summary>
+    /// Returns the first offered escrow that can accept a deposit, trying standard escrows first. If none can, returns the refusal for the preferred
+    /// escrow.
+    /// </summary>
     public async Task<Reply<Source>> SelectAsync(ChannelKey key, ChannelTermsReply offers, ulong minMicro)
     {
         Refusal? first = null;
@@ -145,6 +148,9 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
 
     private static Refusal Refuse(string message) => new(ErrorCodes.ChannelRefused, message);
 
-    /// <summary>A channel in a verified escrow, the wallet's balance on its chain in micro-units, and the payee's offer if the channel is new.</summary>
+    /// <summary>
+    /// The escrow selected for a deposit. Holds the channel's terms, the wallet's balance on that chain in micro-units, and the payee's offer if the
+    /// channel is new.
+    /// </summary>
     public sealed record Source(ChannelTerms Terms, ulong BalanceMicro, PaymentTerms? Offer = null);
 }

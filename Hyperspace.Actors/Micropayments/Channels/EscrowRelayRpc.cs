@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>Handles <c>escrow.relay</c>, with which a peer without gas asks the other side of its channel to send a transaction.</summary>
+/// <summary>Handles <c>escrow.relay</c>. A peer without gas calls this method to ask its channel's counterparty to send a transaction.</summary>
 internal sealed class EscrowRelayRpc(IEscrows escrows, DailyQuotas quotas, TimeProvider time)
 {
     private readonly Lock _gate = new();

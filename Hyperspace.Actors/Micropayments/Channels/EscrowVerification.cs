@@ -14,7 +14,7 @@ internal sealed class EscrowVerification(Func<CancellationToken, Task<string?>> 
     private Task<Refusal?>? _result;
     private long _startedAt;
 
-    /// <summary>Returns the result that <see cref="IEscrow.VerifyAsync"/> defines.</summary>
+    /// <summary>Returns the verification result, as documented for <see cref="IEscrow.VerifyAsync"/>.</summary>
     public async Task<Refusal?> GetAsync(CancellationToken cancellationToken)
     {
         try
@@ -27,7 +27,7 @@ internal sealed class EscrowVerification(Func<CancellationToken, Task<string?>> 
         }
     }
 
-    /// <summary>Returns the result of a deposit into an escrow that is not verified, or null if the escrow is verified.</summary>
+    /// <summary>Returns null if the escrow is verified. Otherwise returns a failed or pending result for the deposit.</summary>
     public async Task<EscrowResult?> RefuseDepositAsync() =>
         await GetAsync(CancellationToken.None).ConfigureAwait(false) switch
         {

@@ -70,7 +70,7 @@ internal sealed class Escrows(IChains? chains, IEvmNodes? nodes, EscrowServices 
             )
         );
 
-    /// <summary>Runs a read of a channel, and converts its failure to the refusal that <see cref="IEscrow.ReadAsync"/> defines.</summary>
+    /// <summary>Reads a channel, and converts any failure to a refusal as documented for <see cref="IEscrow.ReadAsync"/>.</summary>
     public static async Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(EscrowTarget channel, Func<Task<EscrowChannel?>> read)
     {
         try

@@ -41,9 +41,9 @@ internal interface IEscrow
     Task<Refusal?> VerifyAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Reads a channel's confirmed state. The state is null if the channel never held funds. In the batch domain, a refund or withdrawal lowers the deposit,
-    /// a channel is never finalized, and the state is also null after everything was withdrawn. Returns PEER_UNREACHABLE if the chain cannot be queried or the
-    /// node is behind.
+    /// Reads a channel's confirmed state, which is null if the channel never held funds. Returns PEER_UNREACHABLE if the chain cannot be queried or the
+    /// node is behind. The batch escrow differs in three ways: refunds and withdrawals lower the deposit, channels are never finalized, and the state is
+    /// null after a full withdrawal.
     /// </summary>
     Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(EscrowTarget channel, CancellationToken cancellationToken);
 
@@ -52,8 +52,8 @@ internal interface IEscrow
     /// <param name="depositMicro">The current deposit.</param>
     /// <param name="newDepositMicro">The deposit after the operation.</param>
     /// <param name="validBefore">
-    /// The expiry of the signed token authorization, in Unix seconds. Persist this value first. A deposit whose authorization has left this peer stays pending
-    /// until it is executed or the chain has passed this time.
+    /// The expiry of the signed token authorization, in Unix seconds. Persist this value before calling. Once the authorization is sent, the deposit stays
+    /// pending until it is executed or the block time passes this value.
     /// </param>
     Task<EscrowResult> DepositAsync(EscrowTarget channel, ulong depositMicro, ulong newDepositMicro, ulong validBefore);
 

@@ -42,7 +42,7 @@ internal sealed class PaidStream(
 
     public StreamAllowance Allowance { get; } = new(limit);
 
-    /// <summary>The name under which charges in arrears are booked, or null if the stream is charged before delivery.</summary>
+    /// <summary>The ledger's tool name for a stream that is charged in arrears, or null if the stream is charged before delivery.</summary>
     public string? ArrearsName { get; set; }
 
     /// <summary>The total of the persisted charges.</summary>
@@ -115,7 +115,7 @@ internal sealed class PaidStream(
         }
     }
 
-    /// <summary>Starts to raise the total charge to <paramref name="total"/>, after any earlier charges.</summary>
+    /// <summary>Raises the total charge to <paramref name="total"/> in the background, after any earlier charges complete.</summary>
     public void Charge(Amount total)
     {
         lock (_gate)
@@ -127,7 +127,7 @@ internal sealed class PaidStream(
         }
     }
 
-    /// <summary>Charges the amount owed, within the allowance, and ends the charging. Returns the refusal of a failed charge, or null.</summary>
+    /// <summary>Charges the amount owed, up to the allowance, and stops further charges. Returns null on success, or the refusal of a failed charge.</summary>
     public Task<Refusal?> EndAsync()
     {
         lock (_gate)

@@ -20,7 +20,7 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
 
     public TimeProvider Time => time;
 
-    /// <summary>Serializes the checks that a channel's balance covers its streams.</summary>
+    /// <summary>The lock that is held while checking that a channel's balance covers its streams.</summary>
     public Lock BackingGate { get; } = new();
 
     /// <summary>Returns the streams of an actor system.</summary>
@@ -55,8 +55,8 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
             };
 
     /// <summary>
-    /// Charges what a payer owes for one stream, or for all streams of a channel if <paramref name="requestId"/> is null. Call this before a status query or a
-    /// close makes the cost final. A payer could otherwise avoid the last charge by asking first.
+    /// Charges what a payer owes for one stream, or for all streams of a channel if <paramref name="requestId"/> is null. Call this before handling a
+    /// status query or a close, because both make the cost final. A payer could otherwise use them to avoid the last charge.
     /// </summary>
     public Task EndAsync(PayerId payer, ChannelId channelId, string? requestId) =>
         Task.WhenAll(GetStreams(payer, channelId).Where(stream => requestId is null || stream.RequestId == requestId).Select(stream => stream.EndAsync()));
@@ -67,7 +67,9 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
 
     public void Remove(PayerId payer, string requestId) => _running.TryRemove((payer, requestId), out _);
 
-    /// <summary>Sends a command to an incoming channel. It cannot be canceled: the command may already be persisted, so its outcome must be awaited.</summary>
+    /// <summary>
+    /// Sends a command to an incoming channel and waits for the reply. The wait cannot be canceled, because the command may already be persisted.
+    /// </summary>
     public async Task<Reply<T>> AskChannelAsync<T>(IPayeeChannelMessage message)
         where T : class
     {

@@ -156,6 +156,6 @@ internal sealed partial class PayeeChannelActor
             ? _payee.GetOffer(escrow)
             : null;
 
-    /// <summary>A message that reports that a request to open or top up the channel was approved by the actor that tracks all channels.</summary>
+    /// <summary>A message that reports that the channel list actor approved a request to open or top up the channel.</summary>
     private sealed record Admitted(object Command, EscrowChannel? Escrow);
 }

@@ -106,6 +106,6 @@ internal sealed partial class PayeeChannelActor
 
     private sealed record RetryPayout : INotInfluenceReceiveTimeout;
 
-    /// <summary>The result of a transfer: the amount that is no longer due, or null if the transfer is pending.</summary>
+    /// <summary>The result of a transfer to the payout address. The amount is the part that is no longer due, or null if the transfer is pending.</summary>
     private sealed record PayoutResult(ulong? EndedMicro, string? Error);
 }

@@ -25,7 +25,7 @@ internal sealed partial class PayeeChannelActor
         (rows * (RowBytes + (ulong)Encoding.UTF8.GetByteCount(requestId))) + (ulong)Encoding.UTF8.GetByteCount(memo ?? "");
 
     /// <summary>Persists a decision that accepts a voucher or spends from the channel, unless a stranger's payment exceeds a quota.</summary>
-    /// <param name="command">The command, which is repeated after a lease is extended.</param>
+    /// <param name="command">The command, which is retried after a quota's lease is extended.</param>
     /// <param name="decision">The decision for the command.</param>
     /// <param name="nextMicro">An amount that is not spent yet, but that the credit allowance must cover.</param>
     private void Charge(object command, PayeeDecision decision, ulong nextMicro = 0)

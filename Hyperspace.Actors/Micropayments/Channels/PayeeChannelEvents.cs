@@ -72,8 +72,8 @@ internal static class PayeeChannelEvents
     public sealed record ToppedUp(ulong DepositMicro);
 
     /// <summary>
-    /// An event that records a channel's state as read from the escrow contract. It holds the deposit, the settled amount, and the time at which the payer
-    /// asked to close the channel. The time is in Unix seconds, or 0 if the payer has not asked.
+    /// A channel's state was read from the escrow: the deposit, the settled amount, and the time of the payer's close request. The time is in Unix seconds,
+    /// or 0 if there is no such request.
     /// </summary>
     public sealed record EscrowObserved(ulong DepositMicro, ulong SettledMicro, ulong CloseRequestedAt)
     {
@@ -83,7 +83,7 @@ internal static class PayeeChannelEvents
         /// <summary>The time from which the payer can withdraw, in Unix seconds, or 0 if unknown or if no withdrawal is pending.</summary>
         public ulong WithdrawableAt { get; init; }
 
-        /// <summary>The total spent that the escrow no longer holds. The amount falls again if the deposit returns.</summary>
+        /// <summary>The total that the payer spent but that the escrow no longer holds. The amount decreases if the deposit is restored.</summary>
         public ulong LostMicro { get; init; }
 
         /// <summary>Whether newly settled earnings arrived in the wallet and must be forwarded to the payout address.</summary>
@@ -93,7 +93,7 @@ internal static class PayeeChannelEvents
         public string? TransactionHash { get; init; }
     }
 
-    /// <summary>A claim is about to be submitted. The claim is repeated until it ends, also after a crash.</summary>
+    /// <summary>A claim is about to be submitted. The claim is retried until it succeeds or fails, even after a crash.</summary>
     /// <param name="TotalMicro">The cumulative amount to claim.</param>
     /// <param name="VoucherMicro">The cumulative amount of the voucher that proves the claim.</param>
     /// <param name="Signature">The voucher's signature.</param>

@@ -23,8 +23,8 @@ internal sealed partial record PayeeChannelState
     private ulong UnclaimedMicro => OnChain && Phase != ChannelPhase.Closed ? Subtract(Math.Min(SpentMicro, DepositMicro), SettledMicro) : 0;
 
     /// <summary>
-    /// Returns whether the escrow must be read before the next payment is accepted. A withdrawal may have started just after the last read, so service stops
-    /// while three quarters of the delay remain for claiming.
+    /// Returns whether the escrow must be read before the next payment is accepted. A read is stale after a quarter of the withdrawal delay. If a
+    /// withdrawal started just after that read, the payee still has three quarters of the delay to claim its earnings.
     /// </summary>
     public bool IsStale(ulong now) => OnChain && now > LastReadAt + (WithdrawDelaySeconds / 4);
 
@@ -127,7 +127,9 @@ internal sealed partial record PayeeChannelState
             : new PayeeDecision(null, ToEarnings(now));
     }
 
-    /// <summary>Returns the claim with which a closing channel ends. It never exceeds the batch escrow's deposit, because such a claim reverts.</summary>
+    /// <summary>
+    /// Returns the final claim of a closing channel. The claim never exceeds the batch escrow's deposit, because a higher claim would revert.
+    /// </summary>
     public EscrowClaim GetFinalClaim()
     {
         var target = ChannelIds.ToTarget(ChannelId, Terms!, PayerPeerId);

@@ -32,7 +32,7 @@ internal sealed record PayeeEscrowState
     /// <summary>The unspent amount that the refund in flight leaves in the channel.</summary>
     public ulong RemainingMicro { get; init; }
 
-    /// <summary>The total spent that the escrow no longer holds.</summary>
+    /// <summary>The total that the payer spent but that the escrow no longer holds.</summary>
     public ulong LostMicro { get; init; }
 
     /// <summary>The claim in flight, or null if there is none.</summary>
@@ -43,7 +43,7 @@ internal sealed record PayeeEscrowState
     /// <summary>Whether the chain had a payout address at the last escrow read. This value is not persisted.</summary>
     public bool HasPayoutAddress { get; init; }
 
-    /// <summary>The highest settled amount seen, so that a claim that is repeated after a chain reorganization is forwarded once.</summary>
+    /// <summary>The highest settled amount seen. It prevents earnings from being forwarded twice if a claim is repeated after a chain reorganization.</summary>
     public ulong MaxSettledMicro { get; init; }
 
     /// <summary>The amount that was claimed into the wallet and has not reached the payout address yet.</summary>

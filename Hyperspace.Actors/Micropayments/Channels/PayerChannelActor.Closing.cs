@@ -318,7 +318,10 @@ internal sealed partial class PayerChannelActor
         ScheduleRetry(new RetryClose());
     }
 
-    /// <summary>Handles the payee's response for a funded channel. The channel keeps closing, even after a rejection, until the escrow shows the end.</summary>
+    /// <summary>
+    /// Handles the payee's response to closing a funded channel. Even if the payee rejects the request, the channel keeps closing until the escrow confirms
+    /// the close.
+    /// </summary>
     private void OnFundedCloseReplied(ChannelReply reply)
     {
         if (State.IsCurrentChannel(reply.Standing) && reply.Standing.Closed)

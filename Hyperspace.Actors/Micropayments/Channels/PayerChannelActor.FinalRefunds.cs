@@ -9,7 +9,7 @@ internal sealed partial class PayerChannelActor
 {
     private int _postponedCloses;
 
-    /// <summary>Queries each awaited refund of a channel once. A call that is still running does not delay the close.</summary>
+    /// <summary>Queries the payee once for each pending refund before a channel is closed. A call that is still running does not delay the close.</summary>
     private void ClaimRefunds(RefundClaim claim)
     {
         var due = State.AwaitedRefunds.Keys.Where(id => !claim.Queried.Contains(id) && claim.Terms.Equals(State.GetTerms(id))).ToList();

@@ -39,7 +39,10 @@ internal sealed partial class PayerChannelActor
         });
     }
 
-    /// <summary>Signs the queued payments with the channel opening. Returns false if the actor must reconcile first.</summary>
+    /// <summary>
+    /// Signs vouchers for the queued payments and attaches the channel's open request to them. Returns false if the actor must first reconcile its records
+    /// with the payee's.
+    /// </summary>
     private bool TryOpenWithVouchers()
     {
         while (!_isOpening && _waiting.TryPeek(out var pay, out var sender))
@@ -81,7 +84,7 @@ internal sealed partial class PayerChannelActor
         return _postponed.Count + _pendingQueries.Count == 0;
     }
 
-    /// <summary>Records that the payee has the current channel, according to its response for a request.</summary>
+    /// <summary>Marks the current channel as open, because the payee's response to a request shows that the payee opened it.</summary>
     private void ConfirmOpening(string requestId)
     {
         if (State.IsOpeningWithVouchers)
@@ -107,7 +110,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Returns the opening that the in-flight vouchers carry, or null if there is none.</summary>
+    /// <summary>Returns the open request that is attached to the in-flight vouchers, or null if there is none.</summary>
     private OpenChannel? CreateOpening() =>
         State is { IsOpeningWithVouchers: true, InFlight.IsEmpty: false } ? new OpenChannel { Terms = State.Terms, Binding = _payer.Identity.Binding } : null;
 

@@ -25,7 +25,7 @@ internal sealed partial class PayerChannelActor
 
     private bool MayDeposit => _payer.Escrows.All.Count > 0 && _payer.Deposits.PerSellerMicro > 0 && _payer.IsStranger(State.Payee);
 
-    /// <summary>Decides a payment. On a credit channel, a payment periodically checks first whether a funded channel has become possible.</summary>
+    /// <summary>Decides how to handle a payment. On a credit channel, the actor first checks periodically whether it can switch to a funded channel.</summary>
     private PayDecision Decide(PayerChannelCommands.Pay pay) =>
         State.Decide(pay) switch
         {
@@ -175,7 +175,9 @@ internal sealed partial class PayerChannelActor
             await _registry.Get<ActorKeys.Channels>().AskEntityAsync<ChannelListed>(state.ToDepositReport(), ChannelLimits.AskTimeout).ConfigureAwait(false)
         ).Refusal;
 
-    /// <summary>Repeats a request for a few seconds while the payee rejects a final deposit, because the payee's node may be some blocks behind.</summary>
+    /// <summary>
+    /// Retries a request for a few seconds if the payee rejects a deposit that is final on chain. The payee's node may be a few blocks behind.
+    /// </summary>
     private async Task<(T? Reply, string? Failure)> AnnounceDepositAsync<T>(Func<Task<(T? Reply, string? Failure)>> call, Func<T, bool> isUnseen)
         where T : class
     {

@@ -72,7 +72,9 @@ internal sealed partial class PayerChannelActor
         return null;
     }
 
-    /// <summary>Persists and executes a proposal or a top-up while payments wait. A null event resumes the pending top-up.</summary>
+    /// <summary>
+    /// Persists a channel proposal or a top-up, and then executes it while the queued payments wait. A null event resumes the pending top-up.
+    /// </summary>
     private void BeginOpenOrTopUp(object? evt)
     {
         _isOpening = true;

@@ -58,7 +58,7 @@ internal sealed partial class PayerChannelActor
             _ => { }
         );
 
-    /// <summary>Schedules the next check. Checks are frequent while a change is expected, and then back off.</summary>
+    /// <summary>Schedules the next check of the deposit. Checks are frequent while a change is expected, and then back off.</summary>
     private void ScheduleDepositCheck(bool expectsChange = false)
     {
         if (State.HasDeposit)
@@ -100,7 +100,7 @@ internal sealed partial class PayerChannelActor
         }
     }
 
-    /// <summary>Starts the background work that follows a persisted change of a funded channel's phase.</summary>
+    /// <summary>Starts the follow-up work after an event that changes a funded channel's phase is persisted.</summary>
     private void MonitorDeposit(object evt)
     {
         if (evt is PayerChannelEvents.Proposed or PayerChannelEvents.ClosingBegun)

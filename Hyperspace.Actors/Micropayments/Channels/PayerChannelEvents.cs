@@ -9,14 +9,14 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The persisted events of the payer's side of a channel. Amounts are in micro-units.</summary>
 internal static class PayerChannelEvents
 {
-    /// <summary>A channel was proposed. The payer sends the opening, alone or with a voucher, after this event is persisted.</summary>
+    /// <summary>A channel was proposed. After this event is persisted, the payer sends the open request, alone or with a voucher.</summary>
     /// <param name="PayeePeerId">The payee's peer ID.</param>
     /// <param name="Terms">The channel's terms, including the deposit.</param>
     /// <param name="Funded">Whether the deposit is transferred to the escrow first.</param>
     /// <param name="ValidBefore">The expiry of the deposit's authorization, in Unix seconds, or 0 if there is none.</param>
     public sealed record Proposed(string PayeePeerId, ChannelTerms Terms, bool Funded = false, ulong ValidBefore = 0);
 
-    /// <summary>The proposed channel exists: the payee opened it, or the escrow holds a deposit that must be reclaimed.</summary>
+    /// <summary>The proposed channel was confirmed. Either the payee opened it, or the escrow holds a deposit that must be reclaimed.</summary>
     public sealed record Confirmed(string? TransactionHash = null);
 
     /// <summary>A funded channel was checked for the first time since its last progress. Its timeouts start at this time, in Unix seconds.</summary>
@@ -46,7 +46,7 @@ internal static class PayerChannelEvents
     /// <param name="RequestId">The ID of the request that the voucher pays for.</param>
     /// <param name="Accepted">Whether the payee accepted the voucher.</param>
     /// <param name="HeldMicro">
-    /// The total that the payee reports as spent, if that total was signed and is higher than <paramref name="Accepted"/> implies. Otherwise 0.
+    /// The total that the payee reports as spent, if it is higher than <paramref name="Accepted"/> implies and a signed voucher covers it. Otherwise 0.
     /// </param>
     /// <param name="CostMicro">The actual cost if it is lower than the price, as for a completed stream. Otherwise 0.</param>
     public sealed record Resolved(string RequestId, bool Accepted, ulong HeldMicro = 0, ulong CostMicro = 0);
@@ -66,7 +66,7 @@ internal static class PayerChannelEvents
     /// <param name="SessionId">The session that paid for the call, if any.</param>
     public sealed record RefundAwaited(string RequestId, SessionId? SessionId = null);
 
-    /// <summary>The payer gave up on a call's result, so its status queries for the call request a refund.</summary>
+    /// <summary>The payer stopped waiting for a call's result. Its status queries for that call now request a refund.</summary>
     public sealed record Abandoned(string RequestId);
 
     /// <summary>The payee denied a refund that the payer was waiting for (see <see cref="RefundAwaited"/>).</summary>
@@ -133,8 +133,8 @@ internal sealed record EarlierChannel(
     public ulong CallRefundsMicro { get; init; }
 
     /// <summary>
-    /// The amount that this channel takes up of the credit that the payee grants this peer. The amount is the deposit while the channel is open, and the
-    /// settled amount after it is closed. It is zero if an escrow holds the deposit.
+    /// The amount of this peer's credit with the payee that the channel uses. This is the deposit while the channel is open, and the settled amount after
+    /// it is closed. It is zero if an escrow holds the deposit.
     /// </summary>
     public ulong CreditMicro =>
         Funded ? 0

@@ -50,7 +50,10 @@ internal sealed partial record PayerChannelState
     /// <summary>Returns whether the channel has made no progress for the specified time.</summary>
     public bool IsIdleFor(TimeSpan time, ulong now) => IdleSince > 0 && now > IdleSince + time.TotalSeconds;
 
-    /// <summary>Returns the deposits for the channel list. A spent deposit counts as one micro-unit, because its channel must still be closed.</summary>
+    /// <summary>
+    /// Returns the unspent and pending deposits to report to the channel list. A fully spent deposit counts as one micro-unit, because its channel must
+    /// still be closed.
+    /// </summary>
     public DepositCommands.Report ToDepositReport()
     {
         var topUp = Funded && ToppingUpMicro > 0 ? ToppingUpMicro - DepositMicro : 0;
@@ -78,7 +81,10 @@ internal sealed partial record PayerChannelState
             _ => null,
         };
 
-    /// <summary>Returns the events that record a final deposit that the payee did not acknowledge, and start to reclaim it.</summary>
+    /// <summary>
+    /// Returns the events for a deposit that is final on chain but that the payee did not acknowledge. The events record the deposit and start reclaiming
+    /// it.
+    /// </summary>
     public ChannelBatch DecideUnacknowledged(string? transactionHash) =>
         new([
             IsOpen ? new PayerChannelEvents.TopUpEnded(ToppingUpMicro, transactionHash) : new PayerChannelEvents.Confirmed(transactionHash),

@@ -107,8 +107,8 @@ internal sealed partial record PayerChannelState
     }
 
     /// <summary>
-    /// Decides whether a payment can carry the opening of the first channel to this payee. The deposit assumes the payee's published credit limit. Returns no
-    /// voucher if the payee must be queried first, and no proposal if the channel is already proposed.
+    /// Decides whether the first channel to this payee can be opened together with a payment's voucher. The deposit is capped at the payee's published
+    /// credit limit. The returned voucher is null if the payee must be queried first. The returned proposal is null if the channel is already proposed.
     /// </summary>
     /// <param name="pay">The payment.</param>
     /// <param name="payer">This peer's wallet address.</param>

@@ -66,7 +66,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
     /// <summary>The request IDs of the most recently abandoned calls, oldest first.</summary>
     public ImmutableList<string> Abandoned { get; init; } = [];
 
-    /// <summary>Whether vouchers were signed for a channel that the payee has not confirmed. Those vouchers carry the channel opening.</summary>
+    /// <summary>Whether vouchers were signed for a channel that the payee has not confirmed. The channel's open request is sent with those vouchers.</summary>
     public bool IsOpeningWithVouchers => !IsOpen && Vouchers > 0;
 
     /// <summary>The earlier channels to the same payee in the same currency, oldest first.</summary>
@@ -175,7 +175,10 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for the current state of a payer channel.", nameof(evt)),
         };
 
-    /// <summary>Returns the total that is paid or in flight on all channels to this payee, including what the payee claimed when a channel closed.</summary>
+    /// <summary>
+    /// Returns the total that is paid or in flight on all channels to this payee. The total includes the amounts that the payee claimed when channels
+    /// closed.
+    /// </summary>
     public long GetCommittedMicro() =>
         (long)(AcceptedMicro + InFlightMicro) + EarlierChannels.Sum(used => (long)Math.Max(used.AcceptedMicro, used.SettledMicro));
 

@@ -41,6 +41,6 @@ internal sealed record PayerContext(
     /// <summary>The nodes of the configured chains, or null if the host has no chain services.</summary>
     public IEvmNodes? Nodes { get; init; }
 
-    /// <summary>The channels whose payment records this peer has checked against the payee's records since this process started.</summary>
+    /// <summary>The channels whose records have been reconciled with the payee's since this process started.</summary>
     public ConcurrentDictionary<ChannelKey, bool> Reconciled { get; } = new();
 }

@@ -35,7 +35,10 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
         }
     }
 
-    /// <summary>Returns whether the nonce is used, by default at the latest block. That proves no payment: the payer can cancel or reuse a nonce.</summary>
+    /// <summary>
+    /// Returns whether the nonce is used, by default at the latest block. A used nonce does not prove payment, because the payer can cancel it or use it
+    /// for another transfer.
+    /// </summary>
     public async Task<bool> IsNonceUsedAsync(EvmBlock? confirmed = null)
     {
         var (owner, nonce) = (Hex.Parse(authorization.From), Hex.Parse(authorization.Nonce));
@@ -48,7 +51,7 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
 
     /// <summary>Returns the hash of the transaction that made the payment, or null if there is none.</summary>
     /// <param name="reported">The hash that the facilitator reported, if any. It avoids a search of the logs.</param>
-    /// <param name="since">The earliest block time, in Unix seconds. An earlier transaction paid for another sale.</param>
+    /// <param name="since">The earliest block time to accept, in Unix seconds. A transaction before this time belongs to another sale.</param>
     /// <param name="confirmed">The newest block to search.</param>
     public async Task<string?> FindTransactionAsync(string? reported, ulong since, EvmBlock confirmed)
     {

@@ -11,19 +11,19 @@ internal static class ChargeFaults
     /// <summary>The fault point after the tool has run and before the result is persisted or returned.</summary>
     public const string Ran = "charge.ran";
 
-    /// <summary>The test crash point just after a request is persisted as served.</summary>
+    /// <summary>The fault point after a request is persisted as served.</summary>
     public const string Served = "charge.served";
 
     /// <summary>The fault point after the refund for a failed tool call is persisted.</summary>
     public const string Refunded = "charge.given-back";
 
-    /// <summary>The test crash point just after a payment is persisted as settled on chain.</summary>
+    /// <summary>The fault point after a payment is persisted as settled on chain.</summary>
     public const string Settled = "charge.settled";
 
     /// <summary>The fault point after a failed settlement is persisted.</summary>
     public const string Failed = "charge.failed";
 
-    /// <summary>The test crash point after a settlement retry is persisted but before its transaction is submitted.</summary>
+    /// <summary>The fault point after a settlement retry is persisted and before its transaction is submitted.</summary>
     public const string Retried = "charge.retried";
 
     // These points are hit right after an event is persisted, before any reply or notification is sent.

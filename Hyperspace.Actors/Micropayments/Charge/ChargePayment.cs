@@ -44,7 +44,7 @@ internal sealed record ChargePayment(ChargeAuthorization Authorization, string F
     /// <summary>The ID of the current settlement attempt's transaction. It includes the payer, because two payers can use the same nonce.</summary>
     public string IntentId => $"charge-{Authorization.ChainId}-{Authorization.From}-{Authorization.Nonce}" + (Attempt > 0 ? $"-{Attempt}" : "");
 
-    /// <summary>Creates the event that charges this payment. Only Permit2 can transfer a part of the amount, and that part cannot be zero.</summary>
+    /// <summary>Creates the event that charges this payment. Only a Permit2 payment can be charged in part, and the charge is never zero.</summary>
     public ChargeEvents.Served Serve(int status, string bodyHash, PaidOutcome? outcome, ulong? usedMicro) =>
         new(Authorization.PaymentId, status, bodyHash)
         {

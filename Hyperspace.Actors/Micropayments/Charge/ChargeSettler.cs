@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Chain;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// Settles charges through the chain's facilitator, or else with the wallet's gas. Only the chain decides the outcome, and an authorization executes at most
-/// once, so a settlement is safe to repeat on either route. This type is stateless.
+/// Settles charges through the chain's facilitator, or else with a transaction from this peer's wallet. The outcome is always read from the chain. An
+/// authorization executes at most once, so a settlement can safely be retried on either route. This type is stateless.
 /// </summary>
 internal sealed class ChargeSettler(
     IChains? chains,

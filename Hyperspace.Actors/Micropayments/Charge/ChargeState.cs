@@ -201,8 +201,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
     }
 
     /// <summary>
-    /// Returns whether a recorded charge can still be reversed. If the decision to waive a failed call's charge takes too long, the payer is told that the call
-    /// was free. Any charge must then be reversed, which is possible only until the payment is submitted to the chain.
+    /// Returns whether a recorded charge can still be reversed. If the refund decision for a failed call takes too long, the response reports the call as
+    /// free. Any charge must then be reversed, which is possible only until the payment is submitted to the chain.
     /// </summary>
     private bool CanReverseCharge(ChargeCommands.Failed failed) => failed.PayerWasNotified && !Submitted.Contains(failed.PaymentId);
 

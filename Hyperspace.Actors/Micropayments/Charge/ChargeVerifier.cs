@@ -20,7 +20,7 @@ namespace Hyperspace.Actors.Micropayments.Charge;
 /// <param name="Digest">The RFC 9530 digest of the request body, to which MPP credentials are bound, or null if there is no body.</param>
 internal sealed record ChargeRoute(string Path, Amount Price, string Description, string? Digest)
 {
-    /// <summary>Whether <see cref="Price"/> is only a maximum, so that <c>upto</c> is the only scheme that can pay.</summary>
+    /// <summary>Whether <see cref="Price"/> is only a maximum. If true, only the <c>upto</c> scheme is accepted.</summary>
     public bool IsMetered { get; init; }
 }
 

@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Charge;
 
-/// <summary>Offers, accepts and completes the signed authorizations that pay for HTTP requests, whatever is sold. This type is thread-safe.</summary>
+/// <summary>Offers, accepts and completes payments by signed authorization for any kind of paid HTTP request. This type is thread-safe.</summary>
 internal sealed class HttpCharges(ChargeVerifier verifier, UptoOffers upto, PayerBalanceCache funds, IReadOnlyActorRegistry registry, TimeProvider time)
 {
     private const int MaxPersistAttempts = 60;
@@ -20,7 +20,7 @@ internal sealed class HttpCharges(ChargeVerifier verifier, UptoOffers upto, Paye
     /// <summary>The verifier of challenges and credentials.</summary>
     public ChargeVerifier Verifier => verifier;
 
-    /// <summary>Returns the payment problem for a refusal of <see cref="AcceptAsync"/>, or null if another payment is not the remedy.</summary>
+    /// <summary>Converts a refusal from <see cref="AcceptAsync"/> to a payment problem. Returns null if a new payment would not fix the error.</summary>
     public static PaymentProblem? ToProblem(Refusal refusal) =>
         refusal.Code switch
         {
@@ -36,7 +36,10 @@ internal sealed class HttpCharges(ChargeVerifier verifier, UptoOffers upto, Paye
     public async Task<IReadOnlyList<JsonObject>> GetUptoOffersAsync(ChargeRoute route) =>
         [.. (await upto.GetAsync(route.Price.Currency).ConfigureAwait(false)).Select(offer => verifier.CreateUptoOffer(route, offer.Chain, offer.Settler))];
 
-    /// <summary>Checks a Permit2 authorization against the chain. Returns the payment's problem, the reason why the check failed, or neither.</summary>
+    /// <summary>
+    /// Checks a Permit2 authorization against the chain. Returns a problem if the payment is invalid, a refusal if the check could not be completed, or
+    /// neither on success.
+    /// </summary>
     public async Task<(PaymentProblem? Problem, Refusal? Refusal)> CheckPermitAsync(ChargeAuthorization authorization)
     {
         try
@@ -55,7 +58,7 @@ internal sealed class HttpCharges(ChargeVerifier verifier, UptoOffers upto, Paye
         }
     }
 
-    /// <summary>Persists a payment for one request. It cannot be canceled: the payment may already be persisted, so its outcome must be awaited.</summary>
+    /// <summary>Persists a payment for one request. The operation cannot be canceled, because the payment may already be persisted.</summary>
     /// <param name="charge">The payment.</param>
     /// <param name="product">The name under which the ledger lists the earnings.</param>
     /// <param name="fingerprint">The hash of the request, to which the payment is bound.</param>
@@ -88,7 +91,9 @@ internal sealed class HttpCharges(ChargeVerifier verifier, UptoOffers upto, Paye
         }
     }
 
-    /// <summary>Returns the time after which work must stop so that its payment can still be settled. The result is between 1 s and the maximum.</summary>
+    /// <summary>
+    /// Returns how long a request can run and still leave time to settle its payment. The result is between one second and the given maximum.
+    /// </summary>
     public TimeSpan GetTimeLeft(ChargeAuthorization authorization, TimeSpan max) =>
         TimeSpan.FromSeconds(
             Math.Clamp((long)authorization.ValidBefore - time.GetUtcNow().ToUnixTimeSeconds() - SettlementMargin.TotalSeconds, 1, max.TotalSeconds)

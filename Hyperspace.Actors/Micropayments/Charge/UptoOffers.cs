@@ -11,8 +11,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Charge;
 
 /// <summary>
-/// Determines where this peer can settle x402 <c>upto</c> payments. A chain needs Permit2, x402's proxy and a settler, which is the facilitator or else a
-/// wallet with gas. This type is thread-safe.
+/// Determines the chains on which this peer can settle x402 <c>upto</c> payments. A chain needs Permit2, x402's proxy contract, and an account that submits
+/// settlements (the settler). The settler is the facilitator, or else a wallet with gas. This type is thread-safe.
 /// </summary>
 internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory<byte> wallet, ILoggingAdapter log, TimeProvider time)
 {
@@ -21,7 +21,10 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, Lookup> _lookups = [];
 
-    /// <summary>Returns the chains on which to offer the scheme, each with its settler's address. Only the first lookup of a chain is awaited.</summary>
+    /// <summary>
+    /// Returns the chains on which to offer the <c>upto</c> scheme, each with its settler's address. Waits only for a chain's first lookup. During later
+    /// lookups, the previous result is used.
+    /// </summary>
     public async Task<IReadOnlyList<(ChainOptions Chain, string Settler)>> GetAsync(Currency currency)
     {
         var lookups = chains.All.Where(chain => chain.Token.Currency == currency.Code).Select(GetLookup).ToList();
@@ -108,6 +111,6 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
         }
     }
 
-    /// <summary>The two latest searches for a chain's settler. A result is null if the scheme cannot be offered.</summary>
+    /// <summary>The current and previous lookups of a chain's settler. A result is null if the <c>upto</c> scheme cannot be offered.</summary>
     private sealed record Lookup(ChainOptions Chain, Task<string?> Current, Task<string?> Previous, long StartedAt);
 }

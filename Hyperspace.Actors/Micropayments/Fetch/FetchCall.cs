@@ -55,9 +55,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
             )
         );
 
-    /// <summary>
-    /// Sends the request and pays if the server requires it. At most one payment authorization is created, and the argument becomes its sequence number.
-    /// </summary>
+    /// <summary>Sends the request and pays if the server requires it. At most one payment authorization is created, with the given sequence number.</summary>
     public async Task<Reply<FetchResponse>> RunAsync(int number)
     {
         var free = Amount.Zero(command.MaxPrice.Currency);

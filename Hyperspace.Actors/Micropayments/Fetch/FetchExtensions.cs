@@ -17,8 +17,8 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 public static class FetchExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Fetches"/>. Requires the engine, the daily quotas, and the <see cref="PeerOptions"/>,
-    /// <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services, and the chain services if any chain is configured.
+    /// Registers <see cref="ActorKeys.Fetches"/>. Requires the engine, the daily quotas, and the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/> and
+    /// <see cref="TimeProvider"/> services. If a chain is configured, also requires the chain services.
     /// </summary>
     public static AkkaConfigurationBuilder WithFetch(this AkkaConfigurationBuilder builder) => builder.WithFetch(new FetchTimeouts());
 

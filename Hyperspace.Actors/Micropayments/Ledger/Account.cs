@@ -46,7 +46,7 @@ internal readonly record struct Account
     /// <param name="counterparty">A peer ID, or <c>eip155:{chainId}:{0x…}</c> for a counterparty that is identified only by its address.</param>
     public static Account Peer(string counterparty) => Create(PeerPrefix, counterparty);
 
-    /// <summary>Returns the account for a payer's spending that an escrow holds until this peer claims it. The balance is positive.</summary>
+    /// <summary>Returns the account for earnings from a payer that an escrow holds until this peer claims them. The balance is positive.</summary>
     public static Account Claimable(string payer) => Create(ClaimablePrefix, payer);
 
     /// <summary>

@@ -66,7 +66,7 @@ internal sealed record PayeeBook(ChannelId ChannelId, PayerId Payer, Currency Cu
     /// <summary>Whether an escrow holds the deposit.</summary>
     public bool OnChain { get; init; }
 
-    /// <summary>The amount spent that was written off, because the escrow no longer holds it.</summary>
+    /// <summary>The part of the payer's spending that was written off because the escrow no longer holds it.</summary>
     public ulong LostMicro { get; init; }
 
     /// <summary>The channel's share of the payer's <c>claimable:</c> account.</summary>

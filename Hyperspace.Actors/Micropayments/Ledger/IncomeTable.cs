@@ -41,7 +41,7 @@ internal sealed class IncomeTable(LedgerFile file)
         }
     }
 
-    /// <summary>Adds the settlements before a line to the totals that buyers have paid. Call this method before deleting those lines.</summary>
+    /// <summary>Adds all settlements before the given ledger line to each buyer's paid total. Call this method before deleting those lines.</summary>
     public void CarryReceivedBefore(long line) =>
         file.Execute(
             $"""
@@ -52,7 +52,7 @@ internal sealed class IncomeTable(LedgerFile file)
             ("$line", line)
         );
 
-    /// <summary>Moves the income before a day, counted from the Unix epoch, to the first day of its month.</summary>
+    /// <summary>Merges the income of each day before the given day into the first day of its month. Days are counted from the Unix epoch.</summary>
     public void MergeDaysBefore(long day)
     {
         const string Month = "unixepoch(day * 86400, 'unixepoch', 'start of month') / 86400";
@@ -67,8 +67,8 @@ internal sealed class IncomeTable(LedgerFile file)
     }
 
     /// <summary>
-    /// Returns the income totals, grouped by tool, buyer or day. Money that is received from a buyer pays its oldest debt first, and money in an escrow covers
-    /// its newest.
+    /// Returns the income totals, grouped by tool, buyer or day. Money received from a buyer is applied to its oldest debts first. Money in an escrow is
+    /// applied to its newest debts first.
     /// </summary>
     /// <param name="by">The field to group by.</param>
     /// <param name="since">The first day to include, or null to include all days.</param>

@@ -15,7 +15,7 @@ internal sealed partial class LedgerActor
     private static readonly TimeSpan CompactionTimeout = TimeSpan.FromHours(1);
     private bool _compacting;
 
-    /// <summary>Compacts the ledger up to a journal position at most, and returns the position of its checkpoint.</summary>
+    /// <summary>Compacts the ledger, going no further than the given journal position. Returns the position of the resulting checkpoint.</summary>
     /// <exception cref="IOException">The ledger could not be compacted.</exception>
     public static async Task<long> CompactAsync(IReadOnlyActorRegistry registry, long limit, CancellationToken cancellationToken)
     {

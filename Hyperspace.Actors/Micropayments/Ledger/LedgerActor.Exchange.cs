@@ -13,7 +13,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
-/// <summary>The part of the actor that sends settlements to counterparties and ledger peers, and that fetches and stores those of other peers.</summary>
+/// <summary>
+/// The part of the actor that exchanges settlements. It sends this peer's settlements to counterparties and ledger peers, and fetches and stores other
+/// peers' settlements.
+/// </summary>
 internal sealed partial class LedgerActor
 {
     private readonly SettlementOutbox _outbox = new();
@@ -96,7 +99,10 @@ internal sealed partial class LedgerActor
         }
     }
 
-    /// <summary>Reads the requested peer's settlements, or those that recent counterparties did not deliver, before the query is answered.</summary>
+    /// <summary>
+    /// Fetches settlements from the index before a query is answered. If the query names no peer, fetches the settlements that recent counterparties did
+    /// not deliver.
+    /// </summary>
     private object? FetchSettlements(LedgerStore ledger, LedgerCommands.GetSettlements query)
     {
         var known = LedgerQueryHandlers.Handle(ledger.Settlements, query);

@@ -14,7 +14,7 @@ internal sealed class LedgerCompaction : IDisposable
     /// <summary>The name of the temporary ledger file.</summary>
     public const string FileName = "ledger-compaction.db";
 
-    /// <summary>The account that holds the total of the sessions whose entries have all been compacted.</summary>
+    /// <summary>The account that holds the combined total of all fully compacted sessions.</summary>
     public const string ExpiredSessions = "session:expired";
 
     // Above this number of rows, the older half of the daily income becomes monthly income.
@@ -29,7 +29,8 @@ internal sealed class LedgerCompaction : IDisposable
     private LedgerCompaction(LedgerFile totals, long position) => (_totals, _position) = (totals, position);
 
     /// <summary>
-    /// Returns the last position up to <paramref name="limit"/> that does not divide a settlement round. Open rounds and audits need all lines of a round.
+    /// Returns the last journal position, up to <paramref name="limit"/>, at which compaction would not split a settlement round. Open rounds and audits
+    /// need all lines of a round.
     /// </summary>
     public static long FindPosition(LedgerFile ledger, long limit)
     {
@@ -106,7 +107,7 @@ internal sealed class LedgerCompaction : IDisposable
         return LedgerCheckpoint.From(_totals);
     }
 
-    /// <summary>Removes the details that the checkpoint replaces from a ledger.</summary>
+    /// <summary>Deletes a ledger's detail rows that the checkpoint replaces.</summary>
     public void Apply(LedgerFile file)
     {
         using var transaction = file.Prepared.BeginTransaction();

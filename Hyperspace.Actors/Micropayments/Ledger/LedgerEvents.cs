@@ -22,7 +22,10 @@ internal static class LedgerEvents
     /// <summary>A settlement round was published.</summary>
     public sealed record RoundPublished(long StartMs)
     {
-        /// <summary>The round's public envelopes. They are stored because signing them again could disclose the lines about a former circle member.</summary>
+        /// <summary>
+        /// The round's public envelopes. They are stored instead of being signed again, because new envelopes could disclose payments with a former circle
+        /// member.
+        /// </summary>
         public IReadOnlyList<byte[]> Records { get; init; } = [];
     }
 }

@@ -71,8 +71,8 @@ internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
     }
 
     /// <summary>
-    /// Starts an empty ledger at the journal's checkpoint, and returns whether the ledger can continue with the journal. The result is false if an older copy
-    /// of the journal was restored, or if the journal has a different checkpoint.
+    /// Returns whether the ledger matches the journal and can resume from its position. An empty ledger is first initialized from the journal's checkpoint.
+    /// The result is false if an older copy of the journal was restored, or if the journal has a different checkpoint.
     /// </summary>
     public bool TryResume()
     {
@@ -153,9 +153,7 @@ internal sealed class LedgerPage(LedgerFile file)
     /// <summary>The maximum number of events in one journal row.</summary>
     public const int MaxParts = 1 << 16;
 
-    /// <summary>
-    /// Records the sequence number of a journal row. If the same entity's previous row did not have the preceding number, also records the gap.
-    /// </summary>
+    /// <summary>Records the sequence number of a journal row, and any gap since the same entity's previous row.</summary>
     public void TrackSequence(JournalRow row)
     {
         var (sequenceNr, book) = LoadBook(row.PersistenceId);

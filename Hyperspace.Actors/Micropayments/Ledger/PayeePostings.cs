@@ -5,9 +5,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Creates ledger entries for a payment channel that pays this peer. An amount that the payer spends is debited to the payer's <c>peer:</c> account and
-/// credited to income. The payer does not owe the unspent part of a voucher. If an escrow holds the deposit, the amount moves on to the payer's
-/// <c>claimable:</c> account, where it stays until the escrow pays it out.
+/// Creates ledger entries for an incoming payment channel. An amount that the payer spends is debited to the payer's <c>peer:</c> account and credited to
+/// income. The payer does not owe the unspent part of a voucher. If an escrow holds the deposit, the spent amount moves to the payer's <c>claimable:</c>
+/// account until the escrow pays it out.
 /// </summary>
 internal static class PayeePostings
 {

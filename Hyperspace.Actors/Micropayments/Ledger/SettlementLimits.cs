@@ -6,7 +6,10 @@ internal static class SettlementLimits
     /// <summary>The number of this peer's latest public settlement records that are published and delivered again after a restart.</summary>
     public const int MaxRecentRecords = 16;
 
-    /// <summary>The number of rounds that an author's ledger peers store. A prime spreads the rounds over all slots, whatever their period.</summary>
+    /// <summary>
+    /// The number of an author's rounds that its ledger peers store. A round's slot is its start time in seconds modulo this number, which is prime so that
+    /// the rounds spread over all slots.
+    /// </summary>
     public const int IndexSlots = 17;
 
     /// <summary>The maximum number of counterparties with undelivered settlements. The counterparty that has waited longest is dropped first.</summary>

@@ -7,7 +7,7 @@ internal sealed class SettlementOutbox
     private readonly HashSet<string> _due = new(StringComparer.Ordinal);
     private readonly HashSet<string> _inFlight = new(StringComparer.Ordinal);
 
-    /// <summary>Queues a record for each of its counterparties, and returns them. Call <see cref="Schedule"/> to start a delivery.</summary>
+    /// <summary>Queues a record for each of its counterparties, and returns those counterparties. Call <see cref="Schedule"/> to start a delivery.</summary>
     public IReadOnlyList<string> Add(ReceivedSettlement record)
     {
         var counterparties = record.Content.Lines.Select(line => line.Counterparty).Distinct(StringComparer.Ordinal).ToList();

@@ -63,9 +63,8 @@ public static class SettlementRecords
     }
 
     /// <summary>
-    /// Creates the signed envelopes that publish a settlement round. Counterparties that have only a wallet address and no peer ID are omitted, which keeps
-    /// their addresses private. No peer could confirm the amounts for those counterparties anyway. The lines about a circle's members are sealed
-    /// separately, with that circle as their audience.
+    /// Creates the signed envelopes that publish a settlement round. Counterparties without a peer ID are omitted, which keeps their wallet addresses
+    /// private. No peer could confirm their amounts anyway. Lines about a circle's members go into separate envelopes that only that circle receives.
     /// </summary>
     internal static IReadOnlyList<SignedEnvelope> Seal(
         PeerIdentity identity,
@@ -124,12 +123,12 @@ public static class SettlementRecords
         return SignedEnvelope.Open(data, now, out reason) is { } envelope ? Read(envelope, now, out reason) : null;
     }
 
-    /// <summary>Returns the index key of an author's settlements. The index peers of this key are the author's ledger peers.</summary>
+    /// <summary>Returns the index key of an author's settlements. The peers that store this key are called the author's ledger peers.</summary>
     internal static IndexKey GetKey(string author) => IndexKey.For("settlements", author);
 
     /// <summary>
-    /// Signs the excerpt of one of this peer's records that a counterparty receives, so that its traffic does not depend on the number of other counterparties.
-    /// The excerpt is dated just before the record, which therefore replaces it.
+    /// Signs an excerpt of a settlement record that contains only one counterparty's lines. The counterparty's traffic therefore does not grow with the
+    /// number of other counterparties. The excerpt is dated just before the full record, so that the full record replaces it.
     /// </summary>
     internal static SignedEnvelope SealExcerpt(PeerIdentity identity, ReceivedSettlement record, string counterparty) =>
         SignedEnvelope.Seal(

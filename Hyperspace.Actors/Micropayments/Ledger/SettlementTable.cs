@@ -16,7 +16,9 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// <summary>The maximum number of stored settlement records from each circle member or trusted peer.</summary>
     public const int MaxPartsPerTrustedPeer = 64;
 
-    /// <summary>The part of <see cref="StrangerLimits.MaxRatingBytes"/> for strangers' settlement records in the ledger, in bytes.</summary>
+    /// <summary>
+    /// The maximum size of strangers' settlement records in the ledger, in bytes. It is a share of <see cref="StrangerLimits.MaxRatingBytes"/>.
+    /// </summary>
     public const long MaxStrangerBytes = StrangerLimits.MaxRatingBytes * 8 / 100;
 
     /// <summary>The maximum number of this peer's own settlement rounds that a query returns.</summary>
@@ -71,7 +73,7 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// counterparties reported matching amounts.
     /// </summary>
     /// <param name="startMs">The start of the round, or null for the latest rounds.</param>
-    /// <param name="peerId">The peer that each received settlement must be by or about, or null for any peer.</param>
+    /// <param name="peerId">The peer to filter received settlements by, as author or counterparty, or null for all peers.</param>
     public LedgerSettlements Read(long? startMs, string? peerId = null)
     {
         var local = ReadLocal(startMs);

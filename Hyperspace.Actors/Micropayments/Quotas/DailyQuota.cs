@@ -78,8 +78,8 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
     }
 
     /// <summary>
-    /// Extends the lease for a caller that needs the units. Returns a refusal if the quota does not cover them. Null means that the caller should try again,
-    /// because a concurrent caller may take the units first.
+    /// Extends the lease to cover the given units. Returns a refusal if the quota is insufficient. If the result is null, try to take the units again. A
+    /// concurrent caller may have taken them first.
     /// </summary>
     public async Task<Refusal?> RefillAsync(ulong units)
     {
@@ -110,7 +110,7 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
         return isOwn || refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } ? refusal : null;
     }
 
-    /// <summary>Credits units that were taken but were refunded or never paid.</summary>
+    /// <summary>Returns units to the quota because their payment was refunded or never made.</summary>
     public void Refund(ulong units)
     {
         lock (_gate)
@@ -136,7 +136,9 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
         }
     }
 
-    /// <summary>Returns the usage, given the total of all leases. The unused part of another process's lease counts as used until it is returned.</summary>
+    /// <summary>
+    /// Returns the quota's usage, given the total of all leases. Another process's unused lease counts as used until that process returns it.
+    /// </summary>
     public QuotaView ToView(ulong leasedUnits)
     {
         lock (_gate)

@@ -20,7 +20,10 @@ internal sealed class DailyQuotas(PeerOptions options, IPeerDirectory directory,
     /// <summary>The free calls that all strangers share.</summary>
     public DailyQuota StrangerCalls { get; } = new(QuotaKind.StrangerCalls, options.StrangerCalls, registry, time);
 
-    /// <summary>The growth of the payments journal that all strangers share. It increases with their credit, and is never less than for 1 USDC.</summary>
+    /// <summary>
+    /// The limit on payments journal growth that all strangers share. The limit scales with the strangers' credit allowance, which counts as at least 1
+    /// USDC.
+    /// </summary>
     public DailyQuota StrangerJournal { get; } =
         new(QuotaKind.StrangerJournal, Math.Max(options.StrangerCreditMicro / Amount.Scale, 1) * ChannelLimits.StrangerJournalBytes, registry, time);
 

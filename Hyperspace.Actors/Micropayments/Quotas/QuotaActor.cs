@@ -8,8 +8,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Quotas;
 
 /// <summary>
-/// Leases parts of the daily quotas to the processes of a peer. The actor runs in the leader. A lease is persisted before it is used, so a crash can lose part
-/// of a quota but can never exceed it.
+/// Leases parts of the daily quotas to the processes of a peer. The actor runs in the leader. A lease is persisted before it is used, so a crash can waste
+/// part of a quota but cannot cause it to be exceeded.
 /// </summary>
 internal sealed class QuotaActor : JournaledActor
 {

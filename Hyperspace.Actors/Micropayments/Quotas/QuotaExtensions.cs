@@ -24,7 +24,7 @@ internal static class QuotaExtensions
             )
             .WithQuotaLeases();
 
-    /// <summary>Returns this process's unused leases when the process stops.</summary>
+    /// <summary>Registers a shutdown task that releases this process's unused quota leases.</summary>
     public static AkkaConfigurationBuilder WithQuotaLeases(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, _, resolver) =>

@@ -47,7 +47,7 @@ internal sealed record QuotaState(
             _ => StrangerCalls,
         };
 
-    /// <summary>Returns the state at a time. A later day starts at zero. A clock that was set back does not reset the totals.</summary>
+    /// <summary>Returns the state as of the given time. The totals reset when a new day starts, but not when the clock is set back.</summary>
     public QuotaState At(DateTimeOffset now) => GetDay(now) is var today && today > Day ? new QuotaState(today) : this with { Day = today };
 
     /// <summary>Returns the state after a lease, and the lease. The total never exceeds <paramref name="limit"/>.</summary>

@@ -4,8 +4,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Sessions;
 
 /// <summary>
-/// Tracks the HTTP requests that spend each channel's balance. Requests that are charged before delivery can share a channel. A request that is charged after
-/// delivery must reserve the channel, so that nothing else spends the balance that it relies on. This type is thread-safe.
+/// Tracks the HTTP requests that spend each channel's balance. Requests that are charged before delivery can share a channel. A request that is charged
+/// after delivery must reserve the channel exclusively, so that no other request spends the balance first. This type is thread-safe.
 /// </summary>
 internal sealed class ChannelUsers
 {
@@ -13,7 +13,7 @@ internal sealed class ChannelUsers
     private readonly Lock _gate = new();
     private readonly Dictionary<ChannelId, int> _users = [];
 
-    /// <summary>The refusal of a request that cannot enter.</summary>
+    /// <summary>The refusal for a request that conflicts with another request on the channel.</summary>
     public static Refusal Busy { get; } =
         new(ErrorCodes.RateLimited, "The payment channel is in use by another request. Nothing was charged. Wait for its end, or use another channel.");
 
@@ -26,7 +26,10 @@ internal sealed class ChannelUsers
         }
     }
 
-    /// <summary>Adds a request to a channel, unless it conflicts with another. After a success, call <see cref="Leave"/> exactly once.</summary>
+    /// <summary>
+    /// Registers a request as using a channel. Returns false if the channel is reserved, or if a reservation is requested while the channel is in use.
+    /// After a success, call <see cref="Leave"/> exactly once.
+    /// </summary>
     public bool TryEnter(ChannelId channel, bool reserve)
     {
         lock (_gate)

@@ -15,7 +15,7 @@ namespace Hyperspace.Actors.Micropayments.Sessions;
 /// <param name="HasNewVoucher">Whether the credential's voucher was higher than all earlier ones, which proves that it is not a replay.</param>
 internal sealed record SessionUpdate(PayeeChannelView Channel, bool HasNewVoucher);
 
-/// <summary>Applies the credentials of MPP sessions to their payment channels, whatever is sold. This type is thread-safe.</summary>
+/// <summary>Applies the credentials of MPP sessions to their payment channels, for any kind of paid HTTP request. This type is thread-safe.</summary>
 internal sealed class HttpSessions(MppSessionVerifier verifier, IReadOnlyActorRegistry registry)
 {
     private const string OnChainPayerPrefix = "eip155:";
@@ -26,7 +26,7 @@ internal sealed class HttpSessions(MppSessionVerifier verifier, IReadOnlyActorRe
     /// <summary>The requests that are spending each channel's balance.</summary>
     public ChannelUsers Users { get; } = new();
 
-    /// <summary>Returns the payment problem for a refusal of <see cref="ApplyAsync"/>, or null if another payment is not the remedy.</summary>
+    /// <summary>Converts a refusal from <see cref="ApplyAsync"/> to a payment problem. Returns null if a new payment would not fix the error.</summary>
     public static PaymentProblem? ToProblem(Refusal refusal) =>
         refusal.Code switch
         {
@@ -82,7 +82,9 @@ internal sealed class HttpSessions(MppSessionVerifier verifier, IReadOnlyActorRe
     /// <summary>Sends a command to a channel. A refused voucher and a timeout are returned as refusals.</summary>
     /// <param name="message">The command.</param>
     /// <param name="wait">The time for which the command may wait at the channel.</param>
-    /// <param name="cancellationToken">Cancels the wait. Pass none for a change: it may already be persisted, so its outcome must be awaited.</param>
+    /// <param name="cancellationToken">
+    /// Cancels the wait. Do not pass a token for a command that changes state, because the change may already be persisted.
+    /// </param>
     public async Task<Reply<IPayeeChannelReply>> AskAsync(IPayeeChannelMessage message, TimeSpan wait = default, CancellationToken cancellationToken = default)
     {
         try

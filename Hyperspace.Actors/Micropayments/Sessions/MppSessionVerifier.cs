@@ -55,12 +55,12 @@ internal sealed record SessionProfile(string Method, ChannelDomain Domain)
 internal sealed record SessionRoute(string Path, Amount UnitPrice, Amount SuggestedDeposit, string Description, ChannelId? ChannelId)
 {
     /// <summary>
-    /// Whether tokens have no single price. <see cref="UnitPrice"/> is then the amount by which the request's voucher must grow, and differs between
-    /// challenges.
+    /// Whether the route is priced per request instead of per token. If true, <see cref="UnitPrice"/> is the voucher increase that the request requires,
+    /// and can differ between challenges.
     /// </summary>
     public bool IsPricedPerRequest { get; init; }
 
-    /// <summary>The hash of the request to which a challenge is bound, or null to accept the challenge of any request for the path.</summary>
+    /// <summary>The hash of the request that challenges are bound to, or null to accept any challenge for the same path.</summary>
     public string? Fingerprint { get; init; }
 }
 

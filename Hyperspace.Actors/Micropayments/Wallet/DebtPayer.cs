@@ -12,7 +12,9 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Wallet;
 
-/// <summary>The debtor's side of debt payments. A creditor's address is trusted because it arrives on a connection that proves the creditor's ID.</summary>
+/// <summary>
+/// The debtor's side of debt payments. A creditor's wallet address is trusted because it arrives over a connection that authenticates the creditor.
+/// </summary>
 internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, CreditAccounts accounts, IRpc rpc)
 {
     // A quoted address is persisted, and could carry unknown fields of any size.
@@ -42,7 +44,7 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
         }
     }
 
-    /// <summary>Checks that the debt and the creditor's address still match a transfer, and returns the transfer with the creditor's quote.</summary>
+    /// <summary>Checks that a transfer still matches the debt and the creditor's address. Returns the transfer with the creditor's quote attached.</summary>
     public async Task<Reply<TokenTransfer>> PrepareAsync(TokenTransfer transfer, string creditor, CancellationToken cancellationToken)
     {
         var owed = (await accounts.GetOwedToAsync(creditor)).FirstOrDefault(amount => amount.Currency == transfer.Currency, Amount.Zero(transfer.Currency));
@@ -57,7 +59,7 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
         return problem is null ? transfer with { DebtAddress = address } : new Refusal(ErrorCodes.Conflict, $"Nothing was sent. {problem}");
     }
 
-    /// <summary>Reduces this peer's debt by a confirmed transfer. A repeated call has no effect.</summary>
+    /// <summary>Deducts a confirmed transfer from this peer's debt. A repeated call has no effect.</summary>
     public Task RecordAsync(TokenTransfer transfer, string creditor) =>
         accounts.RecordAsync(
             creditor,
@@ -67,7 +69,7 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
             new(transfer.Order.ChainId, transfer.Token, transfer.TransactionHash!)
         );
 
-    /// <summary>Reports a confirmed transfer to its creditor. Returns the transfer as acknowledged, or with the problem.</summary>
+    /// <summary>Notifies the creditor of a confirmed transfer. Returns the transfer, either marked as acknowledged or with an error.</summary>
     public async Task<TokenTransfer> NotifyAsync(TokenTransfer transfer, CancellationToken cancellationToken)
     {
         var notice = new DebtNotice

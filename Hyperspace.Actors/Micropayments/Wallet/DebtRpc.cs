@@ -16,7 +16,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Wallet;
 
-/// <summary>The creditor's side of debt payments: <c>debt.quote</c> and <c>debt.paid</c>. It needs no journal, because the debtor repeats its notice.</summary>
+/// <summary>
+/// The creditor's side of debt payments: <c>debt.quote</c> and <c>debt.paid</c>. It needs no journal, because the debtor retries <c>debt.paid</c> until it
+/// is acknowledged.
+/// </summary>
 internal sealed class DebtRpc(IChains chains, IEvmNodes nodes, PeerIdentity identity, IPeerDirectory directory, CreditAccounts accounts, TimeProvider time)
 {
     private readonly Lock _gate = new();

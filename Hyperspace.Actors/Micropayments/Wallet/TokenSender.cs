@@ -13,8 +13,8 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Micropayments.Wallet;
 
 /// <summary>
-/// Gets transfers onto the chain, with the wallet's gas or else through the facilitator. Both routes submit the same authorization, so any attempt can be
-/// repeated. Only a confirmed block decides the outcome. Methods throw <see cref="IOException"/> if the node fails.
+/// Submits token transfers from this peer's wallet, or else through the facilitator. Both routes submit the same authorization, so any attempt can safely
+/// be retried. The outcome is always read from a confirmed block. Methods throw <see cref="IOException"/> if the node fails.
 /// </summary>
 internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity identity, ChainSubmitter submitter, TimeProvider time)
 {
@@ -83,7 +83,9 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         return error is null ? transfer : new Refusal(ErrorCodes.PaymentInsufficient, $"Nothing was sent. {DescribeNoRoute(chain, error)}");
     }
 
-    /// <summary>Returns a pending transfer with its final status if the chain shows one. Otherwise submits it, and returns it with any problem.</summary>
+    /// <summary>
+    /// Checks a pending transfer on chain, and submits it if it has no final status yet. Returns the transfer with its updated status or error.
+    /// </summary>
     public async Task<TokenTransfer> AdvanceAsync(TokenTransfer transfer, CancellationToken cancellationToken)
     {
         var (order, token, nonce) = (transfer.Order, Hex.Parse(transfer.Token), Hex.Parse(transfer.Nonce));
@@ -124,7 +126,7 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         };
     }
 
-    /// <summary>Returns null if a transaction is on its way, or else the problem.</summary>
+    /// <summary>Submits a transfer. Returns null if a transaction is pending, or else an error message.</summary>
     private async Task<string?> SubmitAsync(TokenTransfer transfer, IChainReader reader, IEvmNode node, CancellationToken cancellationToken)
     {
         var (chain, order) = (reader.Options, transfer.Order);

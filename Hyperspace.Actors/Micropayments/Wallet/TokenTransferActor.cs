@@ -200,7 +200,7 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
         return "Internal error. See the peer's log for details.";
     }
 
-    /// <summary>A transfer that passed its checks, and the latest payment to the same creditor when the checks began.</summary>
+    /// <summary>A validated transfer, with the payment to the same creditor that was the latest when validation began.</summary>
     internal sealed record Prepared(TokenTransfer Transfer, TokenTransfer? LastPayment, bool IsManual);
 
     private sealed record Rejected(TransferOrder Order, Refusal Refusal);

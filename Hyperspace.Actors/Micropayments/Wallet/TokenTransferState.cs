@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Wallet;
 
-/// <summary>A transfer from this peer's wallet, as an EIP-3009 authorization. The record is also the event that is persisted for each status.</summary>
+/// <summary>A transfer from this peer's wallet, as an EIP-3009 authorization. This record is also the event that is persisted on each status change.</summary>
 /// <param name="Order">The owner's instruction.</param>
 /// <param name="Token">The token's address (<c>0x…</c>).</param>
 /// <param name="Currency">The token's currency.</param>
@@ -57,9 +57,14 @@ internal sealed record TokenTransferState(ImmutableList<TokenTransfer> Transfers
     /// <summary>Returns the latest debt payment to a creditor, or null if there is none.</summary>
     public TokenTransfer? FindLastPayment(string? creditor) => creditor is null ? null : Transfers.FindLast(transfer => transfer.Order.Creditor == creditor);
 
-    /// <summary>Returns null if an order starts a new transfer. Otherwise returns the reply: the view of the same transfer, or a refusal.</summary>
+    /// <summary>
+    /// Decides whether an order starts a new transfer, and returns null if it does. Otherwise returns the reply: the existing transfer's view, or a
+    /// refusal.
+    /// </summary>
     /// <param name="order">The order.</param>
-    /// <param name="lastPayment">The result of <see cref="FindLastPayment"/> before the debt was read. A later payment makes that debt out of date.</param>
+    /// <param name="lastPayment">
+    /// The result of <see cref="FindLastPayment"/> from before the debt was read. If a newer payment exists, the debt is stale and the order is refused.
+    /// </param>
     /// <param name="isManual">Whether the order comes from the user, who may repeat an interrupted command with a new ID.</param>
     public object? Decide(TransferOrder order, TokenTransfer? lastPayment, bool isManual = true) =>
         order switch

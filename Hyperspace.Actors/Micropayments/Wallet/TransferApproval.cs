@@ -7,8 +7,8 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Wallet;
 
 /// <summary>
-/// Proves that a transfer was ordered by a holder of the wallet key, who could move the funds without the peer. The API token is not enough, because transfers
-/// are exempt from the daily limit. The peer itself never signs an approval.
+/// Proves that the holder of the wallet key ordered a transfer. That holder could move the funds without the peer anyway. The API token is not enough,
+/// because transfers are exempt from the daily limit. The peer itself never signs an approval.
 /// </summary>
 public static class TransferApproval
 {

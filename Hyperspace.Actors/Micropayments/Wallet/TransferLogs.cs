@@ -52,7 +52,9 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
         throw new IOException("The token reports the transfer as executed, but the node has no log of it. Check rpcUrl in chains.json.");
     }
 
-    /// <summary>Returns a transaction's transfers to an address with a nonce. Nonces are per sender, so there can be several.</summary>
+    /// <summary>
+    /// Returns the transfers in a transaction that have the given nonce and recipient. There can be several, because nonces are unique only per sender.
+    /// </summary>
     public async Task<List<ExecutedTransfer>> ReadAsync(byte[] transaction, byte[] nonce, ReadOnlyMemory<byte> to, CancellationToken cancellationToken)
     {
         var receipt = await node.InvokeAsync("eth_getTransactionReceipt", cancellationToken, Hex.Encode(transaction));

@@ -15,10 +15,10 @@ internal sealed record ChannelWatchPolicy
     /// <summary>The maximum interval between reads of one channel.</summary>
     public TimeSpan MaxPollInterval { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The claimable total of all channels in one escrow at which the payee claims it, in micro-units.</summary>
+    /// <summary>The total of unclaimed earnings across an escrow's channels that triggers a claim, in micro-units.</summary>
     public ulong SettleThresholdMicro { get; init; } = 1_000_000;
 
-    /// <summary>The minimum age of the earnings in a threshold claim, so that a burst of calls is claimed once.</summary>
+    /// <summary>The minimum age of earnings before the threshold triggers a claim, so that a burst of calls results in a single claim.</summary>
     public TimeSpan MinClaimAge { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>The time without a payment after which the payee closes a channel and refunds the rest of its deposit.</summary>
@@ -34,14 +34,16 @@ internal sealed record ChannelWatchPolicy
         : channel is { WithdrawableAt: > 0, UnclaimedMicro: > 0 } ? Interval
         : TimeSpan.FromTicks(Math.Max(Interval.Ticks, Math.Min(MaxPollInterval.Ticks, (long)channel.WithdrawDelaySeconds * TimeSpan.TicksPerMillisecond)));
 
-    /// <summary>Returns whether a channel's escrow must be polled. An x402 client reports its next deposit, so an empty, idle channel needs no reads.</summary>
+    /// <summary>
+    /// Returns whether a channel's escrow must be polled. An x402 client's empty, idle channel is not polled, because the client reports its next deposit.
+    /// </summary>
     public bool NeedsRead(ChannelEarnings channel, ulong now) =>
         channel is { OnChain: true, Phase: not ChannelPhase.Closed }
         && !(channel is { IsReusable: true, HeldMicro: 0, Phase: ChannelPhase.Open } && IsIdle(channel, now));
 
     /// <summary>
-    /// Returns whether to close a channel, which claims its earnings and refunds the rest. Repeating the close has no effect on a closing channel, and restarts
-    /// a close that failed.
+    /// Returns whether to close a channel. Closing claims the earnings and refunds the rest. A repeated close has no effect if the close is in progress,
+    /// and restarts it if it failed.
     /// </summary>
     public bool ShouldClose(ChannelEarnings channel, ulong now) =>
         channel switch

@@ -76,7 +76,9 @@ internal sealed class ChannelWatcher(
         }
     }
 
-    /// <summary>Fetches a channel's earnings from its actor. A channel that needs an escrow read stays due until it has been checked.</summary>
+    /// <summary>
+    /// Fetches a channel's earnings from its actor. If the channel needs an escrow read, its next check is not rescheduled until that read is done.
+    /// </summary>
     private async Task<ChannelEarnings?> UpdateAsync(ChannelId id, bool isChecked = false)
     {
         if ((await AskAsync<ChannelEarnings>(new EarningsCommands.Get(id))).Value is not { } earnings)

@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.X402;
 
-/// <summary>An x402 <c>batch-settlement</c> payment: a voucher, a voucher with a deposit, or a refund request. Parsing verifies no signature.</summary>
+/// <summary>An x402 <c>batch-settlement</c> payment: a voucher, a voucher with a deposit, or a refund request. Parsing does not verify signatures.</summary>
 /// <param name="PriceMicro">The price in the payment option that the client chose.</param>
 /// <param name="Terms">The channel's configuration, without a deposit or currency.</param>
 /// <param name="Voucher">The voucher, with the channel ID that the client specified.</param>

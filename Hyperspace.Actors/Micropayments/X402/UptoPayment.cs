@@ -7,7 +7,7 @@ using static Hyperspace.Actors.Micropayments.Mpp.JsonObjectMembers;
 
 namespace Hyperspace.Actors.Micropayments.X402;
 
-/// <summary>An x402 <c>upto</c> payment, which permits one transfer of at most an amount. Parsing verifies no signature.</summary>
+/// <summary>An x402 <c>upto</c> payment, which permits one transfer up to a maximum amount. Parsing does not verify the signature.</summary>
 /// <param name="Url">The URL of the resource that is paid for, or null if the client omitted it.</param>
 /// <param name="Network">The CAIP-2 identifier of the chain.</param>
 /// <param name="Permit">The signed message.</param>
