@@ -66,7 +66,7 @@ internal readonly ref struct AbiWords(ReadOnlySpan<byte> returnData)
             _ => throw new FormatException("The contract returned a bool that is neither 0 nor 1."),
         };
 
-    /// <summary>Reads the <c>bytes</c> or <c>string</c> value to which a word refers.</summary>
+    /// <summary>Reads the <c>bytes</c> or <c>string</c> value whose offset is in the specified word.</summary>
     public ReadOnlySpan<byte> Bytes(int index)
     {
         var value = Skip(_returnData, UInt64(index));
@@ -74,7 +74,7 @@ internal readonly ref struct AbiWords(ReadOnlySpan<byte> returnData)
         return value[32..^Skip(value[32..], length).Length];
     }
 
-    /// <summary>Returns the items of the array to which a word refers.</summary>
+    /// <summary>Returns the items of the array whose offset is in the specified word.</summary>
     public AbiWords Items(int index) => new(Skip(Skip(_returnData, UInt64(index)), 32));
 
     private static ReadOnlySpan<byte> Skip(ReadOnlySpan<byte> data, ulong count) =>

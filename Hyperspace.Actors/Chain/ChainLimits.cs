@@ -14,10 +14,10 @@ internal static class ChainLimits
 
     /// <summary>
     /// The maximum gas for submitting a payer's authorization, which normally needs less than 200,000. If the payer's account has code (EIP-7702), USDC and
-    /// Permit2 run that code to check the signature, so the payer could otherwise burn any amount of this peer's gas.
+    /// Permit2 run that code to check the signature. Without this limit, the code could burn any amount of this peer's gas.
     /// </summary>
     public const ulong MaxAuthorizationGas = 1_000_000;
 
-    /// <summary>The maximum age of a node's latest block. A node that has stopped following the chain would hide a payer's withdrawal.</summary>
+    /// <summary>The maximum age of a node's latest block. A node that is out of sync would not show a payer's withdrawal.</summary>
     public static readonly TimeSpan MaxHeadAge = TimeSpan.FromMinutes(10);
 }

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Chain;
 /// <param name="HasTokens">Whether the wallet holds at least <see cref="MinDepositMicro"/> of the chain's token.</param>
 public sealed record ChainStatus(string Chain, string? Problem, bool HasGas = true, bool HasTokens = true)
 {
-    /// <summary>The smallest balance from which a peer with default settings opens a channel, in micro-units.</summary>
+    /// <summary>The minimum wallet balance that a peer with default settings needs to open a channel, in micro-units.</summary>
     public const ulong MinDepositMicro = 10_000;
 
     /// <summary>The wallet's balance of the native currency, in wei.</summary>

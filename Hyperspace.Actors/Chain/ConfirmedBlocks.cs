@@ -15,7 +15,7 @@ internal sealed record EvmBlock(ulong Number, ulong Time, string Hash);
 /// </summary>
 /// <param name="chain">The chain's configuration.</param>
 /// <param name="node">The chain's node.</param>
-/// <param name="second">The node that must return the same results, or null.</param>
+/// <param name="second">A second node that must return the same results, or null for none.</param>
 /// <param name="time">The time provider.</param>
 internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNode? second, TimeProvider time)
 {

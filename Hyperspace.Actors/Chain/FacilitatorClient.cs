@@ -49,7 +49,7 @@ internal static class FacilitatorClient
     public static Task<FacilitatorReply> VerifyAsync(Uri url, JsonObject payload, JsonObject requirements, CancellationToken cancellationToken) =>
         PostAsync(url, "verify", "isValid", "invalidReason", payload, requirements, cancellationToken);
 
-    /// <summary>Returns the <c>extra</c> object of a scheme that a facilitator supports on a chain, which may be empty, or an error.</summary>
+    /// <summary>Checks that a facilitator supports a scheme on a chain. Returns the scheme's <c>extra</c> object, which may be empty, or an error.</summary>
     public static async Task<(JsonObject? Extra, string? Error)> GetSupportedAsync(Uri url, string scheme, ulong chainId, CancellationToken cancellationToken)
     {
         var (body, failure) = await SendAsync(url, "supported", null, cancellationToken).ConfigureAwait(false);
@@ -103,7 +103,10 @@ internal static class FacilitatorClient
         );
     }
 
-    /// <summary>Returns the response body if it is a JSON object, and the failure to report if the body is missing or is not the expected answer.</summary>
+    /// <summary>
+    /// Sends a request to a facilitator. Returns the response body, or null if it is not a JSON object. Also returns the failure to report if the body is
+    /// null or unexpected.
+    /// </summary>
     private static async Task<(JsonObject? Body, FacilitatorReply Failure)> SendAsync(Uri url, string path, JsonObject? body, CancellationToken cancellation)
     {
         var target = new UriBuilder(url) { Path = $"{url.AbsolutePath.TrimEnd('/')}/{path}" }.Uri;

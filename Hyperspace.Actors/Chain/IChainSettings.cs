@@ -10,8 +10,8 @@ public interface IChainSettings
     IReadOnlyList<ChainOptions> All { get; }
 
     /// <summary>
-    /// Replaces the settings. Returns CONFLICT and changes nothing if the new settings lack a current chain, token or escrow, because funds and pending
-    /// transactions may depend on them. After an update, publish <see cref="ChainsChanged"/>.
+    /// Replaces the settings. Returns CONFLICT and changes nothing if the update would remove a chain, token or escrow, because funds and pending
+    /// transactions may depend on it. After an update, publish <see cref="ChainsChanged"/>.
     /// </summary>
     Refusal? Update(IReadOnlyList<ChainOptions> chains);
 }

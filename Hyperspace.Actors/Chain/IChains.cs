@@ -28,7 +28,10 @@ internal interface IChainReader
     /// <summary>Returns a channel's state in this project's escrow contract at the newest confirmed block, or null if the channel was never opened.</summary>
     Task<EscrowChannel?> GetChannelAsync(ReadOnlyMemory<byte> escrow, ReadOnlyMemory<byte> channelId, CancellationToken cancellationToken);
 
-    /// <summary>Returns null if a contract reports the EIP-712 domain of an escrow with the specified name, or a message with the difference.</summary>
+    /// <summary>
+    /// Checks that a contract reports an escrow's EIP-712 domain with the specified name. Returns null on success, or a message that describes the
+    /// mismatch.
+    /// </summary>
     Task<string?> CheckEscrowAsync(ReadOnlyMemory<byte> escrow, string domainName, CancellationToken cancellationToken);
 }
 
@@ -58,7 +61,7 @@ internal sealed record EscrowChannel(
     /// <summary>The number of refunds so far. Only the batch domain counts them.</summary>
     public ulong RefundNonce { get; init; }
 
-    /// <summary>The amount that all of the receiver's channels have claimed and that is not yet transferred to the receiver. Batch domain only.</summary>
+    /// <summary>The total that was claimed across the receiver's channels but not yet transferred to the receiver. Batch domain only.</summary>
     public UInt128 AwaitingPayout { get; init; }
 
     /// <summary>The number of the block at which the state was read.</summary>

@@ -20,11 +20,13 @@ internal static class Permit2Calls
             Bytes(signature)
         );
 
-    /// <summary>Encodes the Permit2 call that returns a word of used nonces. The nonce's last byte is its bit position in that word.</summary>
+    /// <summary>
+    /// Encodes the Permit2 call that returns the 256-bit word of the used-nonce bitmap for a nonce. The nonce's last byte is its bit position in that word.
+    /// </summary>
     public static byte[] NonceBitmap(ReadOnlySpan<byte> owner, ReadOnlySpan<byte> nonce) =>
         Call("nonceBitmap(address,uint256)", Fixed(owner), Fixed([0, .. nonce[..^1]]));
 
-    /// <summary>Returns whether a chain has both contracts, with the expected EIP-712 domain and witness type.</summary>
+    /// <summary>Returns whether Permit2 and the <c>upto</c> proxy are deployed on a chain, with the expected EIP-712 domain and witness type.</summary>
     /// <exception cref="IOException">The chain cannot be queried.</exception>
     public static async Task<bool> AreDeployedAsync(IEvmNode node, ulong chainId, CancellationToken cancellationToken)
     {

@@ -12,7 +12,9 @@ public static class Recipients
         EvmAddress.TryParse("0x4020806089470a89826cB9fB1f4059150b550004")!,
     ];
 
-    /// <summary>Returns the reason that an address must not receive tokens, as a predicate such as "is the zero address", or null if there is none.</summary>
+    /// <summary>
+    /// Returns the reason that an address must not receive tokens, or null if there is none. The reason is a phrase such as "is the zero address".
+    /// </summary>
     public static string? Validate(ChainOptions chain, ReadOnlyMemory<byte> address)
     {
         ArgumentNullException.ThrowIfNull(chain);
