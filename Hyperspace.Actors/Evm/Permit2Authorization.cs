@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Evm;
 /// <param name="Transfer">The owner, the recipient, the maximum amount, the validity period and the nonce.</param>
 /// <param name="Token">The token contract.</param>
 /// <param name="Spender">The contract that may use the permit. Only <see cref="UptoProxy"/> enforces the recipient and the settler.</param>
-/// <param name="Settler">The only account that can submit the permit, and that chooses the amount. x402 calls it the facilitator.</param>
+/// <param name="Settler">The only account that can submit the permit. This account also chooses the amount. x402 calls it the facilitator.</param>
 internal sealed record Permit2Authorization(
     TransferAuthorization Transfer,
     ReadOnlyMemory<byte> Token,
