@@ -6,7 +6,7 @@ public readonly record struct HybridTime(ulong WallMs, uint Counter) : IComparab
     /// <summary>The value of <see cref="SignedEnvelope.MaxClockSkew"/> in milliseconds.</summary>
     public static ulong MaxSkewMs => (ulong)SignedEnvelope.MaxClockSkew.TotalMilliseconds;
 
-    /// <summary>Returns whether this timestamp is so far ahead of a time that other peers reject a record with it.</summary>
+    /// <summary>Returns whether this timestamp is so far in the future that other peers would reject a record that carries it.</summary>
     public bool IsInFuture(DateTimeOffset now) => WallMs > (ulong)now.ToUnixTimeMilliseconds() + MaxSkewMs;
 
     /// <summary>
@@ -20,9 +20,8 @@ public readonly record struct HybridTime(ulong WallMs, uint Counter) : IComparab
 }
 
 /// <summary>
-/// A hybrid logical clock that generates strictly increasing timestamps, unless the wall clock is set back by more than
-/// <see cref="SignedEnvelope.MaxClockSkew"/>. It then starts again from the wall clock, because other peers would reject every later timestamp. This type is
-/// thread-safe.
+/// A hybrid logical clock that generates strictly increasing timestamps. As an exception, the clock resets to the wall clock if that is set back by more
+/// than <see cref="SignedEnvelope.MaxClockSkew"/>. Other peers would otherwise reject its timestamps as too far in the future. This type is thread-safe.
 /// </summary>
 /// <param name="time">The wall clock.</param>
 /// <param name="after">A lower bound. Timestamps are greater than this value, even if the wall clock is slightly behind it.</param>

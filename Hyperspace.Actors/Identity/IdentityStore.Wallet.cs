@@ -60,8 +60,8 @@ public static partial class IdentityStore
         ReadBoundAddress(dataDirectory) ?? (File.Exists(Path.Combine(dataDirectory, WalletFile)) ? LoadWallet(dataDirectory, null).Address.ToArray() : null);
 
     /// <summary>
-    /// Stores a wallet key atomically. A key for another address is first copied to a backup file, because it may hold funds. The caller must ensure that no
-    /// peer uses the replaced key.
+    /// Stores a wallet key atomically. An existing key for a different address is backed up first, because that wallet may hold funds. The caller must
+    /// ensure that no peer uses the replaced key.
     /// </summary>
     /// <param name="dataDirectory">The peer's data directory.</param>
     /// <param name="wallet">The key to store.</param>
@@ -108,7 +108,7 @@ public static partial class IdentityStore
             ? identity
             : throw new IdentityStoreException(LockedWallet.PasswordRequired);
 
-    /// <summary>Decrypts the wallet key, and returns the options with which a peer can use it.</summary>
+    /// <summary>Decrypts the wallet key, and returns peer options that include the unlocked wallet.</summary>
     /// <exception cref="IdentityStoreException">The password is wrong, or the files are unusable.</exception>
     public static PeerOptions Unlock(PeerOptions options, string password, TimeProvider time)
     {
@@ -137,7 +137,7 @@ public static partial class IdentityStore
         }
     }
 
-    /// <summary>Copies the key file and returns the copy's path, unless the file holds the given wallet's key.</summary>
+    /// <summary>Backs up the key file and returns the backup's path. Returns null if the file already holds the given wallet's key.</summary>
     private static string? BackUpOtherKey(string dataDirectory, Secp256k1Wallet wallet)
     {
         var content = Read(Path.Combine(dataDirectory, WalletFile));

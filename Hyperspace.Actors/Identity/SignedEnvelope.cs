@@ -37,7 +37,9 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     /// <summary>The peers that may receive the record. The audience is signed, and <see cref="Open"/> accepts only public records.</summary>
     public Audience Audience { get; init; } = Audience.Public;
 
-    /// <summary>In a circle, a record replaces the author's older record with the same slot. A record with an empty slot replaces nothing.</summary>
+    /// <summary>
+    /// The key that identifies versions of a circle record. A record replaces the author's older record with the same slot. An empty slot replaces nothing.
+    /// </summary>
     public string Slot { get; init; } = "";
 
     /// <summary>The expiry time in Unix milliseconds, or 0 if the record does not expire.</summary>
