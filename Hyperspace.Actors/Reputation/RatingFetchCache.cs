@@ -2,7 +2,10 @@ using Hyperspace.Actors.Indexing;
 
 namespace Hyperspace.Actors.Reputation;
 
-/// <summary>Decides which index keys to read for ratings, by their last read and the daily budget. This type does no I/O and is not thread-safe.</summary>
+/// <summary>
+/// Decides which index keys to read for ratings, based on when each key was last read and on the daily budget. This type does no I/O and is not
+/// thread-safe.
+/// </summary>
 internal sealed class RatingFetchCache
 {
     // About this many index peers respond to a read, each with the same records.
@@ -18,7 +21,9 @@ internal sealed class RatingFetchCache
     /// <summary>Selects the keys that need a read, and records that their read has started.</summary>
     /// <param name="keys">The keys, most important first.</param>
     /// <param name="maxAge">The time for which a complete read stays valid.</param>
-    /// <param name="isBackground">Whether no request waits for the read. Only such reads use the budget, and back off after a failure.</param>
+    /// <param name="isBackground">
+    /// Whether this is a background read, which no request waits for. Only background reads use the budget and back off after a failure.
+    /// </param>
     /// <param name="now">The current time.</param>
     public IReadOnlyList<IndexKey> Begin(IEnumerable<IndexKey> keys, TimeSpan maxAge, bool isBackground, DateTimeOffset now)
     {
@@ -47,7 +52,7 @@ internal sealed class RatingFetchCache
     /// <summary>Records the end of a read.</summary>
     /// <param name="keys">The keys that were read.</param>
     /// <param name="isComplete">Whether an index peer responded for every key.</param>
-    /// <param name="backgroundBytes">The size of the distinct records of a background read, or 0 for another read.</param>
+    /// <param name="backgroundBytes">The total size of the distinct records that a background read returned, or 0 for other reads.</param>
     /// <param name="now">The current time.</param>
     public void End(IEnumerable<IndexKey> keys, bool isComplete, int backgroundBytes, DateTimeOffset now)
     {

@@ -3,9 +3,12 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// Decides which reputation topics to follow: those of the providers in use, within a daily byte budget. This type does no I/O and is not thread-safe.
+/// Decides which reputation topics to subscribe to. It selects the topics of the providers in use, within a daily byte budget. This type does no I/O and is
+/// not thread-safe.
 /// </summary>
-/// <param name="self">This peer's ID if it follows its own topic, which connects its users to each other. Null otherwise.</param>
+/// <param name="self">
+/// This peer's ID if it subscribes to its own topic, or null otherwise. That subscription connects the peer's customers to each other.
+/// </param>
 internal sealed class RatingSubscriptions(string? self)
 {
     private readonly Dictionary<string, DateTimeOffset> _lastCalls = new(StringComparer.Ordinal);
@@ -38,7 +41,7 @@ internal sealed class RatingSubscriptions(string? self)
         return true;
     }
 
-    /// <summary>Returns the changes of the followed topics since the last update.</summary>
+    /// <summary>Returns the topics to join and to leave since the last update.</summary>
     public (IReadOnlyList<string> Join, IReadOnlyList<string> Leave) Update(DateTimeOffset now)
     {
         if ((now - _dayStart).Duration() >= TimeSpan.FromDays(1))

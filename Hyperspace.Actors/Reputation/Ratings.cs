@@ -42,7 +42,7 @@ public static class Ratings
     /// <summary>The maximum size in bytes of a rating's envelope, including the embedded receipt.</summary>
     public const int MaxBytes = 2048;
 
-    /// <summary>The tool name in the receipt for a tool that is not public. The payer can publish a receipt.</summary>
+    /// <summary>The placeholder that replaces a non-public tool's name in a receipt, because the payer can publish the receipt.</summary>
     public const string HiddenToolName = "-";
 
     private const int MaxReceiptBytes = 1024;
@@ -193,8 +193,8 @@ public static class Ratings
     internal static IndexKey GetAuthorKey(string author) => IndexKey.For("ratings-by", author);
 
     /// <summary>
-    /// Signs the copy of a rating that is stored at its author's key. A payee can issue receipts to any number of free identities and fill its own key, but not
-    /// the keys of its raters.
+    /// Signs a copy of a rating to store under its author's index key. A payee can flood its own key with ratings from fake identities, but cannot flood
+    /// its raters' keys.
     /// </summary>
     internal static SignedEnvelope SealAuthorCopy(PeerIdentity author, SignedEnvelope rating) =>
         SignedEnvelope.Seal(author.Keys, EnvelopeTypes.Rating, rating.Payload, rating.Time, slot: AuthorSlot);

@@ -12,8 +12,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// Publishes this peer's ratings, and fetches the ratings of the providers that it considers or uses. A rater's weight depends only on its published outcomes,
-/// so the ratings of raters are never needed.
+/// Publishes this peer's ratings, and fetches the ratings of providers that this peer considers or uses. Ratings of the raters themselves are never
+/// fetched, because a rater's weight depends only on its published outcomes.
 /// </summary>
 internal sealed partial class ReputationActor
 {
@@ -82,7 +82,9 @@ internal sealed partial class ReputationActor
         }
     }
 
-    /// <summary>Signs and shares a rating. Returns false if it is public and exceeds a publication limit, or if other peers would reject its dates.</summary>
+    /// <summary>
+    /// Signs and publishes a rating. Returns false for a public rating that exceeds a publication limit or has timestamps that other peers would reject.
+    /// </summary>
     private bool TryPublish(VerifiedReceipt receipt, double value, HybridTime time, RatingScope scope)
     {
         if (!receipt.Audience.IsPublic)

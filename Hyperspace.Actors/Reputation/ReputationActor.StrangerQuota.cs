@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// Limits the journal space that strangers can use. Beyond the quota, their evidence is applied without an event, and reaches the disk with the next snapshot.
-/// A crash can lose that evidence.
+/// Limits the journal space that strangers can use. Above the quota, their evidence is applied in memory and is persisted only with the next snapshot. A
+/// crash can lose that evidence.
 /// </summary>
 internal sealed partial class ReputationActor
 {

@@ -15,9 +15,9 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>
-/// The persistent actor that collects evidence about remote peers and uses it to update <see cref="CurrentTrust"/>. There are three kinds of evidence about a
-/// remote peer. The first two are the results of calls to that peer and the ratings that it received. The third is how well the outcomes that it publishes
-/// match local observations. The actor also shares the local peer's ratings of paid calls. There is one instance per process.
+/// The persistent actor that collects evidence about remote peers and uses it to update <see cref="CurrentTrust"/>. The evidence about a peer consists of
+/// call results, received ratings, and how well its published outcomes match local observations. The actor also publishes this peer's ratings of paid
+/// calls. There is one instance per process.
 /// </summary>
 internal sealed partial class ReputationActor : JournaledActor, IWithTimers
 {

@@ -16,8 +16,8 @@ internal static class ReputationLimits
     public const int MaxReceipts = 512;
 
     /// <summary>
-    /// The maximum number of strangers, and of ratings by strangers, in a snapshot or in the events that follow it. Further evidence is held in memory. Peers
-    /// that this peer has called or rated do not count.
+    /// The maximum number of strangers, and of ratings by strangers, that are persisted in a snapshot or in the events after it. Further evidence is held
+    /// only in memory. Strangers that this peer has called or rated are exempt.
     /// </summary>
     public const int MaxStoredStrangerEntries = 256;
 
@@ -30,7 +30,7 @@ internal static class ReputationLimits
     /// <summary>The maximum number of public ratings by agents in 24 hours. Further ratings count only locally.</summary>
     public const int MaxAgentRatingsPerDay = 32;
 
-    /// <summary>The maximum number of payees of which this peer has ratings in the index. Each one costs a daily renewal.</summary>
+    /// <summary>The maximum number of payees for which this peer keeps its ratings in the index. Each payee requires a daily renewal.</summary>
     public const int MaxPublishedPayees = 96;
 
     /// <summary>The part of <see cref="MaxPublishedPayees"/> that automatic ratings can fill.</summary>
@@ -45,7 +45,9 @@ internal static class ReputationLimits
     /// <summary>The number of best-ranked strangers in a search result whose ratings are fetched.</summary>
     public const int MaxFetchedCandidates = 4;
 
-    /// <summary>The number of most trusted authors whose own ratings are fetched when a payee has more ratings than one read returns.</summary>
+    /// <summary>
+    /// The number of most trusted authors whose ratings are fetched by author key. This happens when a payee has more ratings than one read returns.
+    /// </summary>
     public const int MaxFetchedAuthors = 16;
 
     /// <summary>The maximum size of the ratings that one read returns for a payee or an author, in bytes.</summary>
@@ -66,10 +68,10 @@ internal static class ReputationLimits
     /// <summary>The maximum number of providers whose reputation topics this peer follows.</summary>
     public const int MaxFollowedProviders = 8;
 
-    /// <summary>The size of the ratings on one topic after which this peer leaves that topic for the rest of the day, in bytes.</summary>
+    /// <summary>The daily limit on ratings received on one topic, in bytes. At the limit, this peer leaves the topic for the rest of the day.</summary>
     public const int MaxTopicBytesPerDay = 16_000;
 
-    /// <summary>The size of the ratings on all topics after which this peer leaves them for the rest of the day, in bytes.</summary>
+    /// <summary>The daily limit on ratings received on all topics, in bytes. At the limit, this peer leaves the topics for the rest of the day.</summary>
     public const int MaxFollowBytesPerDay = 64_000;
 
     /// <summary>The minimum interval between automatic public ratings of one payee.</summary>
@@ -84,9 +86,9 @@ internal static class ReputationLimits
     /// <summary>The minimum interval before a failed background read is repeated, or before <c>reputation.get</c> reads a key again.</summary>
     public static readonly TimeSpan MinFetchInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>The maximum time that <c>reputation.get</c> waits for one read. It makes at most two.</summary>
+    /// <summary>The maximum time that <c>reputation.get</c> waits for one index read. A request makes at most two reads.</summary>
     public static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(8);
 
-    /// <summary>The time after the last call to a provider for which this peer follows its reputation topic.</summary>
+    /// <summary>How long this peer stays subscribed to a provider's reputation topic after the last call to that provider.</summary>
     public static readonly TimeSpan FollowDuration = TimeSpan.FromHours(1);
 }

@@ -297,9 +297,9 @@ internal sealed class ReputationState
     }
 
     /// <summary>
-    /// Resets the agreement counts of authors that are missing from the latest comparison of published results. To do so, it returns zero counts for every
-    /// author that was previously counted in that kind of comparison. The method is used only when recent results are compared, where a missing author has
-    /// published nothing recently. In other comparisons, a missing author simply has no comparable data now, so its earlier counts remain valid.
+    /// Returns zero agreement counts for every author that was previously counted in one kind of comparison. This resets the authors that are missing from
+    /// the latest comparison. It is used only for comparisons of recent results, where a missing author has published nothing recently. In other
+    /// comparisons, a missing author's earlier counts remain valid.
     /// </summary>
     private IEnumerable<Replay> ResetAuthors(string source) => _peers.Where(p => p.Value.Replays.ContainsKey(source)).Select(p => new Replay(p.Key, 0, 0));
 

@@ -63,9 +63,9 @@ internal static class TrustRules
     public static bool IsVerified(PeerEvidence record) => record.Predictions.Count >= MinEvidence && record.Predictions.For > record.Predictions.Against;
 
     /// <summary>
-    /// Returns how much an unverified author's opinion counts, from 0 to 1. An author becomes verified once its published results have correctly predicted this
-    /// peer's later observations. The return value is 1 while no author is verified, and it falls as more authors are verified. It is 0 once the verified
-    /// authors' combined weight reaches a threshold. That threshold is twice the number of authors required to confirm another author's results.
+    /// Returns the weight of an unverified author's opinion, from 0 to 1. An author is verified once its published results have correctly predicted this
+    /// peer's later observations. The weight is 1 while no author is verified. It falls to 0 as the verified authors' combined weight reaches twice the
+    /// required number of confirmations.
     /// </summary>
     public static double GetUnverifiedWitnessWeight(double verified, int confirmations) => Math.Clamp(1 - (verified / (2 * Math.Max(1, confirmations))), 0, 1);
 
