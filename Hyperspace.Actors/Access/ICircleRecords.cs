@@ -16,8 +16,8 @@ public interface ICircleRecords
     Task<int> PublishAsync(SignedEnvelope record);
 
     /// <summary>
-    /// Delivers the records of all circles to a handler, including this peer's own, in batches and in the order in which they were stored. Delivery is at least
-    /// once: if the handler throws, the batch's records are delivered singly. A record that still fails is retried with backoff, after later records. The
+    /// Delivers the records of all circles, including this peer's own records, to a handler. Records arrive in batches, in storage order, at least once. If
+    /// the handler throws, the batch's records are redelivered one at a time. A record that still fails is retried with backoff, after later records. The
     /// records are verified, and their authors are or were members. The payloads are not validated.
     /// </summary>
     /// <param name="consumer">

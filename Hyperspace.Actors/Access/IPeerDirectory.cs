@@ -50,14 +50,14 @@ public interface IPeerDirectory
     Audience GetDefaultAudience(string? folder = null);
 
     /// <summary>
-    /// Returns whether a peer may receive a task that has no audience: this peer, a member of the folder's default circle or an individually trusted peer. In a
-    /// folder that is set to private, only this peer qualifies.
+    /// Returns whether a peer may receive a task that specifies no audience. This peer, members of the folder's default circle and individually trusted
+    /// peers qualify. In a private folder, only this peer qualifies.
     /// </summary>
     /// <param name="peerId">The worker's peer ID.</param>
     /// <param name="folder">The absolute path of the agent's working directory, or null for the peer-wide default.</param>
     bool IsDefaultWorker(string peerId, string? folder);
 
-    /// <summary>Returns whether the user has set a folder, or its nearest parent with a setting, to private.</summary>
+    /// <summary>Returns whether the user has made a folder private. A folder without a setting inherits that of its nearest configured parent.</summary>
     bool IsPrivateFolder(string? folder) => false;
 }
 

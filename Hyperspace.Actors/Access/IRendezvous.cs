@@ -13,11 +13,13 @@ public interface IRendezvous
     void SetCircleTopics(IReadOnlyList<RendezvousTopic> topics);
 
     /// <summary>
-    /// Tries to connect to a peer at the given addresses and, if they do not work, at the addresses that it announced under a secret. The task does not fail if
-    /// the peer is not found, because the caller's next request reports the cause.
+    /// Tries to connect to a peer at the given addresses. If that fails, looks up the addresses that the peer announced under the secret. The task succeeds
+    /// even if the peer is not found, because the caller's next request reports the error.
     /// </summary>
     Task ConnectAsync(PeerAddresses peer, ReadOnlyMemory<byte> secret);
 
-    /// <summary>Waits a few seconds at most for an address that distant peers can dial. A peer behind NAT gets one shortly after it starts.</summary>
+    /// <summary>
+    /// Waits up to a few seconds until this peer has an address that remote peers can dial. A peer behind NAT gets such an address shortly after it starts.
+    /// </summary>
     Task WaitForAddressAsync();
 }

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Access;
 
 /// <summary>
-/// Erases the text of deleted records from the list of data that has left this peer. The entries remain, with their recipients and times. The methods write to
-/// the disk and never throw. This type is thread-safe.
+/// Erases the text of deleted records from the log of data that has left this peer. The log entries remain, with their recipients and times. The methods
+/// write to disk and never throw. This type is thread-safe.
 /// </summary>
 public interface ISharedListEraser
 {

@@ -2,7 +2,7 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Access;
 
-/// <summary>Normalizes the paths of project folders, so that a folder has the same settings under each of its names.</summary>
+/// <summary>Normalizes the paths of project folders, so that all paths to a folder share the same settings.</summary>
 public static class ProjectFolders
 {
     /// <summary>Resolves the symbolic links in an absolute path. Returns null if the path is relative or invalid. The folder does not have to exist.</summary>

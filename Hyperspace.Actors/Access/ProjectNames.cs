@@ -9,8 +9,8 @@ public static class ProjectNames
     private const int MaxLines = 1_000;
 
     /// <summary>
-    /// Returns the last name in the repository's <c>origin</c> URL in lower case, or the name of its root folder if the URL has none. Returns null if
-    /// the folder is not in a repository or cannot be read.
+    /// Returns the last segment of the repository's <c>origin</c> URL in lowercase, or else the name of the repository's root folder. Returns null if the
+    /// folder is not in a repository or cannot be read.
     /// </summary>
     public static string? Find(string? folder)
     {

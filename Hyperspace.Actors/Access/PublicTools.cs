@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Access;
 
-/// <summary>The tools that their providers advertise to every peer. The ID of any other tool must not be sent to strangers. This type is thread-safe.</summary>
+/// <summary>The set of tools that are advertised to every peer. The IDs of other tools must not be sent to strangers. This type is thread-safe.</summary>
 public sealed class PublicTools
 {
     private volatile Func<string, bool> _contains = _ => false;

@@ -1,6 +1,9 @@
 namespace Hyperspace.Actors.Access;
 
-/// <summary>The default disk quotas for all strangers together. Identities are free, so a quota per identity would limit nothing. The total is 10 MB.</summary>
+/// <summary>
+/// The default disk quotas that all strangers share, 10 MB in total. A quota per identity would be ineffective, because anyone can create identities for
+/// free.
+/// </summary>
 public static class StrangerLimits
 {
     /// <summary>The maximum size of strangers' notes, in bytes.</summary>

@@ -4,7 +4,10 @@ using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Access;
 
-/// <summary>Prepares a stranger's text for a model or a terminal. Marking helps a model, but it is no defense: prefer not to show such text at all.</summary>
+/// <summary>
+/// Sanitizes a stranger's text for a model or a terminal. Marking text as untrusted helps a model but is not a reliable defense, so avoid showing such text
+/// if possible.
+/// </summary>
 public static class UntrustedText
 {
     /// <summary>Removes control and invisible characters, except line feeds and tabs. Other line separators become line feeds.</summary>
