@@ -107,7 +107,10 @@ internal sealed class CirclesActor : JournaledActor
 
     private void Execute(Reply<ICircleEvent[]> decision, Func<object> createReply) => Execute(decision, (IActorRef replyTo) => replyTo.Tell(createReply()));
 
-    /// <summary>Replies only after the connected members know of the change, so that none of them sends a removed member anything afterward.</summary>
+    /// <summary>
+    /// Executes a membership change, and replies only after the connected members have received it. After the reply, none of them sends data to a removed
+    /// member.
+    /// </summary>
     private void ExecuteAndAnnounce(string name, Reply<ICircleEvent[]> decision, Func<object> createReply)
     {
         var circle = _state.FindByName(name);

@@ -15,7 +15,7 @@ internal static class CircleEvents
     /// <summary>Entries were added to a circle's log.</summary>
     public sealed record LogExtended(string CircleId, IReadOnlyList<SignedEnvelope> Entries) : ICircleEvent;
 
-    /// <summary>A circle of which this peer is no longer a member was deleted.</summary>
+    /// <summary>A circle was deleted locally, after this peer's membership ended.</summary>
     public sealed record Forgotten(string CircleId) : ICircleEvent;
 
     /// <summary>This peer left a circle. The log is retained until another member has received it.</summary>

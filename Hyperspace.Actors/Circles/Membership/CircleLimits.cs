@@ -12,7 +12,7 @@ internal static class CircleLimits
     /// <summary>The maximum number of entries in a membership log. The second half is reserved for removals and keys.</summary>
     public const int MaxLogEntries = 2048;
 
-    /// <summary>The maximum number of one author's log entries that are concurrent with each other, unless another member has built on them.</summary>
+    /// <summary>The maximum number of mutually concurrent log entries by one author. Entries that another member's entries descend from are exempt.</summary>
     public const int MaxConcurrentEntries = 8;
 
     /// <summary>The maximum number of new log entries that are evaluated for a sender that is not yet known as a member.</summary>
@@ -36,21 +36,27 @@ internal static class CircleLimits
     /// <summary>The maximum total size of the addresses in a ticket, in bytes. It fits two relay addresses and a few direct ones.</summary>
     public const int MaxTicketAddressBytes = 192;
 
-    /// <summary>The number of earlier circle keys under which a peer looks for members that missed a key rotation.</summary>
+    /// <summary>The number of previous circle keys that a peer uses to find members that missed a key rotation.</summary>
     public const int MaxEarlierKeys = 3;
 
-    /// <summary>The maximum total size of a circle's records, in bytes. Above it, the author with the most data loses the oldest records.</summary>
+    /// <summary>
+    /// The maximum total size of a circle's records, in bytes. Above this limit, the oldest records of the author with the most data are evicted.
+    /// </summary>
     public const long MaxRecordBytes = 512L * 1024 * 1024;
 
     /// <summary>The maximum number of records per circle.</summary>
     public const int MaxRecords = 200_000;
 
-    /// <summary>The interval between syncs with a random member while all members are connected. Pushes carry new records, so this sync only repairs.</summary>
+    /// <summary>
+    /// The interval between syncs with a random member while all members are connected. New records are pushed, so this sync only recovers missed records.
+    /// </summary>
     public static readonly TimeSpan SyncInterval = TimeSpan.FromHours(1);
 
-    /// <summary>The interval between syncs with a random member while some member is not connected. Another member may have received its records.</summary>
+    /// <summary>
+    /// The interval between syncs with a random member while any member is disconnected. The random member may have the disconnected member's records.
+    /// </summary>
     public static readonly TimeSpan PartialSyncInterval = TimeSpan.FromMinutes(10);
 
-    /// <summary>The maximum delay between dials of a member that is not connected. A member that starts dials the other members itself.</summary>
+    /// <summary>The maximum delay between attempts to dial a disconnected member. A member that comes online dials the others itself.</summary>
     public static readonly TimeSpan MaxRedialDelay = TimeSpan.FromMinutes(30);
 }

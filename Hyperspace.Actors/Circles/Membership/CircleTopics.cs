@@ -6,12 +6,12 @@ using Hyperspace.Libp2p.Rendezvous;
 namespace Hyperspace.Actors.Circles.Membership;
 
 /// <summary>
-/// Derives the rendezvous topics of a peer's circles. A member announces itself only under the current key, so a removed member cannot follow its addresses.
-/// It also looks under a few earlier keys, where it finds the members that were offline during a key rotation.
+/// Derives the rendezvous topics of a peer's circles. A member announces itself only under the current key, so a removed member cannot track its addresses.
+/// A member also searches under a few earlier keys, to find members that were offline during a key rotation.
 /// </summary>
 internal static class CircleTopics
 {
-    /// <summary>Returns the topics, those of current keys first.</summary>
+    /// <summary>Returns the rendezvous topics, starting with the topics of the current keys.</summary>
     public static IReadOnlyList<RendezvousTopic> Create(CirclesState state, DateTimeOffset now)
     {
         var topics = new List<RendezvousTopic>();

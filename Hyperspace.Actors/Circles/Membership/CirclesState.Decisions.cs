@@ -67,7 +67,9 @@ internal sealed partial record CirclesState
     /// <summary>Returns the circle to which a ticket admits, or null if the ticket is unknown.</summary>
     public LocalCircle? FindByTicket(string ticketId) => IssuedTickets.TryGetValue(ticketId, out var issued) ? Find(issued.Ticket.CircleId) : null;
 
-    /// <summary>Decides whether to admit the holder of a ticket. A member that retries after a lost reply is admitted without events.</summary>
+    /// <summary>
+    /// Decides whether to admit the holder of a ticket. If an existing member retries after a lost reply, the request succeeds with no events.
+    /// </summary>
     public Reply<ICircleEvent[]> Admit(string ticketId, string peerId, MemberProfile profile, DateTimeOffset now, EntrySigner signer)
     {
         static Refusal Rejected(string reason) => new(ErrorCodes.OperationDenied, $"{reason} Ask an admin of the circle for a new ticket.");
@@ -119,7 +121,7 @@ internal sealed partial record CirclesState
         return CheckCapacity() is { } full ? full : Events(new CircleEvents.Joined(name, [.. log.Entries]));
     }
 
-    /// <summary>Decides which entries from another peer to add. Rotates the key if the merged log has none.</summary>
+    /// <summary>Decides which log entries from another peer to add. Rotates the circle key if the merged log has no valid key.</summary>
     public ICircleEvent[] Merge(string circleId, string sender, IReadOnlyList<SignedEnvelope> entries, EntrySigner signer)
     {
         if (Find(circleId) is not { HasLeft: false } circle)
@@ -193,7 +195,7 @@ internal sealed partial record CirclesState
             ? new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {CircleLimits.MaxSettings} trusted and blocked peers. Reset one first.")
         : Events(new CircleEvents.RelationSet(set.PeerId, set.Relation));
 
-    /// <summary>Returns a circle by its local name, or null. A circle that this peer has left has no name.</summary>
+    /// <summary>Returns the circle with the given local name, or null. Circles that this peer has left are ignored.</summary>
     public LocalCircle? FindByName(string name) => Circles.Find(circle => !circle.HasLeft && circle.Name == name);
 
     /// <summary>Returns the refusal for an unknown circle name.</summary>

@@ -14,7 +14,7 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
     /// <summary>Whether this peer includes tool results in the runs that it shares with the circle.</summary>
     public bool SharesResults { get; init; }
 
-    /// <summary>Whether this peer has left and still has to deliver that entry to a member.</summary>
+    /// <summary>Whether this peer has left the circle but has not yet delivered the log entry for its departure to a member.</summary>
     public bool HasLeft { get; init; }
 }
 

@@ -47,7 +47,7 @@ internal sealed class MembershipLog
     /// <summary>The current members, in the order in which this log received their admissions.</summary>
     public IReadOnlyList<AdmittedPeer> Members => Current.Members;
 
-    /// <summary>The current key, or null if a member must rotate the key because no key was created after all removals.</summary>
+    /// <summary>The current circle key, or null if no key is newer than all removals. In that case, a member must rotate the key.</summary>
     public byte[]? Key => Current.Key;
 
     /// <summary>The keys other than <see cref="Key"/>, newest first.</summary>
@@ -61,7 +61,7 @@ internal sealed class MembershipLog
     /// <summary>The time at which an admin turned on the review of lessons, in Unix milliseconds, or null if review is off.</summary>
     public ulong? ReviewSinceMs => Current.GetReviewStart();
 
-    /// <summary>The peer IDs of the admins, and of the former admins that are no longer members.</summary>
+    /// <summary>The peer IDs of the lesson reviewers: the current admins, and former admins that are no longer members.</summary>
     public IReadOnlyList<string> Reviewers => Current.GetReviewers();
 
     /// <summary>The number of members that were removed by another peer.</summary>
@@ -128,7 +128,7 @@ internal sealed class MembershipLog
         return merged.FindMember(sender) is null ? this : merged;
     }
 
-    /// <summary>Returns the entries that a peer may read. A former member may read the history up to its removal, which contains no later key.</summary>
+    /// <summary>Returns the entries that a peer may read. A former member may read only the entries up to its removal, so it learns no later key.</summary>
     public IEnumerable<SignedEnvelope> GetEntriesFor(string peerId) =>
         FindMember(peerId) is not null ? Entries
         : Current.FindRemovalOf(peerId) is { } removal ? _nodes.Where(node => node == removal || removal.Follows(node)).Select(node => node.Envelope)

@@ -15,7 +15,7 @@ internal static class Tickets
     private const string Prefix = "hscircle1";
     private const int ChecksumBytes = 4;
 
-    /// <summary>Selects the addresses for a ticket, so that it covers every route to the inviter and stays short.</summary>
+    /// <summary>Selects the addresses for a ticket. The selection covers every route to the inviter while keeping the ticket short.</summary>
     public static IEnumerable<ByteString> SelectAddresses(IEnumerable<Multiaddr> addresses)
     {
         // On another machine, a loopback address leads to the wrong peer. A peer on this machine can use the listener's other addresses.

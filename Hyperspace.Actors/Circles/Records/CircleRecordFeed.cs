@@ -61,7 +61,7 @@ internal sealed partial class CircleRecordFeed(
         _signal.Writer.TryComplete();
     }
 
-    /// <summary>Returns false if anything must be retried.</summary>
+    /// <summary>Delivers the pending records. Returns false if any delivery must be retried.</summary>
     private async Task<bool> TryDeliverAllAsync(bool retriesFailed)
     {
         try

@@ -46,7 +46,9 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
     /// <summary>Stores records in one transaction. A record is dropped if its slot holds a later record.</summary>
     /// <param name="circleId">The circle.</param>
     /// <param name="records">The records.</param>
-    /// <param name="isJustSigned">Whether this peer has just signed the records. They then also replace versions dated in the future.</param>
+    /// <param name="isJustSigned">
+    /// Whether this peer has just signed the records. If true, the records also replace versions that are dated in the future.
+    /// </param>
     /// <returns>Whether any record was new.</returns>
     public bool Put(string circleId, IReadOnlyList<SignedEnvelope> records, bool isJustSigned = false)
     {
@@ -88,7 +90,7 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
         }
     }
 
-    /// <summary>Returns the IDs that must not be fetched: the stored records, and records that were recently dropped.</summary>
+    /// <summary>Returns the IDs of the records that must not be fetched, because they are stored or were recently dropped.</summary>
     public IdSet GetKnownIds(string circleId)
     {
         lock (_gate)

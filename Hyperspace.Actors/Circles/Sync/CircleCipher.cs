@@ -8,8 +8,8 @@ using NSec.Cryptography;
 namespace Hyperspace.Actors.Circles.Sync;
 
 /// <summary>
-/// Encrypts a circle's messages with XChaCha20-Poly1305. The topic name and the encryption key are derived from the circle key with HKDF-SHA256 (RFC 5869). A
-/// member can therefore read a message only if it knows of the same removals as the sender.
+/// Encrypts a circle's messages with XChaCha20-Poly1305. The topic name and the encryption key are derived from the circle key with HKDF-SHA256 (RFC 5869).
+/// The circle key changes after each removal, so a member can read a message only if it has seen the same removals as the sender.
 /// </summary>
 internal sealed class CircleCipher
 {

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Circles.Sync;
 
-/// <summary>The messages through which other peers' requests and replies reach the circles actor. Each can also be answered with a refusal.</summary>
+/// <summary>The messages that pass other peers' requests and replies to the circles actor. The actor can reply to any of them with a refusal.</summary>
 internal static class CircleMessages
 {
     /// <summary>Admits the holder of a ticket. Replies with <see cref="Done"/>.</summary>
@@ -15,7 +15,7 @@ internal static class CircleMessages
     /// <summary>Merges log entries from another peer. Replies with <see cref="Done"/>.</summary>
     public sealed record Merge(string CircleId, string Sender, IReadOnlyList<SignedEnvelope> Entries);
 
-    /// <summary>Deletes a circle that this peer left, after a member has received the news. Replies with <see cref="Done"/>.</summary>
+    /// <summary>Deletes a circle that this peer left, once a member has received the log entry for the departure. Replies with <see cref="Done"/>.</summary>
     public sealed record Forget(string CircleId);
 
     /// <summary>Confirms that any resulting events were persisted.</summary>

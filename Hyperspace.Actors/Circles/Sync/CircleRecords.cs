@@ -44,7 +44,9 @@ internal sealed partial class CircleRecords(
     /// <summary>Raised when a connected member did not confirm a record, with the circle's ID and the member.</summary>
     public event Action<string, PeerId>? PushFailed;
 
-    /// <summary>Raised with the circle ID and the member when a pull over a limited circuit fetched records, so that more may remain.</summary>
+    /// <summary>
+    /// Raised when a pull over a limited relay connection fetched records and more may remain. The arguments are the circle's ID and the member.
+    /// </summary>
     public event Action<string, PeerId>? PortionPulled;
 
     /// <summary>Registers the RPC handlers.</summary>
