@@ -7,11 +7,11 @@ internal static class DueTimes
     private static readonly TimeSpan Margin = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Returns whether a due time has been reached. A due time that is further away than the longest delay also counts, because the clock was ahead when it
-    /// was set.
+    /// Returns whether a due time has been reached. Also returns true if the due time is more than the maximum delay away, which means that the clock has
+    /// since been set back.
     /// </summary>
     public static bool HasReached(this DateTimeOffset now, DateTimeOffset dueAt, TimeSpan maxDelay) => now >= dueAt || dueAt - now - Margin > maxDelay;
 
-    /// <summary>Returns a time on the monotonic clock, which is never set. It is comparable only with other results of this method.</summary>
+    /// <summary>Returns the time on the monotonic clock, which is never adjusted. The value is comparable only with other results of this method.</summary>
     public static DateTimeOffset GetMonotonicNow(this TimeProvider time) => DateTimeOffset.MinValue + time.GetElapsedTime(0);
 }

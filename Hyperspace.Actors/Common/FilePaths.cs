@@ -17,7 +17,7 @@ internal static class FilePaths
         return steps;
     }
 
-    /// <summary>Returns whether a path is a folder itself or lies below it. Links are not resolved.</summary>
+    /// <summary>Returns whether a path is the given folder or is inside it. Links are not resolved.</summary>
     public static bool IsInside(string folder, string path) =>
         Path.GetRelativePath(folder, path) is var relative
         && relative != ".."

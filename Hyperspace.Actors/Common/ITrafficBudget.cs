@@ -4,8 +4,8 @@ namespace Hyperspace.Actors.Common;
 public interface ITrafficBudget
 {
     /// <summary>
-    /// Whether the budget is spent. Check it before a pull that no local request is waiting for, and skip that pull. Never check it for a search, a call, a
-    /// payment, a publication of this peer's own records, or a circle's sync.
+    /// Whether the budget is spent. If true, skip background pulls, which no local request is waiting for. The budget never applies to searches, calls,
+    /// payments, circle syncs, or publishing this peer's own records.
     /// </summary>
     bool IsExhausted { get; }
 }

@@ -1,16 +1,16 @@
 namespace Hyperspace.Actors.Common;
 
 /// <summary>
-/// A wall clock that follows a very large step of the system clock only after the step has lasted for a while. A clock that is a year ahead for seconds would
-/// otherwise expire notes, start retention and date signed records in the future, none of which can be undone. This type is thread-safe.
+/// A wall clock that ignores a very large jump of the system clock until the jump has lasted for a while. If the system clock were briefly a year ahead,
+/// the peer would otherwise expire notes, run retention and sign records with future dates. None of that can be undone. This type is thread-safe.
 /// </summary>
 /// <param name="system">The system clock.</param>
 public sealed class SteadyClock(TimeProvider system) : TimeProvider
 {
-    /// <summary>The smallest step that is held back. Smaller steps are followed immediately, because waking from sleep looks the same.</summary>
+    /// <summary>The smallest clock jump that is delayed. Smaller jumps apply immediately, because they are indistinguishable from waking from sleep.</summary>
     public static readonly TimeSpan MinHeldStep = TimeSpan.FromDays(14);
 
-    /// <summary>The time for which a step is held back.</summary>
+    /// <summary>The time for which a large clock jump is ignored.</summary>
     public static readonly TimeSpan HoldTime = TimeSpan.FromMinutes(2);
 
     private readonly Lock _gate = new();
