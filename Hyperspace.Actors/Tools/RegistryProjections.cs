@@ -47,7 +47,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateRea
         publisher?.Tell(new PublisherCommands.Publish());
     }
 
-    /// <summary>Sends a command's reply after the neighbors have the changed tools, so that a search that follows the command finds them.</summary>
+    /// <summary>Sends a command's reply after the neighbors have received the changed tools, so that the neighbors' next search finds those tools.</summary>
     public void ReplyWhenDelivered(IActorRef replyTo, object reply)
     {
         if (publisher is null)

@@ -218,7 +218,10 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         bool IsStale() => task.IsRepeatingQuestion && task.CanIdentifyQuestion;
     }
 
-    /// <summary>Adds the messages of an agent that replies in status updates. Reads the task's history unless the stream delivered the messages.</summary>
+    /// <summary>
+    /// Attaches the agent's status messages to the response, because some agents put their reply there. Uses the streamed messages if there are any, and
+    /// otherwise the task's history.
+    /// </summary>
     private static async Task<A2aAgentResponse> AddEarlierMessagesAsync(
         A2aClient client,
         A2aAgentResponse response,

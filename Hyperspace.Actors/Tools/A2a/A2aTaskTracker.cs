@@ -3,7 +3,9 @@ using Hyperspace.Actors.Tools.Common;
 
 namespace Hyperspace.Actors.Tools.A2a;
 
-/// <summary>Follows an agent's task during one call. Assembles the streamed artifacts, and recognizes a question that the call has already answered.</summary>
+/// <summary>
+/// Tracks an agent's task during one call. Assembles the streamed artifacts, and detects when the agent repeats a question that was already answered.
+/// </summary>
 internal sealed class A2aTaskTracker
 {
     private readonly OrderedDictionary<string, List<JsonElement>> _artifacts = [];
@@ -18,7 +20,7 @@ internal sealed class A2aTaskTracker
     /// </summary>
     public bool IsRepeatingQuestion { get; private set; }
 
-    /// <summary>Whether a new question would differ from the answered question even if its text were the same.</summary>
+    /// <summary>Whether the answered question has a timestamp or message id, which distinguishes it from a new question with the same text.</summary>
     public bool CanIdentifyQuestion =>
         (_questionStatus.GetStringOrNull("timestamp") ?? _questionStatus.GetPropertyOrDefault("message").GetStringOrNull("messageId")) is { Length: > 0 };
 
@@ -60,8 +62,8 @@ internal sealed class A2aTaskTracker
     }
 
     /// <summary>
-    /// Returns the whole task if the stream delivered its artifacts and its final status. Otherwise, returns the given response. The stream is preferred to the
-    /// agent's task store, which may not retain the chunks.
+    /// Returns the task assembled from the streamed artifacts and final status, or the given response if the stream did not deliver both. The stream is
+    /// preferred to polling, because the agent may not store the artifact chunks.
     /// </summary>
     public A2aAgentResponse Assemble(A2aAgentResponse last) =>
         _hasArtifactUpdates && last is { IsFinal: true, IsMessage: false, Error: null }

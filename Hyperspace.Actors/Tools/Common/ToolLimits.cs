@@ -55,8 +55,8 @@ internal static class ToolLimits
     public const int MaxFreeRuns = 256;
 
     /// <summary>
-    /// The size, in bytes, up to which a result is charged even if a relay cannot carry it. A caller could otherwise run a relay with a tiny limit, and get the
-    /// side effects of any tool refunded.
+    /// The maximum size of a result that is charged even if a relay cannot deliver it, in bytes. Without this rule, a caller could connect through a relay
+    /// with a tiny limit, run any tool for its side effects, and get a refund.
     /// </summary>
     public const int MaxUnrefundedResultBytes = 64 * 1024;
 

@@ -28,8 +28,8 @@ internal sealed record CapabilityCache(int Capacity, Func<PeerId, bool> IsTruste
     public CachedCapabilities? Find(PeerId peer) => _peers.GetValueOrDefault(peer);
 
     /// <summary>
-    /// Returns a cache that includes the given verified record. The record is ignored if its sequence number is lower than that of the cached record. If the
-    /// numbers are equal, the later lifetime is retained.
+    /// Returns a cache that includes the given verified record. The record is ignored if the cached record has a higher sequence number. If the same record
+    /// is already cached, the later of the two expiry times is kept.
     /// </summary>
     public CapabilityCache AddOrUpdate(PeerCapabilities record, DateTimeOffset now)
     {

@@ -10,14 +10,17 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>A provider's verified statement that it is online, and which of its records is current.</summary>
+/// <summary>A provider's verified heartbeat, which shows that the provider is online and identifies its current capability record.</summary>
 /// <param name="Peer">The provider.</param>
 /// <param name="Sequence">The sequence number of the current record.</param>
 /// <param name="RecordId">The envelope ID of the current record.</param>
 /// <param name="LiveUntil">The time until which the provider counts as online.</param>
 internal sealed record ProviderDigest(PeerId Peer, ulong Sequence, string RecordId, DateTimeOffset LiveUntil)
 {
-    /// <summary>Returns the record with this digest's lifetime if the digest renews it, and otherwise the unchanged record.</summary>
+    /// <summary>
+    /// Returns the record with its <c>LiveUntil</c> extended to that of this digest. The record is unchanged if the digest refers to another record or
+    /// expires no later.
+    /// </summary>
     public PeerCapabilities Renew(PeerCapabilities record) =>
         record.Peer == Peer && record.Id == RecordId && LiveUntil > record.LiveUntil ? record with { LiveUntil = LiveUntil } : record;
 }
@@ -30,10 +33,10 @@ internal static class CapabilityDigests
 
     private const string CircleSlot = "capabilities-digest";
 
-    /// <summary>The topics <c>hyperspace/capabilities/{peerId}</c>, which carry only the digests of that peer.</summary>
+    /// <summary>The gossip topics <c>hyperspace/capabilities/{peerId}</c>. Each topic carries only the digests of the peer that it names.</summary>
     public static RecordTopic<ProviderDigest> Topic { get; } = new(ReadGossip);
 
-    /// <summary>Signs a digest of one of this peer's records, for the same audience.</summary>
+    /// <summary>Signs a digest of one of this peer's records. The digest has the same audience as the record.</summary>
     public static SignedEnvelope Seal(KeyPair author, SignedEnvelope record, ulong sequence, HybridTime time) =>
         SignedEnvelope.Seal(
             author,

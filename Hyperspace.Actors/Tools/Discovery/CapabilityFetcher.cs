@@ -52,14 +52,17 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
         }
     }
 
-    /// <summary>Reads one provider's record from the index. Returns null if the index has none, or shows no sign that the provider is online.</summary>
+    /// <summary>
+    /// Reads one provider's record from the index. Returns null if the index has no record or no evidence that the provider is online. Circle members are
+    /// never looked up, so the result for them is null.
+    /// </summary>
     public async Task<PeerCapabilities?> ReadIndexAsync(PeerId provider) =>
         // A key would disclose a circle's member to strangers, and the circle already distributes its members' addresses.
         peer.Directory.GetRelation(provider.ToString()) == PeerRelation.Member
             ? null
             : (await ReadIndexAsync([ProviderIndex.GetKey(provider)]).ConfigureAwait(false)).Items.FirstOrDefault(record => record.Peer == provider);
 
-    /// <summary>Reads the records under some provider keys from the index, and returns those of providers that are online.</summary>
+    /// <summary>Reads the records for the given provider keys from the index. Returns only the records of providers that are online.</summary>
     /// <remarks>The record of a single key is stored as soon as it arrives. Several records are stored together, so that a search ranks all of them.</remarks>
     public async Task<IndexResult<PeerCapabilities>> ReadIndexAsync(IReadOnlyList<IndexKey> keys)
     {

@@ -8,7 +8,10 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
-/// <summary>Keeps the cached records of neighbors and of providers in use current, as a <see cref="FollowList"/> decides. This type is thread-safe.</summary>
+/// <summary>
+/// Keeps the cached records of neighbors and recently used providers up to date. A <see cref="FollowList"/> selects the peers to follow. This type is
+/// thread-safe.
+/// </summary>
 internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore store, CapabilityFetcher fetcher, ITrafficBudget traffic) : ISwitchObserver
 {
     private readonly Lock _gate = new();
@@ -79,7 +82,7 @@ internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore stor
         RecentProvidersChanged?.Invoke();
     }
 
-    /// <summary>Fetches the record that a digest announces, if this peer follows its author.</summary>
+    /// <summary>Fetches the record that a digest announces, if this peer follows the digest's author.</summary>
     public void OnDigest(ProviderDigest digest)
     {
         if (store.Find(digest.Peer)?.Record.Sequence >= digest.Sequence)
@@ -110,7 +113,7 @@ internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore stor
         Update(list => list.Expire(limited, peer.Time.GetUtcNow()));
     }
 
-    /// <summary>Serves <c>capabilities.changed</c>. The response follows the fetch of the new record.</summary>
+    /// <summary>Serves <c>capabilities.changed</c>. Responds only after the caller's new record has been fetched.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeChangedAsync(RpcCall call)
     {
         OnDigest(

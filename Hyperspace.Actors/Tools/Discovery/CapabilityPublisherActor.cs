@@ -18,15 +18,15 @@ internal static class PublisherCommands
     /// <summary>Requests a check for changes of this peer's records. Nothing is sent unless a record changed or needs to be renewed.</summary>
     public sealed record Publish;
 
-    /// <summary>Requests a reply when the connected followers and circle members have the current records, or have taken too long.</summary>
+    /// <summary>Requests a reply once the connected followers and circle members have received the current records, or the wait has timed out.</summary>
     /// <param name="ReplyTo">The recipient of the reply.</param>
     /// <param name="Reply">The reply.</param>
     public sealed record ReplyWhenDelivered(IActorRef ReplyTo, object Reply);
 }
 
 /// <summary>
-/// Publishes this peer's public record, digest and term list to the index, and each circle's record to that circle. A change of the public record is announced
-/// with a digest, on this peer's topic and directly to its followers. Bursts of changes are combined.
+/// Publishes this peer's public record, digest and term list to the index, and each circle's record to that circle. When the public record changes, a
+/// digest is published on this peer's gossip topic and sent directly to its followers. Changes in quick succession are batched.
 /// </summary>
 internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
 {

@@ -61,7 +61,7 @@ internal static class CapabilityRecords
     // The start of the year 9999. A circle record can have any timestamp, and a later one could overflow.
     private const long MaxSignedAtMs = 253_370_764_800_000;
 
-    /// <summary>Returns the time until which a signed record or digest shows that its author is online.</summary>
+    /// <summary>Returns the time until which the author of a signed record or digest counts as online.</summary>
     public static DateTimeOffset GetLiveUntil(SignedEnvelope envelope) =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Min((long)envelope.Time.WallMs, MaxSignedAtMs)) + DiscoveryLimits.DigestLifetime;
 

@@ -22,7 +22,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     /// <summary>Raised when <see cref="Remove"/> has removed a peer's record.</summary>
     public event Action<PeerId>? Removed;
 
-    /// <summary>A snapshot of the public records, including those of offline peers, which a digest can renew.</summary>
+    /// <summary>A snapshot of the public records. Records of offline peers are included, because a digest can renew them.</summary>
     public CapabilityCache Current
     {
         get
@@ -82,7 +82,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     /// <summary>Stores a verified digest of a circle record. The digest may arrive before its record.</summary>
     public void AddCircleDigest(ProviderDigest digest, Audience circle) => UpdateCircle(digest.Peer, circle, entry => entry with { Digest = digest });
 
-    /// <summary>Reports which circle capabilities are visible after a change of membership, and drops the expired circle records.</summary>
+    /// <summary>Reports the circle capabilities that are visible after a membership change, and removes expired circle records.</summary>
     public void OnDirectoryChanged()
     {
         lock (_gate)

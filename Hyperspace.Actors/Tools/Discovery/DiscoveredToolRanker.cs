@@ -6,9 +6,9 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Ranks tools by relevance to a query. Each tool gets the higher of two scores. One measures how well the tool matches the query's rarest words, and the other
-/// reflects the tool's past success on similar queries. The order of the matching tools, however, comes mainly from this peer's search index, which has its own
-/// ranking. The result is deterministic, and each tool is scanned once.
+/// Ranks tools by relevance to a query. A tool's score is the higher of two values: how well it matches the query's rarest words, and its past success on
+/// similar queries. The order of the matching tools comes mainly from this peer's search index, not from that score. The result is deterministic, and each
+/// tool is scanned once.
 /// </summary>
 /// <param name="query">The search query.</param>
 /// <param name="capabilities">The requested tags. A tool must have at least one of them.</param>
@@ -89,14 +89,15 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     }
 
     /// <summary>
-    /// Returns whether a ranked tool fits the query so well that a search need not wait for the network. The score alone is not enough: it is high for
-    /// "search gitlab issues" if the query is "search github issues", and low for the right tool if a long query has many words that no tool matches.
+    /// Returns whether a ranked tool matches the query well enough that the search need not wait for the network. The score alone cannot decide this. For
+    /// example, the tool "search gitlab issues" scores high for the query "search github issues". The right tool can also score low if a long query has
+    /// many words that no tool matches.
     /// </summary>
     public bool Fits(DiscoveredTool tool) =>
         (tool.Score >= GoodMatchScore && MatchesKeyTerms(GetWordMatches(tool.Definition)))
         || (_words.Count > DistinctiveWordCount && MatchesKeyTerms(_words.Match(tool.Definition.Name, tool.Definition.Capabilities, "")));
 
-    /// <summary>Returns whether the scores of a query's words include a match for every word, or for three words of a longer query.</summary>
+    /// <summary>Returns whether at least three query words match, given each word's score. A shorter query must match in every word.</summary>
     public static bool MatchesKeyTerms(double[] wordMatches) => wordMatches.Count(match => match > 0) >= Math.Min(wordMatches.Length, DistinctiveWordCount);
 
     /// <summary>Splits a query into lowercase words.</summary>

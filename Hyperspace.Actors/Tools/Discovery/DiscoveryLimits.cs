@@ -9,19 +9,25 @@ internal static class DiscoveryLimits
     /// <summary>The interval at which a provider renews its record with a digest.</summary>
     public static readonly TimeSpan DigestInterval = TimeSpan.FromHours(1);
 
-    /// <summary>The time for which a digest, a new record or a direct response shows that a provider is online. Its tools then leave the results.</summary>
+    /// <summary>
+    /// How long a provider counts as online after its last digest, new record or direct response. After this time, its tools are omitted from search
+    /// results.
+    /// </summary>
     public static readonly TimeSpan DigestLifetime = TimeSpan.FromMinutes(150);
 
     /// <summary>The lifetime of a term list.</summary>
     public static readonly TimeSpan TermListLifetime = TimeSpan.FromHours(48);
 
-    /// <summary>The interval at which an unchanged term list is signed again. It is shorter than the index's republishing, which it replaces.</summary>
+    /// <summary>
+    /// The interval at which an unchanged term list is signed and published again. The interval is shorter than the index's own republish interval, so the
+    /// index does not also republish the list.
+    /// </summary>
     public static readonly TimeSpan TermListInterval = TimeSpan.FromHours(20);
 
     /// <summary>The minimum interval between two writes to the index. Later changes are combined.</summary>
     public static readonly TimeSpan MinIndexInterval = TimeSpan.FromSeconds(3);
 
-    /// <summary>The maximum time for which a change of the tools waits for connected followers, so that their next search shows it.</summary>
+    /// <summary>The maximum time that a tool change waits to be delivered to connected followers. The wait lets their next search show the change.</summary>
     public static readonly TimeSpan DeliveryWait = TimeSpan.FromSeconds(2);
 
     /// <summary>The maximum number of terms in a provider's term list.</summary>
@@ -39,13 +45,13 @@ internal static class DiscoveryLimits
     /// <summary>The maximum number of reads per search. A search reads again only if all providers of the previous read were offline.</summary>
     public const int MaxReadsPerSearch = 3;
 
-    /// <summary>The time for which a query that has results is not looked up again.</summary>
+    /// <summary>The minimum interval between index lookups of a query that has results.</summary>
     public static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(10);
 
     /// <summary>The maximum number of background lookups per day, for searches that were answered from the cache.</summary>
     public const int MaxRefreshesPerDay = 48;
 
-    /// <summary>The maximum time after startup for which a search without a match waits for the first neighbor.</summary>
+    /// <summary>The period after startup during which a search without a match waits for the first neighbor to connect.</summary>
     public static readonly TimeSpan StartupWait = TimeSpan.FromSeconds(5);
 
     /// <summary>The maximum number of cached public records.</summary>
@@ -57,27 +63,30 @@ internal static class DiscoveryLimits
     /// <summary>The maximum number of strangers that this peer follows only because they are connected.</summary>
     public const int MaxFollowedNeighbors = 32;
 
-    /// <summary>The number of followed neighbors from which a further stranger is followed only after it has been connected for a minute.</summary>
+    /// <summary>
+    /// The maximum number of neighbors that are followed as soon as they connect. Beyond this number, a stranger is followed only after it has been
+    /// connected for a minute.
+    /// </summary>
     public const int MaxImmediateNeighbors = 12;
 
-    /// <summary>The maximum number of bytes per day for following strangers that are only connected.</summary>
+    /// <summary>The daily traffic budget for following strangers that are connected but not in use, in bytes.</summary>
     public const int NeighborBytesPerDay = 2_000_000;
 
     /// <summary>The maximum number of bytes per day for following providers in use, bootstrap peers and peers on limited circuits.</summary>
     public const int PreferredBytesPerDay = 8_000_000;
 
-    /// <summary>The time after the last call for which a provider is in use.</summary>
+    /// <summary>How long a provider counts as in use after the last call to it.</summary>
     public static readonly TimeSpan InUseDuration = TimeSpan.FromDays(1);
 
     /// <summary>The maximum number of providers in use that this peer follows.</summary>
     public const int MaxProvidersInUse = 16;
 
-    /// <summary>The number of most recently used providers whose connections are protected and whose topics are subscribed.</summary>
+    /// <summary>The number of most recently used providers for which this peer protects the connection and subscribes to the gossip topic.</summary>
     public const int MaxProtectedProviders = 8;
 
     /// <summary>The maximum number of followers that a provider notifies directly, apart from trusted peers.</summary>
     public const int MaxFollowers = 512;
 
-    /// <summary>The maximum number of trusted peers without a connection whose records a search reads from the index.</summary>
+    /// <summary>The maximum number of disconnected trusted peers whose records are read from the index per <c>FollowInterval</c>.</summary>
     public const int MaxTrustedReads = 16;
 }

@@ -48,8 +48,9 @@ internal sealed class DiscoveryPlan
     private bool MatchesAll => DiscoveredToolRanker.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
 
     /// <summary>
-    /// Returns whether some matches answer the search, so that it need not wait for the network. One good match is enough. A query such as <c>weather-oslo</c>
-    /// needs a tool with that name or tag, because a tool with a similar name is a different tool. A search for all tools needs a full page.
+    /// Returns whether the given matches satisfy the search, so that it need not wait for the network. One good match is enough. If the query is an
+    /// identifier such as <c>weather-oslo</c>, a tool's name or tag must end with it; a similar name is not enough. A search for all tools needs a full
+    /// page of results.
     /// </summary>
     public bool IsSatisfiedBy(IReadOnlyList<DiscoveredTool> matches)
     {

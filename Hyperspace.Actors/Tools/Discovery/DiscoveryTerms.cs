@@ -57,7 +57,10 @@ internal static class DiscoveryTerms
     /// <summary>Returns whether a query is a single word or identifier, which may be a tool's name.</summary>
     public static bool IsName(string query) => ToolDefinitionValidation.IsValidName(query);
 
-    /// <summary>Returns the providers in a search's postings with the terms that they match, best first. Rare terms and several matches rank higher.</summary>
+    /// <summary>
+    /// Groups a search's postings by provider, and returns each provider with its matching terms, best first. Providers that match rarer terms or more
+    /// terms rank higher.
+    /// </summary>
     /// <param name="postings">The postings, without duplicates.</param>
     /// <param name="salt">A random number that breaks ties, so that callers choose different providers and no peer ID always wins.</param>
     public static IReadOnlyList<IGrouping<IndexKey, IndexKey>> RankProviders(IReadOnlyCollection<TermPosting> postings, uint salt)

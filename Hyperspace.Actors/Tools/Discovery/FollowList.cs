@@ -19,8 +19,8 @@ internal enum FollowPriority
 }
 
 /// <summary>
-/// Decides whose public records this peer follows, and when it requests them: on connection, on first use, after a change, and to renew the registration. This
-/// type does no I/O and is not thread-safe.
+/// Selects the peers whose public records this peer follows, and schedules the requests for those records. A record is requested on connection, on first
+/// use, after a change, and when this peer renews its registration as a follower. This type does no I/O and is not thread-safe.
 /// </summary>
 /// <param name="getPriority">Returns a peer's priority by its relation to this peer.</param>
 internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
@@ -38,7 +38,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     /// <summary>The providers in use, most recently used first.</summary>
     public IEnumerable<PeerId> InUse => _peers.Where(p => p.Value.UsedAt is not null).OrderByDescending(p => p.Value.UsedAt).Select(p => p.Key);
 
-    /// <summary>Returns whether a peer will report its changes to this peer, and its last change has been fetched.</summary>
+    /// <summary>Returns whether this peer is registered for a peer's change notifications and has fetched that peer's latest record.</summary>
     public bool IsCurrent(PeerId peer, DateTimeOffset now) => _peers.GetValueOrDefault(peer) is { IsFollowed: true, IsInFlight: false } e && e.DueAt > now;
 
     /// <summary>Records a connection. The renewal of a limited circuit is not a new connection.</summary>
@@ -67,7 +67,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
         }
     }
 
-    /// <summary>Records a call to a provider. Returns false if the provider was already followed as one of the most recently used.</summary>
+    /// <summary>Records a call to a provider. Returns false, and changes nothing, if a call to that provider was recorded within the last minute.</summary>
     public bool OnUsed(PeerId peer, DateTimeOffset now)
     {
         var entry = GetOrAdd(peer);

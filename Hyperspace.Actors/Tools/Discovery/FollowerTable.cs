@@ -8,10 +8,13 @@ internal sealed class FollowerTable
     private readonly Lock _gate = new();
     private readonly Dictionary<PeerId, Follower> _followers = [];
 
-    /// <summary>Registers a follower. If the table is full, a stranger replaces the oldest follower that uses no tool, or is not registered.</summary>
+    /// <summary>
+    /// Registers a follower. If the table is full, a new stranger replaces the oldest stranger that uses none of this peer's tools. If there is no such
+    /// follower, the new stranger is not registered.
+    /// </summary>
     /// <param name="peer">The follower.</param>
     /// <param name="sequence">The sequence number of the record that the follower has.</param>
-    /// <param name="isUser">Whether the follower uses this peer's tools. A user is dialed if it is not connected.</param>
+    /// <param name="isUser">Whether the follower uses this peer's tools. Such a follower is dialed if it is not connected.</param>
     /// <param name="isTrusted">Whether the follower is a circle member or a trusted peer.</param>
     /// <param name="now">The monotonic time, so that a wrong clock does not end a subscription.</param>
     public void Add(PeerId peer, ulong sequence, bool isUser, bool isTrusted, DateTimeOffset now)
@@ -33,7 +36,7 @@ internal sealed class FollowerTable
         }
     }
 
-    /// <summary>Returns the reachable followers that do not know a record yet, and marks them as notified.</summary>
+    /// <summary>Returns the reachable followers that do not have the given sequence number yet, and marks them as notified.</summary>
     public IReadOnlyList<PeerId> TakeOutdated(ulong sequence, Func<PeerId, bool> isConnected, DateTimeOffset now)
     {
         lock (_gate)
@@ -45,7 +48,9 @@ internal sealed class FollowerTable
         }
     }
 
-    /// <summary>Records a failed notification. It is repeated once, when the follower is connected. A second failure removes the follower.</summary>
+    /// <summary>
+    /// Records a failed notification. The notification is retried once, when the follower is connected. A second failure removes the follower.
+    /// </summary>
     public void OnFailed(PeerId peer)
     {
         lock (_gate)

@@ -41,8 +41,8 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
     private ulong _abandonedSequence;
 
     /// <summary>
-    /// Whether the public record goes into the index and gossip. In circles mode it does not, because a member in public mode would forward it to strangers.
-    /// The circle records then list the public capabilities too.
+    /// Whether the public record is published to the index and by gossip. False in circles mode, because a circle member in public mode would forward the
+    /// record to strangers. In circles mode, the circle records also list the public capabilities.
     /// </summary>
     public bool IsBroadcast => peer.Options.Network != NetworkMode.Circles;
 
@@ -59,7 +59,10 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
     public SignedEnvelope SealDigest(SignedCapabilities record) =>
         CapabilityDigests.Seal(peer.Identity.Keys, record.Envelope, record.Sequence, peer.Clock.Next());
 
-    /// <summary>Returns the envelopes that are due in the index: the record if it changed or else its hourly digest, and the term list.</summary>
+    /// <summary>
+    /// Returns the envelopes that are due for publication to the index. A changed record is returned in full, and an unchanged record is renewed with an
+    /// hourly digest. The term list is included when it is due.
+    /// </summary>
     public IReadOnlyList<SignedEnvelope> TakeIndexUpdates()
     {
         lock (_gate)
@@ -83,7 +86,10 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
         }
     }
 
-    /// <summary>Returns the envelopes that are due in the circles: each record that changed, or else its hourly digest.</summary>
+    /// <summary>
+    /// Returns the envelopes that are due for publication to the circles. A changed record is returned in full, and an unchanged record is renewed with an
+    /// hourly digest.
+    /// </summary>
     public IReadOnlyList<SignedEnvelope> TakeCircleUpdates()
     {
         lock (_gate)

@@ -57,11 +57,14 @@ internal static class ProviderIndex
             DiscoveryLimits.TermListLifetime
         );
 
-    /// <summary>Returns a request for providers' records and digests that omits the cached records.</summary>
+    /// <summary>Creates an index query for providers' records and digests. Records that are already cached are excluded from the response.</summary>
     public static IndexQuery CreateQuery(IReadOnlyList<IndexKey> keys, IEnumerable<PeerCapabilities> cached) =>
         new(keys, keys.Count * (CapabilityRecords.MaxBytes + (MaxPeersPerKey * CapabilityDigests.MaxBytes))) { KnownIds = [.. cached.Select(r => r.Id)] };
 
-    /// <summary>Returns each provider's newest record in a response, renewed by its digest. Records that a digest shows to be outdated are omitted.</summary>
+    /// <summary>
+    /// Returns each provider's newest record in an index response, with its lifetime extended by the provider's digest. A record is omitted if a digest
+    /// announces a newer one.
+    /// </summary>
     /// <param name="envelopes">The verified envelopes of the response.</param>
     /// <param name="cached">The cached records that the request omitted.</param>
     public static IReadOnlyList<PeerCapabilities> Resolve(IReadOnlyList<SignedEnvelope> envelopes, IEnumerable<PeerCapabilities> cached)

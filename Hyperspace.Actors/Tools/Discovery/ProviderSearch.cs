@@ -73,8 +73,8 @@ internal sealed class ProviderSearch(
     }
 
     /// <summary>
-    /// Reads the records of the individually trusted peers that are neither connected nor cached, so that a stranger's cached tool does not hide theirs. Each
-    /// peer is read at most once per <see cref="DiscoveryLimits.FollowInterval"/>.
+    /// Reads the records of individually trusted peers that are neither connected nor cached. Otherwise, a search could return a stranger's cached tool and
+    /// miss a trusted peer's tool. Each peer is read at most once per <see cref="DiscoveryLimits.FollowInterval"/>.
     /// </summary>
     public Task ReadTrustedAsync()
     {

@@ -12,8 +12,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Discovery;
 
 /// <summary>
-/// Executes a <see cref="DiscoveryPlan"/>. If a known tool fits, the search returns immediately and is refreshed in the background. Otherwise, it waits until a
-/// fitting tool arrives, or until the index peers and the new neighbors have responded.
+/// Executes a <see cref="DiscoveryPlan"/>. If a known tool matches well, the search returns immediately and is refreshed in the background. Otherwise, the
+/// search waits until a good match arrives, or until the index peers and new neighbors have responded.
 /// </summary>
 internal sealed class ToolDiscovery(
     PeerServices peer,
@@ -124,7 +124,7 @@ internal sealed class ToolDiscovery(
         }
     }
 
-    /// <summary>Loads the records of the providers that match a query, for a search that ranks them elsewhere.</summary>
+    /// <summary>Loads the records of the providers that match a query. The caller does its own ranking.</summary>
     public async Task<ProvidersLoaded> LoadAsync(ToolCommands.LoadProviders command, CancellationToken cancellationToken)
     {
         var (terms, words) = (DiscoveryTerms.ForQuery(command.Query, []), new QueryRelevance(command.Query));
@@ -142,7 +142,10 @@ internal sealed class ToolDiscovery(
         return new ProvidersLoaded(nextChange.IsCompleted);
     }
 
-    /// <summary>Loads the missing records of trusted peers, and the records of the providers of some terms, unless that lookup is recent.</summary>
+    /// <summary>
+    /// Loads the missing records of trusted peers. Also loads the records of the providers that match the given terms, unless those terms were looked up
+    /// recently.
+    /// </summary>
     /// <param name="terms">The terms, or an empty list to send nothing to the index.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     public async Task LoadAsync(IReadOnlyList<IndexKey> terms, CancellationToken cancellationToken)

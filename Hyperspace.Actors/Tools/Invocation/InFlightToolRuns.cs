@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// <param name="time">The time provider.</param>
 /// <param name="onUnhandledException">Invoked when a tool throws, which indicates a bug. The call then returns a normal failure.</param>
 /// <param name="capacity">The maximum number of concurrent runs.</param>
-/// <param name="arePaid">Whether the runs are paid. False for free runs that continue only so that a retry can get the result.</param>
+/// <param name="arePaid">Whether the runs are paid. If false, the runs are free, and outlive their callers only so that a retry can get the result.</param>
 internal sealed class InFlightToolRuns(
     ToolResultCache results,
     TimeProvider time,

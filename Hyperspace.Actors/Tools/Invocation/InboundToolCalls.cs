@@ -120,7 +120,10 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         return catalog.Schemas.Validate(tool.Definition.InputSchema, parameters) is { } invalid ? (null, invalid) : (tool, null);
     }
 
-    /// <summary>Returns the reason that a tool is blocked, to replace a refusal of <see cref="Find"/>. Returns null outside the tool's audience.</summary>
+    /// <summary>
+    /// Returns the reason that a tool is blocked, which takes precedence over a refusal from <see cref="Find"/>. Returns null if the tool is not blocked or
+    /// the caller is outside the tool's audience.
+    /// </summary>
     public async Task<Refusal?> FindBlockAsync(string name, PeerId? caller, CancellationToken cancellationToken) =>
         peer.Options.Profile == PeerProfile.Full && catalog.FindRegistered(name) is { } tool && IsOfferedTo(caller, tool.Definition)
             ? await catalog.FindBlockAsync(tool, caller?.ToString(), cancellationToken).ConfigureAwait(false)
@@ -136,7 +139,9 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     public ValueTask<Refusal?> PrepareAsync(RegisteredTool tool, string? caller, CancellationToken cancellationToken) =>
         catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken);
 
-    /// <summary>Adds the tool's progress to the response frames of a call. A retry that joins the run receives the later reports.</summary>
+    /// <summary>
+    /// Adds the tool's progress reports to the response frames of a call. A retry that joins a running call receives only the reports from then on.
+    /// </summary>
     public IAsyncEnumerable<ReadOnlyMemory<byte>> WithProgress(
         CallKey key,
         Func<CancellationToken, IAsyncEnumerable<ReadOnlyMemory<byte>>> respond,

@@ -52,7 +52,7 @@ internal sealed record RemoteCallAttempt(
         StringComparer.Ordinal
     );
 
-    /// <summary>Whether the call was never sent or was denied unread, so that the provider neither ran the tool nor was paid.</summary>
+    /// <summary>Whether the call was never sent, or was denied before the provider read it. In both cases, the tool did not run and nothing was paid.</summary>
     public bool IsUnsent { get; init; }
 
     /// <summary>Whether the provider accepted or refused the call's voucher. The value is <c>Unknown</c> if the response does not reveal which.</summary>

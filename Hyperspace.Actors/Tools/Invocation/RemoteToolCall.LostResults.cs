@@ -71,8 +71,9 @@ internal sealed partial class RemoteToolCall
     }
 
     /// <summary>
-    /// Ends a paid call that has no outcome, unless an idempotency key allows a retry. The provider returns the result if the tool has finished, and otherwise
-    /// stops the tool and refunds the price. If no outcome arrives, the payment channel claims the refund when the provider is reachable again.
+    /// Cancels a paid call whose outcome never arrived, unless the call has an idempotency key and can be retried. If the tool has finished, the provider
+    /// returns the result. Otherwise, the provider stops the tool and refunds the price. If the cancellation also returns no outcome, the payment channel
+    /// claims the refund when the provider is reachable again.
     /// </summary>
     private async Task<RemoteCallAttempt> CancelIfLostAsync(
         RemoteCallAttempt attempt,

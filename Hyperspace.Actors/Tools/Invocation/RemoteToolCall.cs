@@ -387,7 +387,9 @@ internal sealed partial class RemoteToolCall(InvocationServices services, ToolCo
         return ToolRunResult.Failure(cause.Code, $"The provider accepted the payment, but the result was lost. {cause.Message} {advice}");
     }
 
-    /// <summary>Returns the refusal for an attempt that cost nothing. A transport error does not reveal that by itself.</summary>
+    /// <summary>
+    /// Returns the refusal for an attempt that cost nothing. Adds "Nothing was paid" to a transport error, which would otherwise leave that unclear.
+    /// </summary>
     private static Refusal ToUnpaidRefusal(RemoteCallAttempt attempt, string fallbackMessage) =>
         attempt.Failure is { } failure && (attempt.IsUnsent || failure.Code == ErrorCodes.PeerUnreachable)
             ? failure with

@@ -29,7 +29,7 @@ internal class StreamVouchers(InvocationServices services, ChannelKey channelKey
     private readonly List<Task> _pendingSends = [];
     private bool _isOpening;
 
-    /// <summary>A function that receives the stream's total before a further voucher is signed, and returns a refusal or null.</summary>
+    /// <summary>A callback that approves the stream's new total before each further voucher is signed. Returns a refusal, or null to approve.</summary>
     public Func<Amount, Task<Refusal?>>? Approve { get; init; }
 
     /// <summary>The total amount that has been authorized for the stream so far, including the vouchers in flight.</summary>
@@ -61,7 +61,9 @@ internal class StreamVouchers(InvocationServices services, ChannelKey channelKey
         return signed;
     }
 
-    /// <summary>Records that the provider has started the stream, and has therefore accepted any opening that the first voucher carried.</summary>
+    /// <summary>
+    /// Records that the provider has started the stream. If the first voucher opened the channel, the provider has therefore accepted the opening.
+    /// </summary>
     public void ConfirmStart()
     {
         if (_isOpening)

@@ -51,7 +51,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     /// <summary>A task that completes when the caller aborts the call.</summary>
     protected Task Aborted => _aborted.Task;
 
-    /// <summary>Whether the call has asked the provider to cancel, so that a late result or a refund is about to arrive.</summary>
+    /// <summary>Whether a cancellation was sent to the provider. If true, a late result or a refund is expected shortly.</summary>
     public bool IsCanceling { get; protected set; }
 
     /// <summary>Marks the call as aborted if the command refers to it, and returns whether it does.</summary>

@@ -82,8 +82,8 @@ internal sealed partial class ToolInvokeHandler
     }
 
     /// <summary>
-    /// Replaces a result that the caller's limited circuit cannot carry with a refund. If the call stays charged, the result is kept, so that the caller can
-    /// fetch it over a better path.
+    /// Refunds a call whose result is too large for the caller's limited circuit, and returns a failure instead of the result. If the refund is refused,
+    /// the result is kept so that the caller can fetch it over a better connection.
     /// </summary>
     private async Task<ToolOutcome> RefundIfUndeliverableAsync(
         RpcCall call,

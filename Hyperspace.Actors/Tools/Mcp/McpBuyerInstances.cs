@@ -5,8 +5,9 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// The buyers' instances of stateful MCP servers: one process or HTTP session per server and buyer. An instance stops when it is idle. Identities cost
-/// nothing, so a stranger's unused instance also stops to make room for another stranger. This type is thread-safe.
+/// Manages the instances of stateful MCP servers that run for buyers: one process or HTTP session per server and buyer. An instance stops after an idle
+/// timeout. A stranger's unused instance can also be evicted for another stranger, because identities are free and one party could otherwise hold every
+/// slot. This type is thread-safe.
 /// </summary>
 internal sealed class McpBuyerInstances : IAsyncDisposable
 {
@@ -27,7 +28,10 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
         _timer = time.CreateTimer(_ => StopIdle(), null, IdleCheckInterval, IdleCheckInterval);
     }
 
-    /// <summary>Returns a refusal if the buyer has no instance of the server and none is free. Reserves nothing, because the call is unpaid.</summary>
+    /// <summary>
+    /// Returns a refusal if the buyer needs a new instance of the server and the instance limit is reached. No slot is reserved, because the call has not
+    /// been paid for yet.
+    /// </summary>
     public Refusal? CheckCapacity(string server, McpBuyer buyer)
     {
         lock (_gate)

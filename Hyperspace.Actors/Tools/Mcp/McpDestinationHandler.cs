@@ -3,8 +3,9 @@ using Hyperspace.Actors.Common;
 namespace Hyperspace.Actors.Tools.Mcp;
 
 /// <summary>
-/// Restricts the URLs that a remote MCP server chooses, such as those in its OAuth metadata. Another origin must use HTTPS, which keeps tokens encrypted and
-/// keeps requests away from plain HTTP services in the peer's network. Only a server on this machine can name another origin on this machine.
+/// Restricts the URLs to which a remote MCP server can direct this peer, for example in its OAuth metadata. A remote URL outside the server's origin must
+/// use HTTPS. This keeps tokens encrypted and protects plain HTTP services in the peer's network. A loopback URL is allowed only if the server itself is on
+/// loopback.
 /// </summary>
 /// <param name="server">The server's URL, which the owner chose.</param>
 /// <param name="inner">The handler that sends the requests.</param>

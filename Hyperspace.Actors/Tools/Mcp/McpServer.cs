@@ -50,7 +50,7 @@ internal sealed class McpServer(
     /// <summary>The OAuth login of an HTTP server, or null if it has none.</summary>
     public McpLogin? Login => login;
 
-    /// <summary>The reason why a stdio server runs without the sandbox that it should have, or null. An explicit opt-out is not reported.</summary>
+    /// <summary>The reason why a stdio server runs without a sandbox. Null if the server is sandboxed or the user disabled the sandbox.</summary>
     public string? MissingSandboxReason => spec is { Command: not null, Sandbox: not { IsDisabled: true } } ? Bubblewrap.UnavailableReason : null;
 
     /// <summary>Whether the server is connected.</summary>
@@ -194,7 +194,7 @@ internal sealed class McpServer(
         await failed.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Returns whether a connection has been closed or replaced, after checking that the server still accepts the current one.</summary>
+    /// <summary>Checks the server's current connection, and then returns whether the given connection has been closed or replaced.</summary>
     public async Task<bool> HasLostAsync(McpConnection connection)
     {
         await DropIfBrokenAsync().ConfigureAwait(false);

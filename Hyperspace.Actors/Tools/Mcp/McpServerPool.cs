@@ -9,7 +9,9 @@ using ModelContextProtocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
-/// <summary>The pool of this peer's MCP servers. Each server has a key and an instance that lists the tools and serves the owner.</summary>
+/// <summary>
+/// The pool of this peer's MCP servers, by key. Each server has a main instance, which lists the tools and serves the calls of this peer's owner.
+/// </summary>
 /// <param name="time">The time provider.</param>
 /// <param name="sandbox">The sandbox for stdio servers.</param>
 /// <param name="warn">Receives a warning, with secrets redacted, when a server fails to start.</param>

@@ -48,8 +48,8 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     public McpBuyer? Buyer { get; init; }
 
     /// <summary>
-    /// The key that identifies the server on this peer: a hash of its name, or else of its URL and arguments. The working directory counts only if the command
-    /// line has a relative path, so that importing an npx package again from another directory replaces the first registration.
+    /// The key that identifies the server on this peer: a hash of its name or, if it has none, of its URL and arguments. The working directory is included
+    /// only if the command line has a relative path. Importing the same npx package from another directory therefore replaces the first registration.
     /// </summary>
     public string Key
     {

@@ -45,8 +45,8 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
     public RegisteredTool? FindRegistered(string name) => State.Tools.GetValueOrDefault(name) ?? State.Withdrawn.GetValueOrDefault(name);
 
     /// <summary>
-    /// Returns the reason that an MCP tool is blocked, or null if it is not. A block takes precedence over "not found" and over invalid parameters, which may
-    /// match the server's new schema.
+    /// Returns the reason that an MCP tool is blocked, or null if it is not. Report a block instead of "not found" or invalid parameters, because the
+    /// parameters may be valid for the server's new schema.
     /// </summary>
     public async Task<Refusal?> FindBlockAsync(RegisteredTool? tool, string? caller, CancellationToken cancellationToken) =>
         tool is { Provider.Type: McpRunner.TypeName }

@@ -18,7 +18,7 @@ internal sealed record ToolAdded(RegisteredTool Tool) : IToolRegistryEvent;
 /// <summary>A tool was removed.</summary>
 internal sealed record ToolRemoved(string Name) : IToolRegistryEvent;
 
-/// <summary>An event that records that an MCP server stopped listing a tool. The tool is offered again if it later reappears unchanged.</summary>
+/// <summary>An event that records that an MCP server changed a tool or stopped listing it. The tool is offered again if it later reappears unchanged.</summary>
 internal sealed record ToolWithdrawn(string Name) : IToolRegistryEvent;
 
 /// <summary>An event that records that an MCP server was registered. The names of the server's tools start with <paramref name="Prefix"/>.</summary>
@@ -75,7 +75,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     public ImmutableSortedDictionary<string, DescribedCapability> Described { get; init; } =
         ImmutableSortedDictionary<string, DescribedCapability>.Empty.WithComparers(StringComparer.Ordinal);
 
-    /// <summary>The tools that are no longer offered because their MCP servers stopped listing them, keyed by registered name.</summary>
+    /// <summary>The tools that are no longer offered because their MCP servers changed them or stopped listing them, keyed by registered name.</summary>
     public ImmutableSortedDictionary<string, RegisteredTool> Withdrawn { get; init; } =
         ImmutableSortedDictionary<string, RegisteredTool>.Empty.WithComparers(StringComparer.Ordinal);
 

@@ -26,8 +26,8 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     };
 
     /// <summary>
-    /// Returns the folders that a tool may read. A tool with a "folder" setting may read only that folder. Without that setting, a tool that only this peer's
-    /// own agents can call may read the same folders as those agents. Any other tool has no folder access.
+    /// Returns the folders that a tool may read. A tool with a "folder" setting may read only that folder. Without that setting, a tool reserved for this
+    /// peer's agents may read the agents' folders. Any other tool has no folder access.
     /// </summary>
     public ToolFolders ForConfiguration(JsonElement configuration) =>
         configuration.GetStringOrNull("folder") is { } folder

@@ -60,7 +60,8 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         );
 
     /// <summary>
-    /// Returns an error if the size limit cut a result, or null. A tool's own paging does not count, nor does the loss of a structured copy of the whole text.
+    /// Returns an error if the size limit truncated a result, or null otherwise. A result still counts as complete if the tool paginated it, or if only a
+    /// structured duplicate of the text was dropped.
     /// </summary>
     /// <param name="content">The result's text, which ends with the note if text or files were omitted.</param>
     /// <param name="note">The result's <see cref="TruncationNote"/>.</param>
@@ -119,7 +120,10 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             DurationUs = (ulong)duration.TotalMicroseconds,
         };
 
-    /// <summary>Makes structured data readable as text, and removes the text's copy of embedded files, so that a copy never displaces its original.</summary>
+    /// <summary>
+    /// Adjusts a result's text before truncation. Structured data becomes the text if there is no other content. If the result is too large, embedded files
+    /// are replaced in the text by short descriptions, so that the duplicate text does not displace the files.
+    /// </summary>
     private static ToolRunResult AdjustText(ToolRunResult run)
     {
         if (run is { Content: "", Blocks: [], Structured: { } data })

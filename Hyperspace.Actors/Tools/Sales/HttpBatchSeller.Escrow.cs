@@ -22,8 +22,9 @@ internal sealed partial class HttpBatchSeller
     private readonly SponsoredTransactions _fullRefunds = new(time);
 
     /// <summary>
-    /// Reads a channel that may be new. A client can fund a channel without this peer. Each channel brings free failed calls and a refund at this peer's
-    /// expense, so such a deposit has the same minimum and counts like any other.
+    /// Reads a channel from the chain, and applies the deposit limits if the channel is new. A client can fund a channel directly on chain, but each
+    /// channel can cost this peer uncharged failed calls and the gas for a refund. Such a deposit must therefore meet the usual minimum, and counts toward
+    /// the daily transaction limits.
     /// </summary>
     private async Task<Reply<PayeeChannelView>> AdmitChannelAsync(BatchSale sale, Reply<PayeeChannelView> known)
     {
@@ -45,7 +46,7 @@ internal sealed partial class HttpBatchSeller
             : await ReadChannelAsync(sale).ConfigureAwait(false);
     }
 
-    /// <summary>Reads a channel's current state from the chain. A channel without funds is described, but not opened.</summary>
+    /// <summary>Reads a channel's current state from the chain. For a channel without funds, returns its state but does not open it.</summary>
     private async Task<Reply<PayeeChannelView>> ReadChannelAsync(BatchSale sale)
     {
         var payment = sale.Payment;
@@ -131,7 +132,7 @@ internal sealed partial class HttpBatchSeller
         );
     }
 
-    /// <summary>Checks everything that could make a deposit useless before gas is spent on it. Returns null if the deposit may be executed.</summary>
+    /// <summary>Validates a deposit before gas is spent on it. Returns the response that rejects the deposit, or null if it may be executed.</summary>
     private async Task<SaleResponse?> AdmitDepositAsync(BatchSale sale, BatchDeposit deposit)
     {
         var (payment, currency) = (sale.Payment, sale.Offer.Price.Currency);

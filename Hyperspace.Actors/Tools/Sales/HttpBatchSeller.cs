@@ -18,8 +18,9 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Serves priced tools to x402 <c>batch-settlement</c> clients. The payee's channel actor holds all channel state. Requests on a channel run one at a time, and
-/// a voucher is accepted only after its call has run. The highest voucher is therefore always spent, so a claim or a corrective response can publish it.
+/// Serves priced tools to x402 <c>batch-settlement</c> clients. The payee's channel actor holds all channel state. Requests on a channel run one at a time,
+/// and a voucher is accepted only after its call has run. The highest voucher therefore covers only calls that were served, and can safely be used in a
+/// claim or a corrective 402 response.
 /// </summary>
 internal sealed partial class HttpBatchSeller(
     InboundToolCalls calls,
@@ -37,7 +38,7 @@ internal sealed partial class HttpBatchSeller(
 {
     private readonly ChannelLocks _locks = new();
 
-    /// <summary>Returns the payment in a request if it is the only one and names this scheme. Otherwise returns null.</summary>
+    /// <summary>Returns a request's payment if the request has exactly one payment and its scheme is <c>batch-settlement</c>. Otherwise returns null.</summary>
     public static JsonObject? FindPayment(SaleRequest request) =>
         request is { PaymentSignature: [var header], XPayment: [] }
         && !request.Authorization.Any(MppCredential.IsPayment)
@@ -62,8 +63,8 @@ internal sealed partial class HttpBatchSeller(
     }
 
     /// <summary>
-    /// Responds to a request whose parameters are invalid. A client requests a refund with two GET requests that have no parameters: the first must receive
-    /// status 402, and the second carries the refund request. Any other request receives the refusal.
+    /// Responds to a request whose parameters are invalid. Such a request normally receives the refusal. The exception is the refund flow, in which a
+    /// client sends two GET requests without parameters. The first must receive status 402, and the second carries the refund request.
     /// </summary>
     public async Task<SaleResponse> ServeWithoutCallAsync(RegisteredTool tool, SaleRequest request, Refusal refusal, CancellationToken cancellationToken) =>
         FindPayment(request) is { } json && BatchPayment.Read(json) is { IsRefund: true }

@@ -11,7 +11,10 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>Runs a streaming tool as one call that is charged per token. x402 reports the charge in a header, so the tokens are collected first.</summary>
+/// <summary>
+/// Runs a streaming tool as one call that is charged per token. All tokens are buffered before the response is sent, because x402 reports the charge in a
+/// header.
+/// </summary>
 internal static class MeteredCall
 {
     private const string CostMember = "costMicro";

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
-/// Limits the transactions that clients can make this peer pay for. Without a limit, a client could drain the peer's gas by depositing and requesting refunds
-/// in a loop. The counts reset at midnight UTC and at a restart. This type is thread-safe.
+/// Limits the number of client transactions whose gas this peer pays. Without a limit, a client could drain the peer's gas by depositing and requesting
+/// refunds in a loop. The counts reset at midnight UTC and at a restart. This type is thread-safe.
 /// </summary>
 internal sealed class SponsoredTransactions(TimeProvider time)
 {
@@ -31,7 +31,7 @@ internal sealed class SponsoredTransactions(TimeProvider time)
         }
     }
 
-    /// <summary>Credits a sale against the transactions that were counted today.</summary>
+    /// <summary>Records a sale, which reduces today's transaction counts in proportion to its price.</summary>
     public void RecordSale(string payer, ulong priceMicro)
     {
         lock (_gate)

@@ -9,8 +9,8 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Mcp.Sandbox;
 
 /// <summary>
-/// Builds the file system that a stdio MCP server sees. It starts empty and receives the system folders, the server's program, a private home directory and the
-/// user's grants. Everything else is absent, including the data directory, the real home directory, /tmp, /run and other processes.
+/// Builds the file system that a stdio MCP server sees. It contains only the system folders, the server's program, a private home directory and the paths
+/// that the user granted. The data directory, the real home directory, /tmp, /run and other processes are not visible.
 /// </summary>
 /// <param name="dataDirectory">The peer's data directory.</param>
 /// <param name="homeDirectory">The user's home directory, or null to read it from the environment.</param>
