@@ -79,7 +79,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     /// <summary>
-    /// Selects a replacement for a lost worker. The replacement must respond to a heartbeat, because the fault may be in this peer's own connection.
+    /// Selects a replacement for a lost worker. The replacement must first respond to a heartbeat, which rules out a fault in this peer's own connection.
     /// </summary>
     public async Task<Reply<StepRouted>> RouteReplacementAsync(TaskState state, TaskEffects.RouteReplacement search)
     {

@@ -128,7 +128,7 @@ internal sealed class TaskBudget(TaskServices services)
         return session.IsRefused ? session.Refusal : ToSettlement(session.Value);
     }
 
-    /// <summary>Notifies the paying session that all refunds of a task are decided.</summary>
+    /// <summary>Notifies the paying session that the task has no more pending refunds.</summary>
     public void ReportRefund(TaskId task, SessionId payer) =>
         services.Registry.Get<ActorKeys.Sessions>().Tell(new SessionCommands.CheckRefund(payer, task.Value), ActorRefs.NoSender);
 

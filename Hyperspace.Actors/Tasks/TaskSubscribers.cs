@@ -18,7 +18,10 @@ internal sealed class TaskSubscribers(Func<object> createReply)
     /// <summary>Adds a caller that waits for <see cref="ReplyToRunCallers"/>.</summary>
     public void AddRunCaller(IActorRef caller) => _runCallers.Add(caller);
 
-    /// <summary>Replies to a caller when the running task satisfies <paramref name="isReady"/>, or at the latest with the final view.</summary>
+    /// <summary>
+    /// Adds a caller that receives the task's view as soon as the running task satisfies <paramref name="isReady"/>. If that never happens, the caller
+    /// receives the final view.
+    /// </summary>
     public void AddWaiter(IActorRef caller, TaskState? state, Func<TaskState, bool> isReady)
     {
         if (state is null || _isFinal || (state.Ended is null && isReady(state)))
@@ -59,7 +62,7 @@ internal sealed class TaskSubscribers(Func<object> createReply)
         }
     }
 
-    /// <summary>Sends the last reply to all waiting callers. Later callers do not wait.</summary>
+    /// <summary>Sends the final reply to all waiting callers. Later callers receive a reply immediately.</summary>
     public void NotifyFinal(object reply)
     {
         _isFinal = true;

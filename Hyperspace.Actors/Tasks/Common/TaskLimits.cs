@@ -38,7 +38,7 @@ internal static class TaskLimits
     /// <summary>The maximum number of offers that a caller publishes for one task type within <see cref="OfferWindow"/>.</summary>
     public const int MaxOffersSent = 4;
 
-    /// <summary>The number of offers after which a worker leaves all task topics for the rest of <see cref="OfferBudgetWindow"/>.</summary>
+    /// <summary>The number of received offers after which a worker unsubscribes from all task topics for the rest of <see cref="OfferBudgetWindow"/>.</summary>
     public const int MaxOffersReceived = 60;
 
     /// <summary>The time window for <see cref="MaxOffersSent"/>.</summary>
@@ -50,13 +50,18 @@ internal static class TaskLimits
     /// <summary>The minimum timeout of a heartbeat.</summary>
     public static readonly TimeSpan MinHeartbeatTimeout = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>The minimum timeout of a heartbeat to a worker on the same machine or local network, where a pause usually means load.</summary>
+    /// <summary>
+    /// The minimum timeout of a heartbeat to a worker on the same machine or local network. A slow response there usually means that the worker is busy,
+    /// not lost.
+    /// </summary>
     public static readonly TimeSpan MinLocalHeartbeatTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The maximum timeout of a heartbeat.</summary>
     public static readonly TimeSpan MaxHeartbeatTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>The maximum total time for which a task's open questions pause its timeout. The task's budget stays reserved during this time.</summary>
+    /// <summary>
+    /// The maximum total time that a task's timeout can be paused while questions are open. The task's budget stays reserved during this time.
+    /// </summary>
     public static readonly TimeSpan MaxTimeoutPause = TimeSpan.FromHours(24);
 
     /// <summary>How long a task waits after its deadline for the late results or the refunds of its running steps.</summary>

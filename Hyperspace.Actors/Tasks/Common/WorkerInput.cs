@@ -29,7 +29,7 @@ internal static class WorkerInput
     /// <summary>The name of the parameter that holds structured input.</summary>
     public const string Data = "data";
 
-    /// <summary>The name of the tool parameter that tells a worker who called it, for which task, and which parent tasks that task has.</summary>
+    /// <summary>The name of the parameter that identifies the caller, the caller's task and that task's ancestors.</summary>
     public const string Task = "task";
 
     private const string Files = "files";
@@ -114,7 +114,9 @@ internal static class WorkerInput
         return parameters.ToText();
     }
 
-    /// <summary>Replaces the id of the work item in a call's parameters, if they have one. Each call needs its own id to be canceled.</summary>
+    /// <summary>
+    /// Replaces the work item id in a call's parameters, if they contain one. Each call needs a unique id so that it can be canceled individually.
+    /// </summary>
     public static string WithWorkId(string parameters, string workId)
     {
         var node = StrictJson.ParseNode(parameters)!;

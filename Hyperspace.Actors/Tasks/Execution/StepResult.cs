@@ -24,7 +24,7 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     /// <inheritdoc cref="TaskStepView.Blocks"/>
     public IReadOnlyList<string> Blocks { get; init; } = [];
 
-    /// <summary>Whether the worker may hold the price of a result that it cannot deliver.</summary>
+    /// <summary>Whether the worker may have been paid for a result that it cannot deliver.</summary>
     public bool IsUndeliverable { get; init; }
 
     /// <summary>Converts the reply to a tool call into a step result.</summary>

@@ -52,13 +52,16 @@ internal static class TaskEffects
     /// <param name="StepId">The id of the step.</param>
     /// <param name="Attempt">The attempt.</param>
     /// <param name="Worker">The worker.</param>
-    /// <param name="Age">The time for which the attempt is assumed to have run. A greater age means fewer heartbeats and a longer timeout.</param>
+    /// <param name="Age">The assumed time since the attempt started. Older attempts get less frequent heartbeats and a longer timeout.</param>
     public sealed record WatchWorker(string StepId, int Attempt, ToolId Worker, TimeSpan Age) : ITaskEffect;
 
     /// <summary>Withdraws an attempt whose result will not be used, and requests a refund. The action is idempotent.</summary>
     public sealed record Abandon(string StepId, int Attempt, ToolId Worker) : ITaskEffect;
 
-    /// <summary>Lowers the reputation of a worker that hung or was lost. The aborted call does not, because it cannot know why it was aborted.</summary>
+    /// <summary>
+    /// Lowers the reputation of a worker that hung or was lost. Aborting the call does not affect reputation, because the call has no record of why it was
+    /// aborted.
+    /// </summary>
     public sealed record ReportUnresponsive(ToolId Worker) : ITaskEffect;
 
     /// <summary>An action that calls a step's worker and passes the reply to <see cref="TaskExecution.OnToolReplied"/>.</summary>
@@ -76,7 +79,7 @@ internal static class TaskEffects
     /// <summary>Reads the current cost of a settled task and passes it to <see cref="TaskExecution.OnCostRead"/>.</summary>
     public sealed record ReadCost : ITaskEffect;
 
-    /// <summary>Makes the paying session query the task's final cost.</summary>
+    /// <summary>Notifies the paying session of a refund, so that the session queries the task's final cost.</summary>
     public sealed record ReportRefund(SessionId Payer) : ITaskEffect;
 
     /// <summary>Runs a step's nested plan and passes the reply to <see cref="TaskExecution.OnSubtaskReplied"/>.</summary>

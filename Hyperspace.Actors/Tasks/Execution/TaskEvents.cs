@@ -21,7 +21,7 @@ internal static class TaskEvents
         public ulong? PriceMicro { get; init; }
     }
 
-    /// <summary>An attempt at a step ended. Attempt 0 can also hold an outcome that was copied from the task that this task resumes.</summary>
+    /// <summary>An attempt at a step ended. If this task resumes an earlier task, attempt 0 can hold an outcome copied from that task.</summary>
     public sealed record StepEnded(string StepId, int Attempt, StepOutcome End, string? Output, Refusal? Error, Amount Cost, DateTimeOffset At) : ITaskEvent
     {
         /// <inheritdoc cref="TaskStepView.Text"/>
@@ -31,13 +31,13 @@ internal static class TaskEvents
         public IReadOnlyList<string> Blocks { get; init; } = [];
     }
 
-    /// <summary>The open questions of the subtask that runs a step's nested plan changed.</summary>
+    /// <summary>A subtask's open questions changed. The subtask runs the step's nested plan.</summary>
     public sealed record SubtaskAsked(string StepId, int Version, IReadOnlyList<TaskQuestion> Questions, DateTimeOffset At) : ITaskEvent;
 
     /// <summary>The task ended. Some steps may still be running, so the final cost is determined later.</summary>
     public sealed record Ended(WorkStatus Status, Refusal? Error, DateTimeOffset At) : ITaskEvent;
 
-    /// <summary>The task's cost was charged. If a part may still be refunded, the event is repeated with the corrected cost.</summary>
+    /// <summary>The task's cost was charged. If part of the cost may still be refunded, the event is persisted again later with the corrected cost.</summary>
     public sealed record Settled(Amount Spent, bool MayBeRefunded = false) : ITaskEvent;
 }
 

@@ -60,7 +60,9 @@ internal sealed partial record TaskExecution
         return EndStep(step, ParseApproval(input) == true ? new(StepOutcome.Done, step.Input, null, Zero) : new(StepOutcome.Denied, null, denial, Zero), now);
     }
 
-    /// <summary>Handles a subtask's reply to a forwarded answer. The caller's reply follows once this task no longer lists the question.</summary>
+    /// <summary>
+    /// Handles a subtask's reply to a forwarded answer. This task removes the answered question from its own list before it replies to the caller.
+    /// </summary>
     public TaskExecution OnSubtaskAnswered(TaskEffects.ForwardAnswer forward, Reply<TaskView> reply, DateTimeOffset now) =>
         reply.Value is { } subtask
         && State is { Ended: null }

@@ -86,8 +86,8 @@ internal sealed partial record TaskExecution
         FindActiveAttempt(stepId, attempt) is { } step ? RouteReplacement(step, isUnsent: false) : this;
 
     /// <summary>
-    /// Handles the result of a search for a worker to replace an unreachable one. If a replacement is available, the current attempt ends and the next one
-    /// starts in one write. Otherwise the step stays with the unreachable worker.
+    /// Handles the result of a search for a replacement for an unreachable worker. If a replacement is available, one journal write ends the current
+    /// attempt and starts the next. Otherwise the step stays with the unreachable worker.
     /// </summary>
     public TaskExecution OnReplacementRouted(TaskEffects.RouteReplacement search, Reply<StepRouted> route, DateTimeOffset now)
     {
@@ -252,10 +252,10 @@ internal sealed partial record TaskExecution
 
         public string? Progress { get; init; }
 
-        /// <summary>The attempt that has reported progress since its timeout was last extended, or 0 if there is none.</summary>
+        /// <summary>The number of the attempt that reported progress since the timeout was last extended, or 0 if no progress was reported.</summary>
         public int ProgressedAttempt { get; init; }
 
-        /// <summary>The attempt that has timed out and whose call is being ended, or 0 if there is none.</summary>
+        /// <summary>The number of the timed-out attempt whose call is being ended, or 0 if there is none.</summary>
         public int EndingAttempt { get; init; }
 
         /// <summary>The time at which the search for a worker first failed, or null if a worker was found.</summary>

@@ -14,13 +14,16 @@ internal sealed partial record TaskExecution
 {
     private static readonly TimeSpan MinDefaultStepTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whether the task's deadline has passed. No attempt starts any more, and the running ones are being ended.</summary>
+    /// <summary>Whether the task's deadline has passed. If true, no new attempts start, and running attempts are being ended.</summary>
     private bool IsOverdue { get; init; }
 
     /// <summary>The deadline for which the timer is set, or null before the task has begun.</summary>
     private DateTimeOffset? ScheduledDeadline { get; init; }
 
-    /// <summary>Ends the calls of the running steps. Fails the task if no step is running, or if it is called again after the grace period.</summary>
+    /// <summary>
+    /// Handles the task's deadline by ending the calls of the running steps and starting a grace period. The task fails when the grace period ends, or
+    /// immediately if no step is running.
+    /// </summary>
     public TaskExecution OnDeadlinePassed(DateTimeOffset now)
     {
         if (IsOverdue || State!.Ended is not null || !State.GetRunningSteps().Any())
@@ -32,7 +35,10 @@ internal sealed partial record TaskExecution
         return State.GetRunningSteps().Where(step => ActiveSteps.ContainsKey(step.Step.Id)).Aggregate(overdue, (task, step) => task.EndCall(step));
     }
 
-    /// <summary>Handles the timeout of an attempt. The default timeout applies only if the worker reported no progress and another can take over.</summary>
+    /// <summary>
+    /// Handles the timeout of an attempt. A step's explicit timeout always ends the attempt. The default timeout ends it only if the worker reported no
+    /// progress and another worker is available.
+    /// </summary>
     public TaskExecution OnStepDue(string stepId, int attempt, DateTimeOffset now) =>
         FindActiveAttempt(stepId, attempt) is not { } step || IsEnding(step) ? this
         : step.Step.Timeout is not null ? EndCall(step)
@@ -45,7 +51,9 @@ internal sealed partial record TaskExecution
         : isFound ? EndCall(step)
         : StartTimeout(step, now);
 
-    /// <summary>Handles the last reply for an attempt that timed out. If the worker was unreachable, the refund is claimed when it returns.</summary>
+    /// <summary>
+    /// Handles the last reply for an attempt that timed out. If the worker was unreachable, the refund is claimed when the worker is reachable again.
+    /// </summary>
     public TaskExecution OnCallEnded(string stepId, int attempt, Reply<InvocationResult> reply, DateTimeOffset now)
     {
         if (FindActiveAttempt(stepId, attempt) is not { } step)

@@ -33,7 +33,10 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// </summary>
     public bool IsIdle => State is null ? Funding != FundingPhase.Pending : State.Spent is not null;
 
-    /// <summary>Whether the task can be deleted. A paying session polls a refundable task, and would treat a deleted one as refunded in full.</summary>
+    /// <summary>
+    /// Whether the task can be deleted. False while a refund is pending, because the paying session polls the task and would treat a deleted task as fully
+    /// refunded.
+    /// </summary>
     public bool CanExpire => State is { Spent: not null, MayBeRefunded: false };
 
     private FundingPhase Funding { get; init; }

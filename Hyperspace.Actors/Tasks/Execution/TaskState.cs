@@ -47,7 +47,7 @@ internal sealed record StepState(
     /// <summary>The attempts that were executed, each with its worker and whether it succeeded.</summary>
     public ImmutableList<(ToolId Worker, bool Ok)> Outcomes { get; init; } = [];
 
-    /// <summary>The attempts as callers see them, each with whether the worker declined it.</summary>
+    /// <summary>The attempts in the form that is sent to callers. Each has a flag that is true if the worker declined it.</summary>
     public ImmutableList<(StepAttempt Attempt, bool IsDeclined)> History { get; init; } = [];
 
     /// <inheritdoc cref="TaskStepView.Text"/>
@@ -74,7 +74,7 @@ internal sealed record StepState(
     /// <summary>The latest questions of the subtask that is running, or null if it has not asked.</summary>
     public TaskEvents.SubtaskAsked? SubtaskQuestions { get; init; }
 
-    /// <summary>Whether no other worker can take over, because the step names its worker or the call answers that worker's question.</summary>
+    /// <summary>Whether the step must stay with its worker. True if the step names the worker, or if the call answers a question from that worker.</summary>
     public bool IsPinned => NamesWorker || Question is not null;
 
     /// <summary>Returns the step's open questions.</summary>
@@ -110,13 +110,15 @@ internal sealed record TaskState
     /// <summary>Whether a part of <see cref="Spent"/> may still be refunded.</summary>
     public bool MayBeRefunded { get; init; }
 
-    /// <summary>The open questions, in plan order. Empty once a step has failed, because an answer could not make the task complete.</summary>
+    /// <summary>The open questions, in plan order. Empty once a step has failed, because the task can then no longer complete.</summary>
     public ImmutableList<TaskQuestion> Questions { get; private init; } = [];
 
     /// <inheritdoc cref="TaskView.QuestionsVersion"/>
     public int QuestionsVersion { get; private init; }
 
-    /// <summary>The time at which the task times out, unless a question is asked or answered first. An open question pauses the timeout.</summary>
+    /// <summary>
+    /// The time at which the task times out. An open question pauses the timeout, so the deadline moves when a question is asked or answered.
+    /// </summary>
     public DateTimeOffset Deadline => GetDeadline(PausedAt is null ? Paused : TaskLimits.MaxTimeoutPause);
 
     /// <summary>The time at which the open questions last changed, or null if no question is open.</summary>

@@ -24,8 +24,8 @@ internal static class TaskListMessages
     public sealed record Close(TaskListEvents.Closed Task);
 
     /// <summary>
-    /// Reports a task's final status before its cost is charged, so that a caller who saw the task end also finds it ended in the list. The status is not
-    /// persisted until <see cref="Close"/>. No reply is sent.
+    /// Reports a task's final status before its cost is charged, so that the list agrees with the status that callers have already received. The status is
+    /// not persisted until <see cref="Close"/>. No reply is sent.
     /// </summary>
     public sealed record ReportEnded(TaskId Id, WorkStatus Status, DateTimeOffset At);
 

@@ -6,8 +6,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Tasks.Routing;
 
 /// <summary>
-/// Detects lost workers. The caller sends the heartbeats, and the worker's peer responds regardless of how long the work takes. Any response counts, so a peer
-/// that does not implement the method is alive too.
+/// Detects lost workers. The calling peer sends heartbeats, and the worker's peer responds even while the work is running. Any response counts as a sign of
+/// life, including an error from a peer that does not implement the heartbeat method.
 /// </summary>
 /// <param name="rpc">The RPC service.</param>
 /// <param name="getRoundTrip">Returns the estimated round-trip time to a peer.</param>
@@ -24,7 +24,9 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
     /// <summary>Returns the delay before the next heartbeat. The delay grows with the step's age, so a long step costs little traffic.</summary>
     public static TimeSpan GetInterval(TimeSpan roundTrip, TimeSpan age) => Clamp(Max(roundTrip * 2, age / 8), MinInterval, MaxInterval);
 
-    /// <summary>Returns the timeout of a heartbeat. The timeout grows with the step's age, because a replacement discards more work.</summary>
+    /// <summary>
+    /// Returns the timeout of a heartbeat. The timeout grows with the step's age, because replacing the worker of an older step discards more work.
+    /// </summary>
     public static TimeSpan GetTimeout(TimeSpan roundTrip, TimeSpan age) =>
         Clamp(
             Max(roundTrip * TaskLimits.HeartbeatRoundTrips, age / 4),
@@ -62,7 +64,10 @@ internal sealed class WorkerHeartbeats(IRpc rpc, Func<PeerId, TimeSpan> getRound
         TimeSpan GetAge() => age + time.GetElapsedTime(started);
     }
 
-    /// <summary>Returns whether a peer responds before the timeout. A heartbeat that fails earlier is repeated, because the connection may come back.</summary>
+    /// <summary>
+    /// Returns whether a peer responds to a heartbeat before the timeout. A failed heartbeat is retried until the timeout, because the connection may
+    /// recover.
+    /// </summary>
     public async Task<bool> IsAliveAsync(PeerId worker, TimeSpan age, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -3,8 +3,8 @@ using Hyperspace.Actors.Tasks.Common;
 namespace Hyperspace.Actors.Tasks.Workers;
 
 /// <summary>
-/// Bounds the task offers that a worker receives. A popular task type has so many callers that its topic must be left, and its workers are found through the
-/// index instead. This type is immutable and does no I/O.
+/// Limits the number of task offers that a worker receives. A popular task type produces too many offers, so the worker unsubscribes from the task topics.
+/// Callers then find the worker through the index. This type is immutable and does no I/O.
 /// </summary>
 /// <param name="WindowEnd">The time at which the count starts again.</param>
 /// <param name="Count">The number of offers received in the current window.</param>

@@ -93,7 +93,8 @@ internal sealed record WorkersState
         };
 
     /// <summary>
-    /// Returns the id for an attempt at a work item. An agent ignores an id that it is still completing, so a retry that follows immediately needs a new one.
+    /// Returns the id for an attempt at a work item. A recently completed id gets a suffix, because an agent that is still completing that id would ignore
+    /// an immediate retry.
     /// </summary>
     public string GetAttemptId(string id) => Completed.Contains(id) ? GetAttemptId(id + "r") : id;
 
