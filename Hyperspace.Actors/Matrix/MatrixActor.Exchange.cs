@@ -7,7 +7,10 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Publishes this peer's public sums to the index, and fetches other authors' sums for the capabilities in use. No request waits for either.</summary>
+/// <summary>
+/// Publishes this peer's public success and failure counts (sums) to the index, and fetches other authors' sums for the capabilities in use. Both run in
+/// the background and never delay a request.
+/// </summary>
 internal sealed partial class MatrixActor
 {
     private readonly SumsOutbox _outbox;

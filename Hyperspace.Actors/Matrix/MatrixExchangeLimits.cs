@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>The limits on publishing and fetching public sums.</summary>
+/// <summary>The limits on publishing and fetching public success and failure counts (sums).</summary>
 internal static class MatrixExchangeLimits
 {
     /// <summary>The maximum size of a public record with sums, in bytes.</summary>
@@ -9,7 +9,10 @@ internal static class MatrixExchangeLimits
     /// <summary>The maximum number of authors whose sums an index peer stores for one capability.</summary>
     public const int MaxRecordsPerCapability = 64;
 
-    /// <summary>The number of outcomes at which a record has the highest priority. Larger claims gain nothing, so they cannot evict earlier records.</summary>
+    /// <summary>
+    /// The number of outcomes at which a record reaches the highest priority in the index. An author therefore cannot evict earlier records by claiming
+    /// more outcomes.
+    /// </summary>
     public const int MaxPriorityOutcomes = 16;
 
     /// <summary>The time for which outcomes are batched before their sums are published.</summary>
@@ -21,7 +24,7 @@ internal static class MatrixExchangeLimits
     /// <summary>The number of most recently used capabilities whose sums are published again after a restart.</summary>
     public const int RepublishedCapabilities = 8;
 
-    /// <summary>The number of a search's best hits whose sums are fetched.</summary>
+    /// <summary>The number of top hits per search for which other authors' sums are fetched.</summary>
     public const int CandidatesPerSearch = 5;
 
     /// <summary>The maximum size of the sums that one read returns for a capability, in bytes.</summary>
@@ -30,6 +33,8 @@ internal static class MatrixExchangeLimits
     /// <summary>The daily budget for fetching sums, in bytes.</summary>
     public const int FetchBytesPerDay = 5_000_000;
 
-    /// <summary>The maximum number of records that this peer stores as an index peer and has yet to merge. Further records are not merged.</summary>
+    /// <summary>
+    /// The maximum number of records that are queued for merging after this peer has stored them as an index peer. Further records are not merged.
+    /// </summary>
     public const int MaxQueuedRecords = 1_024;
 }

@@ -11,10 +11,16 @@ internal static class MatrixMessages
     /// <param name="Expires">The time at which the capabilities are removed unless they are renewed.</param>
     public sealed record Offered(string PeerId, IReadOnlyList<Capability> Capabilities, DateTimeOffset Expires);
 
-    /// <summary>A message that fetches other authors' sums for known public capabilities, unless they were fetched recently. No reply is sent.</summary>
+    /// <summary>
+    /// A message that fetches other authors' success and failure counts for known public capabilities. Recently fetched capabilities are skipped. No reply
+    /// is sent.
+    /// </summary>
     public sealed record Fetch(IReadOnlyList<string> Capabilities);
 
-    /// <summary>Requests a valid search for a circle member, among the capabilities that it may see. The reply is <see cref="MatrixHits"/>.</summary>
+    /// <summary>
+    /// Requests a search on behalf of a circle member, limited to the capabilities that the member may see. The search must already be validated. The reply
+    /// is <see cref="MatrixHits"/>.
+    /// </summary>
     public sealed record SearchForPeer(string PeerId, MatrixCommands.Search Search);
 
     /// <summary>Requests the scores of the capabilities that match a query. The reply is <see cref="Scores"/>.</summary>

@@ -57,8 +57,8 @@ internal static class MatrixRecords
         Parse(envelope) is { } delta ? ReadSums(envelope.Author.ToString(), delta) : null;
 
     /// <summary>
-    /// Parses a public record, which holds the sums of exactly one capability. Returns null if the record is invalid or was signed before audiences existed,
-    /// because such a record has the words of queries that its author never made public.
+    /// Parses a public record, which holds the sums of exactly one capability. Returns null if the record is invalid. Also returns null for a legacy record
+    /// that predates audiences, because it contains query words that its author never chose to publish.
     /// </summary>
     public static (string Capability, OutcomeSums Sums)? ReadPublic(SignedEnvelope envelope) =>
         Parse(envelope) is { RespectsAudiences: true, Sums.Count: 1 } delta && ReadSums(envelope.Author.ToString(), delta) is [var sums] ? sums : null;

@@ -101,8 +101,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Returns the recipients of an outcome, given the requested recipients. A capability's ID must stay within the capability's audience. Other peers reject a
-    /// provider's outcomes for its own capabilities, so those stay private.
+    /// Restricts the requested recipients of an outcome to the capability's audience, so that the capability's ID is not disclosed outside it. Outcomes of
+    /// this peer's own capabilities stay private, because other peers would reject them.
     /// </summary>
     public OutcomeSharing Restrict(string capability, OutcomeSharing requested) =>
         Index.GetAudience(capability) switch
@@ -141,8 +141,8 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Merges an author's verified public sums for a capability. The author can be this peer, if it lost its data and fetches it back. Returns whether the sums
-    /// were new.
+    /// Merges an author's verified public sums for a capability. The author can be this peer, when it restores lost data from the index. Returns whether
+    /// the sums were new.
     /// </summary>
     public bool Merge(string author, string capability, OutcomeSums sums)
     {
@@ -170,7 +170,7 @@ internal sealed class MatrixState : IDisposable
         }
     }
 
-    /// <summary>Applies the strangers' quotas after a change of the directory.</summary>
+    /// <summary>Reapplies the storage quotas for strangers after the user's trust decisions change.</summary>
     public void OnDirectoryChanged()
     {
         Index.ApplyStrangerQuota();

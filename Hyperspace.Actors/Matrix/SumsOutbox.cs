@@ -2,7 +2,7 @@ using Hyperspace.Actors.Replication;
 
 namespace Hyperspace.Actors.Matrix;
 
-/// <summary>Decides when the changed sums of each capability are published. This type is not thread-safe.</summary>
+/// <summary>Schedules the publication of each capability's success and failure counts (sums) after they change. This type is not thread-safe.</summary>
 /// <param name="budget">The budget for all publications.</param>
 /// <param name="maxBackoff">The maximum delay between publications of a capability while the budget lasts.</param>
 internal sealed class SumsOutbox(ExchangeBudget budget, TimeSpan maxBackoff)

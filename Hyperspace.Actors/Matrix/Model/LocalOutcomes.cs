@@ -91,8 +91,9 @@ internal sealed record LocalOutcomes
     }
 
     /// <summary>
-    /// Uses an author's success and failure counts to predict whether a capability will succeed for a query. Returns null if the author has no counts for any
-    /// word of the query, or if successes and failures cancel out. Counts without any words predict their more frequent outcome.
+    /// Uses an author's success and failure counts to predict whether a capability will succeed for a query. Returns null if the author has no counts for
+    /// any word of the query, or if successes and failures cancel out. If the counts were published without words, the prediction is the more frequent
+    /// outcome.
     /// </summary>
     public static bool? Predict(OutcomeSums sums, ReadOnlySpan<uint> terms, Func<uint, double> rarity)
     {

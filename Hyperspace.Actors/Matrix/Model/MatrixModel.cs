@@ -17,9 +17,9 @@ internal readonly record struct SumsChange(string Author, string Capability, Out
 /// </summary>
 /// <param name="self">The id of this peer, whose outcomes are exempt from the author limit.</param>
 /// <remarks>
-/// An author is a key of <see cref="OutcomeSource"/>: one peer and one audience. Each author has at most <see cref="MaxCapabilities"/> capabilities. The lowest
-/// ids in ordinal order are retained, so that all peers retain the same set. Once there are
-/// <see cref="MaxAuthors"/> authors, new authors are rejected until one is removed.
+/// An author is a combination of one peer and one audience (see <see cref="OutcomeSource"/>). Each author has at most <see cref="MaxCapabilities"/>
+/// capabilities. The lowest ids in ordinal order are retained, so that all peers retain the same set. Once there are <see cref="MaxAuthors"/> authors, new
+/// authors are rejected until one is removed.
 /// </remarks>
 internal sealed class MatrixModel(string self = "")
 {

@@ -111,7 +111,7 @@ internal sealed class OutcomeSums
         : Outcomes != other.Outcomes ? Outcomes.CompareTo(other.Outcomes)
         : ToWire("").ToByteArray().AsSpan().SequenceCompareTo(other.ToWire("").ToByteArray());
 
-    /// <summary>Converts the success and failure counts to the message that is gossiped and stored.</summary>
+    /// <summary>Converts the success and failure counts to the message that is published and stored.</summary>
     public MatrixSums ToWire(string capability) =>
         new()
         {

@@ -3,7 +3,10 @@ using Hyperspace.Actors.Reputation;
 
 namespace Hyperspace.Actors.Matrix.Model;
 
-/// <summary>Extends the trust in peers to the keys of <see cref="OutcomeSource"/>. A circle's sums have full weight unless their author is blocked.</summary>
+/// <summary>
+/// Provides trust weights for the author keys of <see cref="OutcomeSource"/>. Public sums have the weight of their peer. Sums shared in a circle have full
+/// weight unless their author is blocked.
+/// </summary>
 /// <param name="trust">The weights of public sums, or null to weight them equally.</param>
 /// <param name="directory">The user's trust decisions.</param>
 internal sealed class SourceTrust(ITrust? trust, IPeerDirectory directory) : ITrust

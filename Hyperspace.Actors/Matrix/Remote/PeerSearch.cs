@@ -12,10 +12,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Matrix.Remote;
 
-/// <summary>Runs capability searches on circle members, and serves theirs. A search takes one round trip and is never forwarded.</summary>
+/// <summary>
+/// Sends capability searches to circle members, and serves the searches that members send to this peer. A search takes one round trip and is never
+/// forwarded.
+/// </summary>
 public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory directory, ILogger<PeerSearch> logger)
 {
-    /// <summary>Sends a valid search to the nearest connected members of a folder's default circle. Returns no hits if none of them responds.</summary>
+    /// <summary>Sends a validated search to the lowest-latency connected members of a folder's default circle. Returns no hits if no member responds.</summary>
     public async Task<IReadOnlyList<MatrixHit>> SearchAsync(MatrixCommands.Search search, string? folder, CancellationToken cancellationToken)
     {
         var (audience, request) = (directory.GetDefaultAudience(folder), RemoteHits.ToRequest(search).ToByteArray());

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Matrix.Remote;
 
-/// <summary>Converts searches and hits to and from the form in which they travel between machines.</summary>
+/// <summary>Converts searches and hits to and from their wire format.</summary>
 internal static class RemoteHits
 {
     private const int MaxTagLength = 128;

@@ -20,7 +20,10 @@ internal sealed partial class CapabilityIndex
     private int _strangerCount;
     private long _directoryVersion = -1;
 
-    /// <summary>The number of hits that a ranker must return so that strangers cannot displace any of the best <see cref="MaxHits"/> other hits.</summary>
+    /// <summary>
+    /// The number of hits that a ranker must return: <see cref="MaxHits"/> plus one for each capability of a stranger. The extra hits keep strangers from
+    /// displacing other providers' hits.
+    /// </summary>
     public int HitLimit => MaxHits + _strangerCount;
 
     /// <summary>Returns the audience of a capability. An unknown capability is private, because its ID may be a secret.</summary>

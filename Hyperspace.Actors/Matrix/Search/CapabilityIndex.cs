@@ -24,7 +24,7 @@ internal sealed partial class CapabilityIndex
     /// </summary>
     public const int MaxCapabilities = 1 << 17;
 
-    /// <summary>The maximum number of hits that one ranker returns, in addition to one for each capability of a stranger.</summary>
+    /// <summary>The base limit on the hits that one ranker returns. The limit is raised by one for each capability of a stranger.</summary>
     public const int MaxHits = 200;
 
     // Once the query's rarer words match this many capabilities, its more common words are used only for ranking, provided there are enough hits.

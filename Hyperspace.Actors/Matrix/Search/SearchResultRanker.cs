@@ -132,13 +132,14 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
 
     /// <summary>
     /// Returns the capabilities that best match a query, including their texts. Capabilities that merely share a few character sequences with the query by
-    /// coincidence are excluded. The fitting capabilities of trusted providers precede all capabilities of strangers, regardless of their scores.
+    /// coincidence are excluded. Good matches from trusted providers come before all capabilities of strangers, regardless of score.
     /// </summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, Mixture mixture, IReadOnlyList<Scored> embedded) =>
         ToHits(GetCandidates(query, embedded), query, types, limit, mixture, embedded);
 
     /// <summary>
-    /// Returns the fitting capabilities for another peer's query. Outcomes are ignored, because the ranking would reveal the words of private queries.
+    /// Returns the capabilities that match another peer's query well. Past outcomes are ignored, because their effect on the ranking would reveal the words
+    /// of private queries.
     /// </summary>
     public IReadOnlyList<MatrixHit> SearchForPeer(MatrixCommands.Search search, Func<Audience, bool> isVisible, IReadOnlyList<Scored> embedded)
     {
