@@ -20,8 +20,8 @@ public sealed record DatabaseOptions(DatabaseUrl Url, string? Cluster = null)
     public ulong SignedUntilMs { get; init; }
 
     /// <summary>
-    /// The journal formats that this build can read. If a different build may have written any other format to the database, this process refuses to become the
-    /// leader. An empty list disables the check.
+    /// The journal formats that this build can read. This process refuses to become the leader if the database may contain any other format. An empty list
+    /// disables the check.
     /// </summary>
     public IReadOnlyList<string> Formats { get; init; } = [];
 

@@ -120,8 +120,8 @@ public sealed record LearningOptions
     public int MaxRecordsPerAuthorPerMinute { get; init; } = 120;
 
     /// <summary>
-    /// The minimum interval between index reads for a task type or a capability in use. It is also the maximum delay of a repeated publication. The default is
-    /// one hour.
+    /// The minimum interval between index reads for a task type or capability that is in use. The same value limits the backoff between repeated
+    /// publications. The default is one hour.
     /// </summary>
     public TimeSpan RefreshInterval { get; init; } = TimeSpan.FromHours(1);
 

@@ -3,10 +3,10 @@ using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Configuration;
 
-/// <summary>The fallbacks of <c>matrix.search</c> when no local capability fits.</summary>
+/// <summary>Options for the remote sources that <c>matrix.search</c> falls back to when no local capability matches well.</summary>
 public sealed record MatrixOptions
 {
-    /// <summary>The last source that a search may use. The default is the local index.</summary>
+    /// <summary>The last source in the fallback order that a search may use. The default is the local index.</summary>
     public MatrixSource Mode { get; init; }
 
     /// <summary>The URL of a JSON-RPC endpoint that implements <c>matrix.search</c>. Required for <see cref="MatrixSource.Api"/>.</summary>

@@ -10,8 +10,8 @@ public sealed record MemoryOptions
     public bool IsReplicaPeer { get; init; } = true;
 
     /// <summary>
-    /// The maximum time that a neighbor may be offline before it is replaced in this peer's ring. If the value is too short,
-    /// notes move every time a laptop sleeps.
+    /// The maximum time that a neighbor may be offline before it is replaced in this peer's replica ring. If the value is too short, notes move every time
+    /// a laptop sleeps.
     /// </summary>
     public TimeSpan MaxAbsence { get; init; } = TimeSpan.FromMinutes(15);
 

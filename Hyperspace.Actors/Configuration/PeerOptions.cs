@@ -38,7 +38,7 @@ public enum ShareMode
     /// <summary>Nothing.</summary>
     None,
 
-    /// <summary>Whole runs and lessons: their default audience is the public.</summary>
+    /// <summary>Complete runs and lessons, which are public by default in this mode.</summary>
     Public,
 }
 
@@ -94,7 +94,7 @@ public sealed record PeerOptions
     /// <summary>The multiaddrs of the public DHT's bootstrap nodes, or null for the built-in list.</summary>
     public IReadOnlyList<Multiaddr>? PublicBootstrap { get; init; }
 
-    /// <summary>Whether every listen address is a loopback address. Such a peer sends nothing off the machine by itself.</summary>
+    /// <summary>Whether every listen address is a loopback address. Such a peer does not contact other machines on its own initiative.</summary>
     public bool IsLoopbackOnly => Listen.All(PublicAddress.IsLoopback);
 
     /// <summary>Whether this peer uses the public DHT, multicast DNS, automatic relays and port mapping.</summary>
@@ -113,13 +113,14 @@ public sealed record PeerOptions
     public RelayServiceOptions RelayService { get; init; } = new();
 
     /// <summary>
-    /// The number of bytes per day that this peer relays for strangers over circuits without limits. If null, the budget is
+    /// The daily budget for relaying strangers' traffic over unlimited circuits, in bytes. If null, the budget is
     /// <see cref="RelayServiceLimits.DailyBudget"/> for a peer that joins the network, and otherwise 0.
     /// </summary>
     public long? RelayBudget { get; init; }
 
     /// <summary>
-    /// The cap on background bytes sent and received per day, <see cref="long.MaxValue"/> for no cap, or null for a default that depends on the reachability.
+    /// The daily cap on background traffic, in bytes sent and received. Use <see cref="long.MaxValue"/> for no cap. If null, the default depends on whether
+    /// this peer is publicly reachable.
     /// </summary>
     public long? MaxTraffic { get; init; }
 
@@ -222,7 +223,7 @@ public sealed record PeerOptions
     /// <summary>The options for learning from local runs and from other peers' runs.</summary>
     public LearningOptions Learning { get; init; } = new();
 
-    /// <summary>The fallbacks of capability searches.</summary>
+    /// <summary>The options for the remote sources that capability searches fall back to.</summary>
     public MatrixOptions Matrix { get; init; } = new();
 
     /// <summary>The options for deleting old records.</summary>

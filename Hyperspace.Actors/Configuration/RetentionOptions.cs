@@ -14,7 +14,8 @@ public sealed record RetentionOptions
     public TimeSpan Ledger { get; init; } = TimeSpan.FromDays(90);
 
     /// <summary>
-    /// The size of all stores above which <see cref="Traces"/> is shortened, in bytes, or <see cref="long.MaxValue"/> for no limit. The default is 10 GB.
+    /// The limit on the total size of all stores, in bytes. Above the limit, the <see cref="Traces"/> retention period is shortened. Use
+    /// <see cref="long.MaxValue"/> for no limit. The default is 10 GB.
     /// </summary>
     public long MaxDiskBytes { get; init; } = 10_000_000_000;
 }
