@@ -7,11 +7,15 @@ namespace Hyperspace.Actors.Engine;
 /// <summary>A command that prepares an idle entity for deletion. The reply is <see cref="ExpiryDecision"/>.</summary>
 internal interface IExpireCommand
 {
-    /// <summary>The sequence number of the last event that retention has seen. An entity with a later event is not idle.</summary>
+    /// <summary>
+    /// The sequence number of the entity's last event when it was selected for deletion. If the entity has a later event, it is no longer idle.
+    /// </summary>
     long SequenceNr { get; }
 }
 
-/// <summary>Deletes idle entities with the consent of their actors, so that no actor continues a journal whose beginning is gone.</summary>
+/// <summary>
+/// Deletes the journals of idle entities. The entity's actor must agree first, so that it never appends to a journal whose earlier events were deleted.
+/// </summary>
 internal static class EntityExpiry
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);

@@ -113,8 +113,8 @@ internal abstract class JournaledActor : PersistentActor
     }
 
     /// <summary>
-    /// Handles an <see cref="IExpireCommand"/>. If the entity can expire, it refuses every <typeparamref name="TCommand"/> with <paramref name="notFound"/>
-    /// from now on. The next <see cref="IExpireCommand"/> passivates it.
+    /// Handles an <see cref="IExpireCommand"/>. If the entity can expire, it refuses every later <typeparamref name="TCommand"/> with
+    /// <paramref name="notFound"/>. A second <see cref="IExpireCommand"/> then passivates the entity.
     /// </summary>
     protected void Expire<TCommand>(IExpireCommand command, bool canExpire, Refusal notFound)
     {
@@ -134,7 +134,7 @@ internal abstract class JournaledActor : PersistentActor
     /// <summary>Called after a snapshot was saved or could not be saved.</summary>
     protected virtual void OnSnapshotFinished() { }
 
-    /// <summary>Called after the events, and again after the snapshots, up to a sequence number were deleted.</summary>
+    /// <summary>Called after history up to a sequence number was deleted: once for the events and once for the snapshots.</summary>
     protected virtual void OnHistoryDeleted(long sequenceNr) { }
 
     /// <summary>Sends <see cref="WriteFailedReply"/> to the caller that is waiting for the failed write.</summary>

@@ -55,7 +55,9 @@ internal static class Supervision
     public static AkkaConfigurationBuilder WaitForRecovery<TKey>(this AkkaConfigurationBuilder builder, object probe, string consequence) =>
         builder.AddStartup((system, registry) => WaitForRecoveryAsync<TKey>(system, registry, probe, consequence));
 
-    /// <summary>Waits until an actor has recovered, like <see cref="WaitForRecovery{TKey}"/>, for use before later actors are registered.</summary>
+    /// <summary>
+    /// Waits until an actor has recovered, like <see cref="WaitForRecovery{TKey}"/>. Use this method to wait before registering further actors.
+    /// </summary>
     public static async Task WaitForRecoveryAsync<TKey>(ActorSystem system, IActorRegistry registry, object probe, string consequence)
     {
         try
