@@ -4,12 +4,12 @@ using System.Text.RegularExpressions;
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// Detects credentials, keys, seed phrases and payment card numbers. Personal data that <see cref="Redaction"/> also removes, such as an email address, is not
-/// a secret here, because many tools need it as an argument.
+/// Detects credentials, keys, seed phrases and payment card numbers. Unlike <see cref="Redaction"/>, this class ignores personal data such as email
+/// addresses, because many tools need that data as an argument.
 /// </summary>
 internal static partial class SecretDetection
 {
-    /// <summary>Returns the kind of a secret in JSON text, such as <c>api-key</c>, or null if no secret is recognized.</summary>
+    /// <summary>Scans JSON text for a secret. Returns its kind, such as <c>api-key</c>, or null if no secret is recognized.</summary>
     public static string? FindKindInJson(string json) =>
         // An escape sequence can split a secret, or hide the word boundary before it, as in "\nsk-…".
         FindKind(json) ?? (json.Contains('\\', StringComparison.Ordinal) ? FindKind(EscapeSequence().Replace(json, Unescape)) : null);
