@@ -11,7 +11,7 @@ internal sealed class CallerAllowances
     /// <summary>Returns whether an address block has allowance left.</summary>
     public bool Admits(object source, DateTimeOffset now) => _refilledAt.GetValueOrDefault(source) < now.AddDays(1);
 
-    /// <summary>Charges a request's bytes and processing time. If the table is full, the block that has used the least is forgotten.</summary>
+    /// <summary>Charges a request's bytes and processing time to an address block. If the table is full, the block with the lowest usage is evicted.</summary>
     public void Charge(object source, int bytes, TimeSpan elapsed, DateTimeOffset now)
     {
         if (!_refilledAt.TryGetValue(source, out var refilledAt) && _refilledAt.Count >= IndexLimits.MaxTrackedCallers)

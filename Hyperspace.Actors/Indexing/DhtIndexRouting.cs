@@ -13,7 +13,9 @@ namespace Hyperspace.Actors.Indexing;
 /// <param name="dht">The DHT.</param>
 /// <param name="network">The switch.</param>
 /// <param name="directory">The directory, or null if every peer is a stranger.</param>
-/// <param name="isEnabled">Whether this peer uses the public index. If not, it knows no index peers, so its records and keys never leave it.</param>
+/// <param name="isEnabled">
+/// Whether this peer uses the public index. If false, no index peers are returned, so no records or keys are sent to other peers.
+/// </param>
 internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, IPeerDirectory? directory, bool isEnabled) : IIndexRouting
 {
     private const int MaxAddresses = 4;
@@ -33,7 +35,10 @@ internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, IPee
     /// <summary>Removes a peer that could not be dialed from the routing table.</summary>
     public void Forget(PeerId peer) => dht.RemoveUnreachable(peer);
 
-    /// <summary>Returns the public address block of a caller, or the caller if it has none. Limits apply per block, because identities are free.</summary>
+    /// <summary>
+    /// Returns a caller's public address block, or its peer ID if it has no public address. Limits apply per block, because new peer IDs cost nothing to
+    /// create.
+    /// </summary>
     public object GetSource(PeerId caller) =>
         network.GetDistance(caller) == AddressScope.Public && network.GetRemoteIps(caller) is [var ip, ..] ? GetBlock(ip) : caller;
 

@@ -11,13 +11,18 @@ internal sealed record IndexQuery(IReadOnlyList<IndexKey> Keys, int MaxBytes)
     /// <summary>The IDs of envelopes that the caller already has, which are not returned. Each costs 8 bytes, and only the first 512 are sent.</summary>
     public IReadOnlyCollection<string> KnownIds { get; init; } = [];
 
-    /// <summary>Receives the records so far after each response, for a caller that does not wait for the result. A newer version may follow.</summary>
+    /// <summary>
+    /// A callback that receives the records found so far after each response, for callers that need early results. A later response may contain a newer
+    /// version of a record.
+    /// </summary>
     public Action<IReadOnlyList<SignedEnvelope>>? OnProgress { get; init; }
 }
 
-/// <summary>A term that a term list contains.</summary>
+/// <summary>An entry of the inverted index, which links a search term to a term list that contains it.</summary>
 /// <param name="Term">The term's key.</param>
-/// <param name="Key">The <see cref="IndexPlacement.Key"/> of the term list. An index peer can invent postings, so verify the record under this key.</param>
+/// <param name="Key">
+/// The <see cref="IndexPlacement.Key"/> of the term list. An index peer can forge postings, so fetch and verify the record under this key.
+/// </param>
 internal readonly record struct TermPosting(IndexKey Term, IndexKey Key);
 
 /// <summary>The result of a read.</summary>
@@ -26,8 +31,9 @@ internal readonly record struct TermPosting(IndexKey Term, IndexKey Key);
 internal sealed record IndexResult<T>(IReadOnlyList<T> Items, bool IsComplete);
 
 /// <summary>
-/// The sharded store of signed public records. Publicly reachable peers serve it. If there are none, neighbors serve it for each other. Reads take one round
-/// trip in a small network, skip unresponsive peers, and do not throw for network failures. In <c>circles</c> mode, nothing is sent or found.
+/// The sharded store of signed public records. Publicly reachable peers host the index. If there are none, neighbors host it for each other. Reads take one
+/// round trip in a small network, skip unresponsive peers, and do not throw for network failures. In <c>circles</c> mode, writes send nothing and reads
+/// return nothing.
 /// </summary>
 internal interface IIndex
 {
@@ -35,8 +41,9 @@ internal interface IIndex
     const int MaxSearchTerms = 16;
 
     /// <summary>
-    /// Stores a record on its index peers in the background. The write is retried until it succeeds and repeated daily or less, until the record expires or is
-    /// replaced. Publications are held in memory, so publish again after a restart. Each one can cost several connections: batch frequent changes.
+    /// Stores a record on its index peers in the background. The write is retried until it succeeds. The record is then republished periodically until it
+    /// expires or is replaced. Publications are held in memory, so publish again after a restart. Batch frequent changes, because each publication can open
+    /// several connections.
     /// </summary>
     /// <exception cref="ArgumentException">No <see cref="IndexKind"/> accepts the record.</exception>
     void Publish(SignedEnvelope record);

@@ -5,10 +5,10 @@ namespace Hyperspace.Actors.Indexing;
 
 /// <summary>A peer that serves the index.</summary>
 /// <param name="Peer">The peer's ID.</param>
-/// <param name="IsServer">Whether the peer is a DHT server, or only a neighbor that stands in because too few servers are known.</param>
+/// <param name="IsServer">True for a DHT server. False for a neighbor that serves the index only because too few servers are known.</param>
 internal readonly record struct IndexContact(PeerId Peer, bool IsServer)
 {
-    /// <summary>Returns the XOR distance to a key. Every server is closer than any other peer.</summary>
+    /// <summary>Returns the XOR distance to a key. A penalty is added for peers that are not DHT servers, so that servers always rank closer.</summary>
     public ulong DistanceTo(IndexKey key) => (IsServer ? 0 : 1UL << 32) | (Peer.DhtPosition ^ key.Value);
 }
 

@@ -13,7 +13,9 @@ namespace Hyperspace.Actors.Indexing;
 /// <param name="time">The time provider.</param>
 internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUnreachable, TimeProvider time)
 {
-    /// <summary>The lowest round-trip time that is assumed for a new peer, because the measured peers may all be on the local network.</summary>
+    /// <summary>
+    /// The minimum round-trip time to assume for a new peer. Measurements alone could be too low, because all measured peers may be on the local network.
+    /// </summary>
     public static readonly TimeSpan MinAssumedRoundTrip = TimeSpan.FromMilliseconds(150);
 
     private const int SampledNeighbors = 15;

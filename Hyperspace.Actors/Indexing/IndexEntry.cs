@@ -35,7 +35,7 @@ internal sealed class IndexEntry
 
     public bool IsTermList => _terms.Length > 0;
 
-    /// <summary>The identity under which a newer record replaces this one.</summary>
+    /// <summary>The record's identity. A newer record with the same identity replaces this record.</summary>
     public (string Type, PeerId Author, IndexKey Key, string Slot) Identity => (Envelope.Type, Envelope.Author, Placement.Key, Placement.Slot);
 
     /// <summary>Returns the entry for a verified envelope, or null if the envelope is not public, has expired or violates the rules of its kind.</summary>

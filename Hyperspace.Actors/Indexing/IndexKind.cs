@@ -4,12 +4,12 @@ namespace Hyperspace.Actors.Indexing;
 
 /// <summary>The place of a record in the index.</summary>
 /// <param name="Key">The key under which <see cref="IIndex.GetAsync"/> returns the record.</param>
-/// <param name="Slot">A record replaces the older record with the same type, author, key and slot.</param>
+/// <param name="Slot">Distinguishes an author's records under one key. A record replaces the older record with the same type, author, key and slot.</param>
 internal sealed record IndexPlacement(IndexKey Key, string Slot = "")
 {
     /// <summary>
-    /// The search terms, if the record is a term list. A term list is stored at the prefixes of its terms instead of at <see cref="Key"/>. Only
-    /// <see cref="IIndex.SearchAsync"/> reads it, and returns <see cref="Key"/> for each match.
+    /// The search terms, if the record is a term list. A term list is stored at the prefixes of its terms instead of at <see cref="Key"/>. It can be read
+    /// only through <see cref="IIndex.SearchAsync"/>, which returns <see cref="Key"/> for each match.
     /// </summary>
     public IReadOnlyList<IndexKey> Terms { get; init; } = [];
 
@@ -28,7 +28,9 @@ internal sealed record IndexKind(string EnvelopeType, Func<SignedEnvelope, DateT
     /// <summary>The maximum size of an envelope, in bytes.</summary>
     public required int MaxRecordBytes { get; init; }
 
-    /// <summary>The maximum number of records under one key, or of term lists that contain one term. The largest sender loses one first.</summary>
+    /// <summary>
+    /// The maximum number of records under one key, or of term lists that contain one term. Eviction starts with the sender that has the largest share.
+    /// </summary>
     public required int MaxRecordsPerKey { get; init; }
 
     /// <summary>The maximum size of all records of this kind that an index peer stores for other peers, in bytes.</summary>

@@ -6,10 +6,13 @@ internal static class IndexLimits
     /// <summary>The number of index peers that store a key's records.</summary>
     public const int Replicas = 8;
 
-    /// <summary>The number of a key's closest index peers that must respond to a read or write. One more is asked, so a silent peer causes no delay.</summary>
+    /// <summary>
+    /// The number of a key's closest index peers that must respond to a read or write. One extra peer is queried, so that a single unresponsive peer causes
+    /// no delay.
+    /// </summary>
     public const int Quorum = 4;
 
-    /// <summary>The number of known servers below which neighbors also serve the index.</summary>
+    /// <summary>The minimum number of known DHT servers. If fewer are known, neighbors also serve the index.</summary>
     public const int MinServers = 3;
 
     /// <summary>The maximum number of keys in a request.</summary>
@@ -30,7 +33,7 @@ internal static class IndexLimits
     /// <summary>The maximum number of records in a write.</summary>
     public const int MaxPutRecords = 64;
 
-    /// <summary>The size at which a write takes no further records, in bytes. A limited circuit can carry such a write.</summary>
+    /// <summary>The maximum size of a batch of records in one write, in bytes. A batch of this size fits through a limited circuit.</summary>
     public const int MaxPutBytes = 48 << 10;
 
     /// <summary>The maximum number of IDs in a sync request or response.</summary>
@@ -45,10 +48,10 @@ internal static class IndexLimits
     /// <summary>The maximum number of requests that are served for one peer or public address block per minute.</summary>
     public const int RequestsPerMinute = 1200;
 
-    /// <summary>The maximum size of the requests and responses that are served for the strangers of one public address block per day, in bytes.</summary>
+    /// <summary>The daily traffic allowance shared by all strangers in one public address block, in bytes of requests and responses.</summary>
     public const int CallerBytesPerDay = 64_000_000;
 
-    /// <summary>The number of bytes that a second of processing counts toward <see cref="CallerBytesPerDay"/>.</summary>
+    /// <summary>The number of bytes charged against <see cref="CallerBytesPerDay"/> for each second of processing time.</summary>
     public const int CallerBytesPerSecondOfWork = 1_000_000;
 
     /// <summary>The maximum number of peers and address blocks whose requests are tracked.</summary>
@@ -57,7 +60,10 @@ internal static class IndexLimits
     /// <summary>The maximum number of own records that are republished. The oldest is dropped first.</summary>
     public const int MaxPublications = 2048;
 
-    /// <summary>The average number of own records of one type that are written again per interval. With more records, the interval is longer.</summary>
+    /// <summary>
+    /// The average number of this peer's records of one type that are republished per interval. If there are more records, the interval grows in
+    /// proportion.
+    /// </summary>
     public const int MaxRepublishedPerType = 8;
 
     /// <summary>The timeout of one request.</summary>
@@ -72,7 +78,7 @@ internal static class IndexLimits
     /// <summary>The interval at which own records are written again.</summary>
     public static readonly TimeSpan RepublishInterval = TimeSpan.FromHours(22);
 
-    /// <summary>The interval at which own records are written again if there are so few index peers that all may restart at the same time.</summary>
+    /// <summary>The interval at which this peer's records are republished in a small network, where all index peers may restart at the same time.</summary>
     public static readonly TimeSpan SmallNetworkRepublishInterval = TimeSpan.FromHours(1);
 
     /// <summary>The interval at which an index peer copies new records from one of its nearest index peers.</summary>

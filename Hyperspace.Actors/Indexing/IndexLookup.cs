@@ -8,12 +8,13 @@ namespace Hyperspace.Actors.Indexing;
 internal sealed record IndexStep(PeerId Peer, IReadOnlyList<IndexKey> Keys);
 
 /// <summary>
-/// An iterative Kademlia lookup of several keys, as a sans-I/O state machine. It approaches each key through two peers at a time, and then asks the closest
-/// peers together. Keys with the same next peer share a request. A slow peer stays in flight while the next one is asked.
+/// An iterative Kademlia lookup of several keys, as a sans-I/O state machine. For each key, the lookup queries two peers at a time until it is near the
+/// key, and then queries the closest peers concurrently. Keys with the same next peer share a request. If a request is slow, the next peer is queried
+/// without canceling that request.
 /// </summary>
 /// <param name="self">The local peer, which is never asked.</param>
 /// <param name="quorum">The number of closest peers that must respond for each key.</param>
-/// <param name="hitsToFinish">The number of responses with results that finish a key before the quorum is reached.</param>
+/// <param name="hitsToFinish">The number of responses with results after which a key's lookup ends early, without a quorum.</param>
 /// <param name="maxInFlight">The maximum number of concurrent requests, excluding slow ones.</param>
 internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int maxInFlight)
 {
@@ -40,7 +41,9 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
     /// <summary>Adds a key with the known peers that are closest to it.</summary>
     /// <param name="key">The key.</param>
     /// <param name="seeds">The peers to start with.</param>
-    /// <param name="nearDistance">The distance within which a peer is probably a replica. Once such a peer is known, the closest are asked together.</param>
+    /// <param name="nearDistance">
+    /// The distance within which a peer is probably a replica. Once such a peer is known, the closest peers are queried concurrently.
+    /// </param>
     public void AddKey(IndexKey key, IEnumerable<IndexContact> seeds, ulong nearDistance)
     {
         var target = _targets[key] = new Target(key, nearDistance);

@@ -39,7 +39,7 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
     /// <summary>Verifies an untrusted record. Returns null if it is invalid.</summary>
     public IndexEntry? Open(ByteString bytes, DateTimeOffset now) => open(bytes, now);
 
-    /// <summary>Returns the known index peers that are closest to a key. Neighbors follow the servers if there are too few servers.</summary>
+    /// <summary>Returns the known index peers that are closest to a key. If too few DHT servers are known, neighbors are appended after the servers.</summary>
     public List<IndexContact> GetClosest(IndexKey key, int count)
     {
         var servers = routing.GetClosestServers(key, count);
@@ -47,7 +47,7 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
         return [.. servers.Select(peer => new IndexContact(peer, true)).Concat(neighbors.OrderBy(contact => contact.DistanceTo(key))).Take(count)];
     }
 
-    /// <summary>Returns the predicate for the keys that this peer stores for others.</summary>
+    /// <summary>Returns a predicate that tests whether a key is in this peer's shard.</summary>
     public Func<IndexKey, bool> GetShard()
     {
         var servers = routing.GetClosestServers(new IndexKey(routing.Self.DhtPosition), Shard.SampleSize);
@@ -63,7 +63,10 @@ internal sealed class IndexNode(IIndexRouting routing, Func<ByteString, DateTime
         }
     }
 
-    /// <summary>Returns the records under some keys within a size limit. The keys take turns, so a full key cannot crowd out the others.</summary>
+    /// <summary>
+    /// Returns the records under the given keys, up to a size limit. Records are taken from the keys round-robin, so a key with many records cannot crowd
+    /// out the others.
+    /// </summary>
     public List<IndexEntry> Read(IReadOnlyList<IndexKey> keys, IReadOnlySet<ulong> known, long maxBytes, DateTimeOffset now)
     {
         var entries = new List<IndexEntry>();

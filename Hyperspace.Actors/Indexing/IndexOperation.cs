@@ -4,7 +4,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Indexing;
 
-/// <summary>A read or write of the index: a lookup whose requests also carry the operation. This type does no I/O and is not thread-safe.</summary>
+/// <summary>
+/// A read or write of the index. The operation is piggybacked on the requests of a Kademlia lookup. This type does no I/O and is not thread-safe.
+/// </summary>
 internal abstract class IndexOperation
 {
     // One peer with results could withhold some or return stale ones, so a read waits for a second.
@@ -128,7 +130,7 @@ internal sealed class GetOperation : IndexOperation
     private long GetBudget(IndexStep step) => Math.Min((long)_query.MaxBytes * step.Keys.Count / _query.Keys.Count, IndexLimits.MaxReplyBytes);
 }
 
-/// <summary>Reads the postings of some terms. Requests carry only prefixes, and do not depend on the postings that arrive.</summary>
+/// <summary>Reads the postings of the given terms. Requests contain only the terms' prefixes, and do not depend on the postings received so far.</summary>
 internal sealed class SearchOperation : IndexOperation
 {
     private readonly HashSet<IndexKey> _terms;
@@ -152,7 +154,7 @@ internal sealed class SearchOperation : IndexOperation
     }
 }
 
-/// <summary>Writes records to the index peers of their positions. The positions in one shard share their requests.</summary>
+/// <summary>Writes records to the index peers that are responsible for them. Positions in the same shard are batched into shared requests.</summary>
 internal sealed class PutOperation(IndexNode node, IReadOnlyList<IndexEntry> entries)
     : IndexOperation(node, RpcMethods.IndexPut, entries.SelectMany(entry => entry.Positions), IndexLimits.Quorum, hitsToFinish: int.MaxValue, MaxWritesInFlight)
 {
@@ -161,7 +163,7 @@ internal sealed class PutOperation(IndexNode node, IReadOnlyList<IndexEntry> ent
 
     public IReadOnlyList<IndexEntry> Entries => entries;
 
-    /// <summary>Returns the number of peers that accepted a record, at the position with the fewest.</summary>
+    /// <summary>Returns the number of peers that accepted a record. If the record has several positions, returns the lowest count.</summary>
     public int CountReplicas(IndexEntry entry) => entry.Positions.Min(Lookup.GetHits);
 
     public override IndexRequest CreateRequest(IndexStep step)

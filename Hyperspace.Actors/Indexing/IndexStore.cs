@@ -3,8 +3,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Indexing;
 
 /// <summary>
-/// The records that an index peer holds in memory. When a key or a kind is full, the sender with the largest share loses a record, so a flood from one address
-/// block displaces only its own records. This type is not thread-safe.
+/// The records that an index peer holds in memory. When the limit for a key or a kind is reached, a record is evicted from the sender with the largest
+/// share. A flood from one address block therefore displaces only that block's records. This type is not thread-safe.
 /// </summary>
 internal sealed class IndexStore
 {
@@ -72,7 +72,7 @@ internal sealed class IndexStore
             .OrderByDescending(entry => entry.Placement.Priority)
             .ThenByDescending(entry => entry.Envelope.Time);
 
-    /// <summary>Returns the postings under a prefix. Terms take turns, so a common term cannot crowd out a rare one.</summary>
+    /// <summary>Returns the postings under a prefix. Postings are taken from the terms round-robin, so a common term cannot crowd out a rare one.</summary>
     public IEnumerable<TermPosting> Search(IndexKey prefix, DateTimeOffset now)
     {
         var (postings, counts) = (new List<(int Turn, TermPosting TermPosting)>(), new Dictionary<IndexKey, int>());
@@ -87,7 +87,9 @@ internal sealed class IndexStore
         return postings.OrderBy(item => item.Turn).Take(IndexLimits.MaxPostingsPerPrefix).Select(item => item.TermPosting);
     }
 
-    /// <summary>Returns the records that arrived after a cursor, in order of arrival. The cursor of each record follows it.</summary>
+    /// <summary>
+    /// Returns the records that arrived after a cursor, in order of arrival. Each record comes with the cursor from which to resume after it.
+    /// </summary>
     public IEnumerable<(IndexEntry Entry, ulong Cursor)> GetAfter(ulong cursor) =>
         _byId.Values.Where(stored => stored.Arrival > cursor).OrderBy(stored => stored.Arrival).Select(stored => (stored.Entry, stored.Arrival));
 

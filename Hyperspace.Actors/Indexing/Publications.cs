@@ -27,7 +27,9 @@ internal sealed class Publications(IndexNode node)
         return true;
     }
 
-    /// <summary>Removes the published version of a record if a wrong clock dated it in the future, because it would outrank every new version.</summary>
+    /// <summary>
+    /// Removes the published version of a record if a wrong clock gave it a future timestamp. That version would otherwise outrank every new version.
+    /// </summary>
     public void RemoveIfInFuture(IndexEntry entry, DateTimeOffset now)
     {
         if (_records.GetValueOrDefault(entry.Identity)?.Entry is { } published && published.Envelope.Time.IsInFuture(now))
@@ -38,7 +40,10 @@ internal sealed class Publications(IndexNode node)
     }
 
     /// <summary>Returns the next write, or null if none is due. Report its end with <see cref="OnWritten"/>.</summary>
-    /// <param name="termLists">Whether to write a term list or other records. A term list can take minutes in a large network, and must not delay them.</param>
+    /// <param name="termLists">
+    /// True to write a term list; false to write other records. The two are scheduled separately, because writing a term list can take minutes in a large
+    /// network.
+    /// </param>
     /// <param name="now">The current time.</param>
     public PutOperation? TakeDue(bool termLists, DateTimeOffset now)
     {
@@ -59,7 +64,10 @@ internal sealed class Publications(IndexNode node)
         return batch.Count > 0 ? new PutOperation(node, batch) : null;
     }
 
-    /// <summary>Schedules the next write of each record. A record with too few replicas is retried with backoff while other peers could store it.</summary>
+    /// <summary>
+    /// Schedules the next write of each record. A record with too few replicas is retried with backoff, as long as more index peers are available to store
+    /// it.
+    /// </summary>
     public void OnWritten(PutOperation write, DateTimeOffset now)
     {
         var peers = node.GetClosest(default, IndexLimits.Replicas);

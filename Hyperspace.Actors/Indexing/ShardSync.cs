@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Indexing;
 internal sealed record SyncSource(PeerId Peer);
 
 /// <summary>
-/// Copies an index peer's shard from the nearest index peers, so that records outlive the peers that they were written to. Runs one sync at a time. This type
-/// does no I/O and is not thread-safe.
+/// Copies the records in this peer's shard from the nearest index peers, so that records survive when their original replicas leave. Runs one sync at a
+/// time. This type does no I/O and is not thread-safe.
 /// </summary>
 internal sealed class ShardSync(IndexNode node)
 {
