@@ -85,7 +85,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Returns whether a connected peer is worth saving. IPFS nodes are not, and in circles mode, strangers are not either.</summary>
+    /// <summary>Returns whether a connected peer should be saved. Returns false for IPFS nodes, and for strangers in circles mode.</summary>
     public static bool IsNeighbor(PeerRecord peer, PeerOptions options, IPeerDirectory directory) =>
         NeighborSwitch.RunsHyperspace(peer) && MayDial(peer.Peer, options, directory);
 

@@ -12,15 +12,18 @@ namespace Hyperspace.Actors.Transport;
 public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, IReadOnlyList<Multiaddr> addresses, PeerOptions? options = null)
 {
     /// <summary>
-    /// The failed step that keeps this peer from finding others, or null. A DNS failure does not matter if another address reached the DHT. Without a
-    /// reservation, the rendezvous fails only because there is no address to publish.
+    /// The failed step that prevents this peer from finding other peers, or null. A DNS failure is ignored if the DHT was reached through another address.
+    /// A rendezvous failure is ignored if the relay reservation failed, because there was no address to publish.
     /// </summary>
     public ConnectivityResult? JoinFailure =>
         !HasSucceeded(ConnectivityStep.Bootstrap) ? FindFailure(ConnectivityStep.Dns, ConnectivityStep.Bootstrap)
         : FindFailure(ConnectivityStep.Reservation) is null ? FindFailure(ConnectivityStep.Rendezvous)
         : null;
 
-    /// <summary>The first failed step of those that hole punching needs, or null. A missing external address is not recorded as a failure.</summary>
+    /// <summary>
+    /// The first failed step that hole punching depends on, or null. A missing external address counts as a failure here, although the step results never
+    /// record it as one.
+    /// </summary>
     public ConnectivityResult? PunchFailure =>
         HasSucceeded(ConnectivityStep.Bootstrap) && !HasSucceeded(ConnectivityStep.ExternalAddress)
             ? new ConnectivityResult(ConnectivityStep.ExternalAddress, false, "no node on the internet has reported it")
@@ -68,7 +71,9 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
 
     /// <summary>Returns the remedy for a failed step.</summary>
     /// <param name="step">The step.</param>
-    /// <param name="suggestTicket">Whether a ticket is an alternative. It is not when a call fails, because that call may be redeeming a ticket.</param>
+    /// <param name="suggestTicket">
+    /// Whether to suggest a ticket as an alternative. Pass false for a failed call, because that call may itself be redeeming a ticket.
+    /// </param>
     public string GetRemedy(ConnectivityStep step, bool suggestTicket = true)
     {
         var port = addresses.Where(address => !address.IsRelayed).Select(address => address.GetValue("tcp")).FirstOrDefault(value => value is not null);
@@ -97,7 +102,9 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
     /// <param name="peer">The called peer.</param>
     /// <param name="path">The path of the current connection to that peer, or null if there is none.</param>
     /// <param name="known">That peer's known addresses.</param>
-    /// <param name="error">The transport's error. It is replaced if there is no connection, because it lists every address that was dialed.</param>
+    /// <param name="error">
+    /// The transport's error. If there is no connection, the explanation omits this error, because the error lists every dialed address.
+    /// </param>
     public string ExplainFailedCall(PeerId peer, ConnectionPath? path, IReadOnlyList<Multiaddr> known, string error)
     {
         if (path is not null)

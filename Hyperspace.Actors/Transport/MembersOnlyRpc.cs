@@ -5,8 +5,8 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Rejects the calls of strangers in the <c>circles</c> network mode. A stranger can still prove its membership, and query and close a channel that it opened
-/// earlier, so that a removed member or a former customer gets its deposit back.
+/// Rejects the calls of strangers in the <c>circles</c> network mode. A stranger can still prove its circle membership. It can also query and close an
+/// existing payment channel, so that a removed member or former customer can recover its deposit.
 /// </summary>
 internal sealed class MembersOnlyRpc(IRpc inner, Func<PeerId, bool> isAdmitted) : IRpc
 {

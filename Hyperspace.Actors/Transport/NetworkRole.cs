@@ -5,7 +5,7 @@ using Hyperspace.Libp2p.Relay;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>The share of the network's work that this peer takes on. This type does no I/O.</summary>
-/// <param name="ServesDht">Whether this peer is a DHT server, and thereby an index peer, while its traffic cap allows it.</param>
+/// <param name="ServesDht">Whether this peer acts as a DHT server, and therefore as an index peer, as long as it is within its traffic cap.</param>
 /// <param name="HasClientLimits">Whether this peer keeps only 16 to 32 connections.</param>
 /// <param name="MaxTraffic">The cap on background bytes per day, or null if there is none.</param>
 internal readonly record struct NetworkRole(bool ServesDht, bool HasClientLimits, long? MaxTraffic)

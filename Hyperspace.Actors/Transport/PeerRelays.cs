@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Decides whether this peer uses relays or is one. A peer that is not publicly reachable holds reservations. A publicly reachable full peer that joins the
-/// network relays for other peers. A peer with the Relay profile always relays.
+/// Decides whether this peer uses relays or acts as a relay. A peer that is not publicly reachable reserves slots on relays. A peer with the Full profile
+/// acts as a relay if it is publicly reachable and joins the network. A peer with the Relay profile always acts as a relay.
 /// </summary>
 internal sealed class PeerRelays : IAsyncDisposable
 {

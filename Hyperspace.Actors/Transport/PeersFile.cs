@@ -14,14 +14,19 @@ internal sealed partial class PeersFile(PeerOptions options, ILoggerFactory logg
     /// <summary>The name of the text file, which contains one multiaddr per line.</summary>
     public const string FileName = "peers";
 
-    /// <summary>The name of the file of a peer that joins the network. With the network off, the peer does not dial the strangers in this file.</summary>
+    /// <summary>
+    /// The name of the file that is used when this peer joins the public network. The file is separate so that its strangers are not dialed when the
+    /// network mode is off.
+    /// </summary>
     public const string NetworkFileName = "network-peers";
 
     private readonly string _path = Path.Combine(options.DataDirectory, options.JoinsNetwork ? NetworkFileName : FileName);
     private readonly ILogger _logger = loggers.CreateLogger<PeersFile>();
     private string _written = "";
 
-    /// <summary>Reads the peers. A peer that joins the network for the first time starts with the peers that it had before.</summary>
+    /// <summary>
+    /// Reads the saved peers. When this peer first joins the public network, it starts with the peers that it saved while the network mode was off.
+    /// </summary>
     public RecentPeers Read()
     {
         try

@@ -45,7 +45,7 @@ internal sealed class PublicRendezvous(Libp2pSwitch network, PeerOptions options
     private IReadOnlyList<RendezvousTopic> _circles = [];
     private bool _isReady;
 
-    /// <summary>Returns the topics of a peer. Only a peer in public mode appears under the key that everybody knows.</summary>
+    /// <summary>Returns a peer's rendezvous topics: those of its circles, plus the well-known public topic if the peer is in public mode.</summary>
     public static IReadOnlyList<RendezvousTopic> GetTopics(PeerOptions options, IReadOnlyList<RendezvousTopic> circles) =>
         options.Network == NetworkMode.Public
             ? [new RendezvousTopic(Encoding.UTF8.GetBytes(options.KadProtocol), IsAnnounced: true, null), .. circles]

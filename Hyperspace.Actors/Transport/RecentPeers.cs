@@ -56,7 +56,9 @@ internal sealed record RecentPeers
     public IReadOnlyList<PeerAddresses> GetPeersToDial(IReadOnlySet<PeerId> connected) =>
         [.. Entries.Where(e => connected.Count == 0 || (!e.Reached && e.Failures < MaxFailures && !connected.Contains(e.Peer.Peer))).Select(e => e.Peer)];
 
-    /// <summary>Records a failed dial. It does not count if no peer was connected when it started, because this machine may have been offline.</summary>
+    /// <summary>
+    /// Records a failed dial. The failure is ignored if no peer was connected when the dial started, because this machine may have been offline.
+    /// </summary>
     public RecentPeers RecordFailure(PeerId peer, IReadOnlySet<PeerId> connected) =>
         connected.Count == 0 ? this : this with { Entries = Entries.ConvertAll(e => e.Peer.Peer == peer ? e with { Failures = e.Failures + 1 } : e) };
 

@@ -9,7 +9,10 @@ internal sealed class RoutingTableFile(string dataDirectory, string fileName = R
     /// <summary>The name of the routing table file.</summary>
     public const string FileName = "dht-peers";
 
-    /// <summary>The name of the routing table file of a peer that joins the network. With the network off, the peer does not dial these strangers.</summary>
+    /// <summary>
+    /// The name of the routing table file that is used when this peer joins the public network. The file is separate so that its strangers are not dialed
+    /// when the network mode is off.
+    /// </summary>
     public const string NetworkFileName = "network-dht-peers";
 
     /// <summary>The name of the file with the known servers of the public IPFS DHT.</summary>

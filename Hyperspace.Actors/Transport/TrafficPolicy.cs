@@ -16,8 +16,8 @@ internal static class TrafficPolicy
     ];
 
     /// <summary>
-    /// Returns the kind of an RPC's traffic. Calls, payments, circles and all traffic with trusted peers are exempt. So are the requests that only precede a
-    /// call or serve a local recall. Every other method is background traffic.
+    /// Classifies an RPC's traffic. Calls, payments, circle traffic and all traffic with trusted peers are exempt from the traffic cap. Capability requests
+    /// and this peer's own memory recalls are also exempt. Everything else is background traffic.
     /// </summary>
     public static TrafficKind GetKind(IPeerDirectory? directory, PeerId peer, string method, bool isInbound) =>
         method.AsSpan(0, Math.Max(0, method.IndexOf('.', StringComparison.Ordinal))) switch

@@ -15,6 +15,9 @@ internal static class TransportLimits
     /// <summary>The default of <c>--max-traffic</c> for a peer that joins the public network and is not publicly reachable, in bytes per day.</summary>
     public const long ClientTraffic = 50_000_000;
 
-    /// <summary>The default of <c>--max-traffic</c> for a publicly reachable peer, in bytes per day. Twice the relay budget is added.</summary>
+    /// <summary>
+    /// The default of <c>--max-traffic</c> for a publicly reachable peer, in bytes per day. The effective default is this value plus twice the relay
+    /// budget.
+    /// </summary>
     public const long ServerTraffic = 1_000_000_000;
 }
