@@ -11,7 +11,10 @@ namespace Hyperspace.Actors.Models;
 /// and JSON output. A failed request throws <see cref="ModelResponseException"/>.
 /// </summary>
 /// <param name="model">The model's name.</param>
-/// <param name="getInference">A function that resolves the service at the first request, because its actors start after the client's users.</param>
+/// <param name="getInference">
+/// Resolves the inference service on the first request. Resolution is deferred because the service's actors start after the components that use this
+/// client.
+/// </param>
 internal sealed class MeshModelClient(string model, Func<IInference> getInference) : IChatClient, IEmbeddingGenerator<string, Embedding<float>>
 {
     /// <inheritdoc/>

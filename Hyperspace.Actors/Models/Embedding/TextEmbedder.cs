@@ -30,7 +30,7 @@ internal sealed class TextEmbedder : IDisposable
     /// <summary>Whether the model runs on this machine, so that texts never leave the machine.</summary>
     public bool IsLocal => _model is OnnxModel or ModelEndpoint { Url.IsLoopback: true };
 
-    /// <summary>Whether other peers may run the model, so that the audience of each text applies.</summary>
+    /// <summary>Whether other peers may run the model. If true, each text may be sent only to peers in its audience.</summary>
     public bool IsOnMesh => _model is MeshModel;
 
     /// <summary>Scales a vector to unit length. Returns null if the vector is empty, zero, not finite, or has too many dimensions.</summary>
