@@ -24,7 +24,7 @@ internal sealed class ObservablePeerCounter
     }
 }
 
-/// <summary>An observable counter that reports a value for each value of a tag, summed over all peers in this process.</summary>
+/// <summary>An observable counter that reports one measurement per tag value, summed over all peers in this process.</summary>
 internal sealed class TaggedPeerCounter
 {
     private readonly ConcurrentDictionary<ActorSystem, Func<IEnumerable<(string Tag, long Value)>>> _callbacks = new();
