@@ -10,7 +10,7 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Reads the catalog's sources: the playbook journals, the store of runs and the task type entities, which all belong to the leader process.</summary>
+/// <summary>Reads the catalog's sources: the playbook journals, the run store and the task type entities. All of these belong to the leader process.</summary>
 internal sealed class CatalogSources(PeerOptions options, ITrajectoryStore store, IPeerDirectory directory, IReadOnlyActorRegistry registry) : ICatalogSources
 {
     private const string IdPrefix = "learning-";

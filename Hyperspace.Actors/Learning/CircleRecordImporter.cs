@@ -9,7 +9,10 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning;
 
-/// <summary>Passes the runs, lessons and exemplar credits of circle members to their task types. No task type is followed for this.</summary>
+/// <summary>
+/// Delivers the runs, lessons and exemplar credits of circle members to the actors of their task types. Importing does not subscribe this peer to a task
+/// type.
+/// </summary>
 internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, IActorRef taskTypes, IActorRef followed)
 {
     private static readonly TimeSpan IngestTimeout = TimeSpan.FromSeconds(10);

@@ -10,8 +10,8 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Persists the task types that this peer follows (subscribes to), and those that it uses only privately or in circles. Also makes sure that each followed task
-/// type has a running actor. There is one instance per peer.
+/// Persists two lists of task types: those that this peer follows (subscribes to), and those that it uses only privately or in circles. Also keeps an actor
+/// running for each followed task type. There is one instance per peer.
 /// </summary>
 internal sealed class FollowedTaskTypesActor : JournaledActor
 {

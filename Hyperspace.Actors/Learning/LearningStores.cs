@@ -22,6 +22,8 @@ public static class LearningStores
             JournalFormats = [("learning", () => LearningJournal.Format)],
         };
 
-    /// <summary>Deletes the cache of the lesson catalog. Only the leader updates the cache, so a follower's copy would keep retracted text.</summary>
+    /// <summary>
+    /// Deletes the cache of the lesson catalog. Only the leader updates the cache, so a copy on a follower would retain text that was retracted later.
+    /// </summary>
     public static void DeleteCache(string dataDirectory) => SqliteFile.Delete(Path.Combine(dataDirectory, CatalogCache.FileName));
 }

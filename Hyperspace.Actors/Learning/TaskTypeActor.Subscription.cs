@@ -215,7 +215,10 @@ internal sealed partial class TaskTypeActor
         KeepSubscribed();
     }
 
-    /// <summary>Renews the subscription and reads the index if a read is due. Both disclose the task type, so nothing is sent unless it is followed.</summary>
+    /// <summary>
+    /// Renews the subscription and reads the index if a read is due. Both actions disclose the task type to other peers, so they happen only if this peer
+    /// follows the task type.
+    /// </summary>
     private void OnUsed()
     {
         _isUsePending = !_isFollowing;

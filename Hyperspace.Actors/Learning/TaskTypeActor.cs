@@ -223,8 +223,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     }
 
     /// <summary>
-    /// Passes signed records other than runs, received from other peers, to the child actor that persists them. If that child is stopped, the records go to the
-    /// exchange actor, which buffers them.
+    /// Passes signed records from other peers, except runs, to the child actor that persists them. If that child is stopped, the records go to the exchange
+    /// actor, which buffers them.
     /// </summary>
     private void Ingest(TrajectoryMessages.ReceivedEnvelopes received)
     {

@@ -25,7 +25,10 @@ internal static class TaskTypeMessages
     /// <summary>Requests the trusted lessons and example runs of a task type. The reply is <see cref="Catalog.TaskTypeEntries"/> or a refusal.</summary>
     public sealed record GetCatalogEntries(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>Delivers a valid public record that this peer stores as an index peer. The list of followed task types passes it on to its task type.</summary>
+    /// <summary>
+    /// Delivers a valid public record that this peer stores as an index peer. <c>FollowedTaskTypesActor</c> forwards the message to the task type's actor
+    /// if the task type is followed.
+    /// </summary>
     public sealed record IndexRecordStored(string TaskType, SignedEnvelope Envelope) : ITaskTypeMessage, IFollowMessage;
 
     /// <summary>A message that delivers verified records from other peers to the child actor that stores them.</summary>

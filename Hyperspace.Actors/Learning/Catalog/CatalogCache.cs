@@ -7,8 +7,8 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Learning.Catalog;
 
 /// <summary>
-/// Stores the catalog in a SQLite file, one row per task type, so that a restart does not activate the task types. The file is created by the first write, and
-/// a corrupt file is replaced. This type is thread-safe.
+/// Caches the catalog in a SQLite file, one row per task type, so that the catalog can be loaded after a restart without activating the task types. The
+/// file is created by the first write, and a corrupt file is replaced. This type is thread-safe.
 /// </summary>
 internal sealed class CatalogCache(string dataDirectory) : IDisposable
 {

@@ -3,7 +3,7 @@ namespace Hyperspace.Actors.Learning.Catalog;
 /// <summary>The limits of the <see cref="LessonCatalog"/>.</summary>
 public static class CatalogLimits
 {
-    /// <summary>The maximum number of lessons and runs in the catalog. Beyond it, the task types with the oldest entries are left out.</summary>
+    /// <summary>The maximum number of lessons and runs in the catalog. Above this limit, the task types with the oldest entries are omitted.</summary>
     public const int MaxEntries = 250_000;
 
     /// <summary>The maximum number of runs per task type in the catalog.</summary>

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Catalog;
 /// <param name="Entries">The trusted lessons and example runs.</param>
 /// <param name="SequenceNr">The sequence number of the playbook's last event.</param>
 /// <param name="Peers">The authors and tool providers whose trust affects the entries.</param>
-/// <param name="Circles">The IDs of the circles whose records the task type has.</param>
+/// <param name="Circles">The IDs of the circles from which the task type has records.</param>
 internal sealed record TaskTypeEntries(IReadOnlyList<CatalogEntry> Entries, long SequenceNr, IReadOnlyList<string> Peers, IReadOnlyList<string> Circles);
 
 /// <summary>The source of truth from which the catalog is built.</summary>
@@ -28,13 +28,13 @@ internal interface ICatalogSources
 }
 
 /// <summary>
-/// Keeps the <see cref="LessonCatalog"/> current. A write only marks its task type as stale. Stale task types are read again before the next search, or after
-/// <see cref="UpdateDelay"/>. The cache on disk is never trusted: each row is compared with its source, so a crash, a failover or a restored backup only makes
-/// the changed task types stale. This type is thread-safe.
+/// Keeps the <see cref="LessonCatalog"/> current. A write only marks its task type as stale. Stale task types are read again before the next search, or
+/// after <see cref="UpdateDelay"/>. Each row of the disk cache is checked against its source before use. After a crash, a failover or a restore, only the
+/// changed task types are therefore read again. This type is thread-safe.
 /// </summary>
 internal sealed class CatalogUpdater : IAsyncDisposable
 {
-    /// <summary>The time for which changes are collected if nobody reads the catalog.</summary>
+    /// <summary>The delay before changes are applied to the catalog, unless a read needs them sooner.</summary>
     public static readonly TimeSpan UpdateDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>The time after which a failed update is retried.</summary>
@@ -379,14 +379,19 @@ internal sealed class CatalogUpdater : IAsyncDisposable
 
         public bool IsQueued { get; set; }
 
-        /// <summary>Whether readers wait for the job. False for a retry, and for a rebuild, which the deadline of the whole check covers.</summary>
+        /// <summary>
+        /// Whether readers wait for the job. False for a retry. Also false for a rebuild, because readers already wait for the check of all task types that
+        /// started it.
+        /// </summary>
         public bool IsAwaited { get; set; }
 
         public long? FailedAt { get; set; }
 
         public Task Completion { get; set; } = Task.CompletedTask;
 
-        /// <summary>The task that readers wait for. They share it, so a task type that hangs delays only the reads within one deadline.</summary>
+        /// <summary>
+        /// The task that readers wait for. All readers share this deadline, so a task type that hangs delays reads only until the deadline expires.
+        /// </summary>
         public Task Deadline { get; set; } = Task.CompletedTask;
     }
 }

@@ -6,8 +6,8 @@ namespace Hyperspace.Actors.Learning.Catalog;
 public sealed record CatalogChange(IReadOnlyList<CatalogEntry> Upserted, IReadOnlyList<string> Removed);
 
 /// <summary>
-/// A read model of the lessons and example runs of all task types that come from this peer, its circles and its trusted peers. The playbooks remain the source
-/// of truth. The catalog is filled only in the peer's leader process. This type is thread-safe.
+/// A read model of the lessons and example runs of all task types. It contains the entries from this peer, its circles and its trusted peers. The playbooks
+/// remain the source of truth. The catalog is filled only in the peer's leader process. This type is thread-safe.
 /// </summary>
 public sealed class LessonCatalog
 {
@@ -116,7 +116,10 @@ public sealed class LessonCatalog
         }
     }
 
-    /// <summary>Removes the task types whose newest entry is oldest until the catalog is within a size limit. Returns the removed task types.</summary>
+    /// <summary>
+    /// Removes whole task types until the catalog is within a size limit, starting with the task type that has gone longest without a new entry. Returns
+    /// the removed task types.
+    /// </summary>
     internal IReadOnlyList<string> TrimTo(int maxEntries)
     {
         var removed = new List<string>();

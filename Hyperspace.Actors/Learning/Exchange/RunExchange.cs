@@ -46,7 +46,9 @@ internal sealed partial class RunExchange(IIndex index, ISwitch network, ITraffi
         Flush(record.TaskType);
     }
 
-    /// <summary>Publishes the best of this peer's stored records of a task type, once after each start. New records have priority within the budget.</summary>
+    /// <summary>
+    /// Publishes this peer's best stored records of a task type again, at most once per process start. New records take priority in the publishing budget.
+    /// </summary>
     public void Republish(string taskType, IEnumerable<SignedEnvelope> envelopes)
     {
         var now = time.GetUtcNow();
@@ -67,7 +69,9 @@ internal sealed partial class RunExchange(IIndex index, ISwitch network, ITraffi
 
     /// <summary>Starts a read of a task type if one is due and the budget allows it. If the result is true, call <see cref="PullAsync"/>.</summary>
     /// <param name="taskType">The task type.</param>
-    /// <param name="isBackground">Whether no request waits for the read. Such a read is skipped while the peer's traffic budget is spent.</param>
+    /// <param name="isBackground">
+    /// Whether this is a background read, which no request is waiting for. Background reads are skipped while the peer's traffic budget is exhausted.
+    /// </param>
     public bool TryBeginPull(string taskType, bool isBackground)
     {
         if (isBackground && traffic.IsExhausted)
@@ -106,7 +110,7 @@ internal sealed partial class RunExchange(IIndex index, ISwitch network, ITraffi
         }
     }
 
-    /// <summary>Makes the next use of a task type read its records again. Call this method when records that a read returned were not retained.</summary>
+    /// <summary>Causes a task type's records to be read again on its next use. Call this method if the records from an earlier read were discarded.</summary>
     public void Invalidate(string taskType)
     {
         lock (_gate)
@@ -115,7 +119,9 @@ internal sealed partial class RunExchange(IIndex index, ISwitch network, ITraffi
         }
     }
 
-    /// <summary>Charges a gossip message to the budget of all topics. Returns whether both that budget and the peer's traffic budget have bytes left.</summary>
+    /// <summary>
+    /// Charges a gossip message to the budget that all topics share. Returns whether both that budget and the peer's traffic budget have bytes left.
+    /// </summary>
     public bool ChargeTopics(int bytes)
     {
         var isExhausted = traffic.IsExhausted;

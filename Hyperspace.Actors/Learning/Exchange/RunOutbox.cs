@@ -12,7 +12,10 @@ internal sealed class RunOutbox
     /// <summary>Whether no record is waiting.</summary>
     public bool IsEmpty => _pending.Count == 0;
 
-    /// <summary>Queues a record, unless a newer one waits in its slot or the index has enough records that are as good.</summary>
+    /// <summary>
+    /// Queues a record for publication. The record is skipped if a newer record is queued for the same slot, or if the index already has enough equally
+    /// good records.
+    /// </summary>
     public void Add(PlacedRecord record)
     {
         if (_pending.Exists(other => HasSameSlot(other, record) && other.Envelope.Time.CompareTo(record.Envelope.Time) >= 0))
@@ -31,10 +34,10 @@ internal sealed class RunOutbox
         }
     }
 
-    /// <summary>Removes the waiting record that a record replaces.</summary>
+    /// <summary>Removes the queued record that has the same index slot as the given record.</summary>
     public void RemoveSlot(PlacedRecord record) => _pending.RemoveAll(other => HasSameSlot(other, record));
 
-    /// <summary>Takes into account other authors' records that the index returned.</summary>
+    /// <summary>Registers other authors' records that were read from the index, and drops the queued records that they make redundant.</summary>
     public void AddRivals(IEnumerable<PlacedRecord> records)
     {
         // Each author counts once, so a single identity cannot suppress this peer's records.

@@ -19,11 +19,11 @@ internal sealed record PlacedRecord(SignedEnvelope Envelope, string TaskType, In
     /// <summary>Whether the record retracts a run or a lesson.</summary>
     public bool IsRetraction { get; init; }
 
-    /// <summary>Whether the record proposes a lesson. No record of another author can stand in for it.</summary>
+    /// <summary>Whether the record proposes a lesson. Such a record is published even if the index has enough records from other authors.</summary>
     public bool IsLesson { get; init; }
 }
 
-/// <summary>The rules by which index peers store the public runs, lessons and exemplar credits of task types.</summary>
+/// <summary>The rules that index peers use to store the public runs, lessons and exemplar credits of task types.</summary>
 internal static class TaskTypeRecords
 {
     // The bonuses are in days: a run with reward 1 ranks like a run with reward 0 that is a week newer.

@@ -11,7 +11,7 @@ internal interface IBulletRecord
     /// <summary>The bullet's id.</summary>
     string BulletId { get; }
 
-    /// <summary>The key under which a pool holds at most one of the author's records.</summary>
+    /// <summary>The key that identifies the record among its author's records. A pool holds at most one record per author and key.</summary>
     string Key => BulletId;
 }
 
@@ -41,7 +41,7 @@ internal sealed class AuthorPool<T>
     /// <param name="limit">The maximum number of records.</param>
     /// <param name="maxPerAuthor">The maximum number of records per author.</param>
     /// <param name="bestFirst">A total order that puts the best record first.</param>
-    /// <param name="keptFirst">A total order whose last record is evicted, or null to use <paramref name="bestFirst"/>.</param>
+    /// <param name="keptFirst">A total order that puts the record to evict last, or null to use <paramref name="bestFirst"/>.</param>
     public static AuthorPool<T> Empty(int limit, int maxPerAuthor, IComparer<T> bestFirst, IComparer<T>? keptFirst = null) =>
         new(new Rules(limit, maxPerAuthor, bestFirst, keptFirst ?? bestFirst), [], []);
 
@@ -52,7 +52,9 @@ internal sealed class AuthorPool<T>
     /// Merges a record. Returns the same instance if the record is already known, or if the set is full and the record ranks too low to keep.
     /// </summary>
     /// <param name="record">The record.</param>
-    /// <param name="selectEvicted">Chooses the record to evict from the author's ordered records if the set is full. Null selects the last in rank.</param>
+    /// <param name="selectEvicted">
+    /// Selects the record to evict from the author's ordered records when the set is full. If null, the lowest-ranked record is evicted.
+    /// </param>
     public AuthorPool<T> Merge(T record, Func<IReadOnlyCollection<T>, T>? selectEvicted = null)
     {
         var known = Find(record.Author, record.Key);

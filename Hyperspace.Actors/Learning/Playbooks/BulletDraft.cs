@@ -28,7 +28,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>The ids of the tools that a generated lesson is about.</summary>
     public IReadOnlyList<string> DerivedTools { get; init; } = [];
 
-    /// <summary>The reports of the lesson, earliest first. Reports that await review are included only if there are no others.</summary>
+    /// <summary>The records that proposed the lesson, earliest first. Records that await review are included only if there are no others.</summary>
     public IReadOnlyList<InsightRecord> Proposals { get; set; } = [];
 
     /// <summary>The ids of the lessons that this lesson corrects.</summary>
@@ -43,7 +43,7 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>Whether the lesson is neither rejected, deleted nor awaiting review.</summary>
     public bool IsAccepted => Review.IsAccepted && !IsDeleted;
 
-    /// <summary>The evaluation of the lesson without near-duplicates and replacements. It is computed once, after the draft is complete.</summary>
+    /// <summary>The evaluation of this lesson alone, ignoring near-duplicates and replacements. It is computed once, after the draft is complete.</summary>
     public EvaluatedBullet Evaluated => field ??= BulletPruning.Evaluate([this], weights);
 
     /// <summary>The features for finding near-duplicates. They are computed once, after the draft is complete.</summary>

@@ -58,7 +58,7 @@ internal static class BulletPruning
     public const ulong MinTombstoneWeight = WeightedEvidence.Unit / 2;
 
     /// <summary>
-    /// The maximum number of other peers whose decisions to remove a playbook lesson (tombstones) are considered. The most trusted peers take precedence.
+    /// The maximum number of other peers' tombstones (decisions to prune) that are considered for one lesson. The most trusted peers take precedence.
     /// </summary>
     public const int MaxTombstones = 16;
 

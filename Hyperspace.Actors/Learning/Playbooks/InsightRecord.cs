@@ -22,10 +22,10 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
     /// <summary>Whether the record approves, rejects or hides a lesson. Such a record has no text and no counters.</summary>
     public bool IsMark => Count.Mark != BulletMark.None;
 
-    /// <summary>The time at which the author first reported the lesson. A rating signs the record again, but keeps this time.</summary>
+    /// <summary>The time at which the author first reported the lesson. Each new rating signs the record again but does not change this time.</summary>
     public HybridTime CreatedAt => Count.CreatedMs > 0 ? new HybridTime(Count.CreatedMs, 0) : Envelope.Time;
 
-    /// <summary>Whether the record replaces the author's earlier record and removes its text.</summary>
+    /// <summary>Whether the record is a retraction, which replaces the author's earlier record and removes its text.</summary>
     public bool IsRetraction => !HasText && !IsMark;
 
     /// <summary>Whether the record is a lesson or a vote.</summary>
@@ -34,10 +34,12 @@ internal sealed record InsightRecord(string BulletId, string Author, BulletCount
     /// <summary>Whether the author wrote the lesson, as opposed to only rating or retracting it.</summary>
     public bool IsProposal => HasText && !Count.IsVote;
 
-    /// <summary>Whether the record comes from a version that signed votes and lessons alike.</summary>
+    /// <summary>Whether the record was signed by an older version that did not distinguish votes from lessons.</summary>
     public bool IsLegacy { get; init; }
 
-    /// <summary>Returns the key of a record. An author has separate counters for each audience, so that no audience learns about another.</summary>
+    /// <summary>
+    /// Returns the key of a record. An author has separate counters for each audience, so that the counters reveal nothing about other audiences.
+    /// </summary>
     public static string GetKey(string bulletId, Audience audience) => bulletId + audience.Value;
 
     /// <summary>The author's counters.</summary>

@@ -7,9 +7,9 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 internal static class LegacyVotes
 {
     /// <summary>Returns the trusted records. Legacy records that may repeat a stranger's lesson are marked as votes.</summary>
-    /// <param name="state">The stored records, including those of strangers from before the upgrade.</param>
+    /// <param name="state">The stored records, including strangers' records that were stored before the upgrade.</param>
     /// <param name="isTrusted">Returns whether a record is trusted.</param>
-    /// <param name="runs">The known runs, which date the records that list them as sources.</param>
+    /// <param name="runs">The known runs. Their timestamps are used to estimate when a record that lists them as sources was first created.</param>
     public static PlaybookRecords SelectTrusted(PlaybookState state, Func<SignedEnvelope, bool> isTrusted, IReadOnlyList<StoredTrajectory> runs)
     {
         var trusted = state.Select(isTrusted);

@@ -35,7 +35,9 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    /// <summary>Returns the change that reports a lesson to an audience, or no change if the audience already has this peer's report.</summary>
+    /// <summary>
+    /// Returns the change that reports a lesson to an audience. The result is empty if this peer has already reported the lesson to that audience.
+    /// </summary>
     public IEnumerable<(PlaybookDelta Delta, Audience Audience)> Report(BulletCount lesson, Audience audience, string? trajectoryId = null)
     {
         if (audience.IsPublic)
@@ -49,7 +51,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         return state.Update(taskType, lesson, null, trajectoryId, playbook, audience) is { } delta ? [(delta, audience)] : [];
     }
 
-    /// <summary>Returns the changes that retract this peer's old texts whose corrections have passed review since they were written.</summary>
+    /// <summary>Returns the changes that retract this peer's outdated lessons once their corrections have passed review.</summary>
     public IEnumerable<(PlaybookDelta Delta, Audience Audience)> RetractCorrected() =>
         playbook
             .Corrections.Where(draft => draft.Review.IsAccepted)
@@ -218,7 +220,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
             };
     }
 
-    /// <summary>Returns the audiences that have a lesson, without the circles that this peer has left.</summary>
+    /// <summary>Returns the audiences with which a lesson was shared, excluding the circles that this peer has left.</summary>
     private List<Audience> GetAudiences(BulletDraft lesson) =>
         [
             .. lesson

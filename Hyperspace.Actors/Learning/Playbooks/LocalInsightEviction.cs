@@ -15,7 +15,7 @@ internal static class LocalInsightEviction
     /// Returns which of this peer's records of playbook lesson ratings to evict. If the same lessons have been pruned, the result does not depend on the order
     /// in which records arrived.
     /// </summary>
-    /// <param name="records">The records, newest first, numbering one more than the limit.</param>
+    /// <param name="records">The records, newest first. There is one more record than the limit allows.</param>
     /// <param name="findTombstone">A function that returns this peer's tombstone for a bullet, or null if there is none.</param>
     public static InsightRecord SelectRecordToEvict(IReadOnlyCollection<InsightRecord> records, Func<string, TombstoneRecord?> findTombstone)
     {

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// </summary>
 internal sealed class Playbook
 {
-    /// <summary>The maximum number of bullets in a context, and of strangers' bullets in a playbook.</summary>
+    /// <summary>The maximum number of lessons in a context. The same limit applies to strangers' lessons in a playbook.</summary>
     public const int MaxBullets = 512;
 
     /// <summary>
@@ -59,8 +59,8 @@ internal sealed class Playbook
     /// <param name="derived">The bullets derived from the stored runs.</param>
     /// <param name="reflected">The counters and tombstones from peers' reflections.</param>
     /// <param name="weights">The author weights.</param>
-    /// <param name="review">The review rules for trusted records, or null for strangers' records, which replace nothing.</param>
-    /// <param name="exempt">The bullets that can be derived without any run that needs review.</param>
+    /// <param name="review">The review rules for trusted records. Pass null for strangers' records, which cannot replace other lessons.</param>
+    /// <param name="exempt">The bullets that are exempt from review, because they can be derived from runs that need no review.</param>
     /// <param name="previous">An earlier playbook with the same weights and review rules, whose unchanged lessons are reused. May be null.</param>
     public static Playbook Build(
         string taskType,

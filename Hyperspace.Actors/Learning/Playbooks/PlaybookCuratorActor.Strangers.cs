@@ -4,8 +4,8 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Holds strangers' lessons apart from the playbook, so that they cannot displace, reword or prune a trusted lesson. They are never persisted: after a restart,
-/// they are fetched again from the index.
+/// Keeps strangers' lessons separate from the playbook, so that they cannot displace, reword or prune a trusted lesson. Strangers' lessons are never
+/// persisted. After a restart, they are fetched from the index again.
 /// </summary>
 internal sealed partial class PlaybookCuratorActor
 {
@@ -29,7 +29,7 @@ internal sealed partial class PlaybookCuratorActor
     private PlaybookCuratorState CreateStrangersState() =>
         PlaybookCuratorState.Empty(_state.TaskType, _state.Playbook.Self, _services.Reflector, PlaybookLimits.Strangers);
 
-    /// <summary>Moves the records of authors that have become trusted to the playbook.</summary>
+    /// <summary>Moves an author's records into the playbook when the author becomes trusted.</summary>
     private void OnTrustChanged()
     {
         // The end of a review can make a correction effective.
@@ -43,7 +43,7 @@ internal sealed partial class PlaybookCuratorActor
         }
     }
 
-    /// <summary>Returns the lessons of strangers that the playbook does not contain, ranked by the reputation of their authors.</summary>
+    /// <summary>Returns the strangers' lessons that are not in the playbook, ranked by author reputation.</summary>
     private IReadOnlyList<BulletView> GetPublicBullets()
     {
         var trusted = GetPlaybook();

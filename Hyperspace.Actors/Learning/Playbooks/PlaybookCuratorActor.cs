@@ -308,7 +308,10 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         _reflector.Tell(new FinishedRun(_state.TaskType, Access.RemoveUntrustedResults(finished.Run), [.. bullets]));
     }
 
-    /// <summary>Returns the playbook of own, circle and trusted records. The user vouches for their authors, so reputation does not weight them.</summary>
+    /// <summary>
+    /// Returns the playbook built from the records of this peer, its circles and its trusted peers. The user trusts these authors, so they are not weighted
+    /// by reputation.
+    /// </summary>
     private Playbook GetPlaybook()
     {
         if (Access.Directory.Version is var version && _runsSelectedAt != version)

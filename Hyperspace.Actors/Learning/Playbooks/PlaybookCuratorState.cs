@@ -89,8 +89,8 @@ internal sealed class PlaybookCuratorState
     /// prevents an attacker from fabricating runs to make a bad tool or parameter look successful.
     /// </summary>
     /// <param name="weights">The author weights.</param>
-    /// <param name="records">The counters and tombstones to use, or null for all of those in this state.</param>
-    /// <param name="review">The review rules for trusted records, or null for strangers' records, which replace nothing.</param>
+    /// <param name="records">The counters and tombstones to use, or null to use all that this state holds.</param>
+    /// <param name="review">The review rules for trusted records. Pass null for strangers' records, which cannot replace other lessons.</param>
     /// <param name="previous">An earlier playbook with the same weights and review rules, whose unchanged lessons are reused. May be null.</param>
     public Playbook BuildPlaybook(AuthorWeights weights, PlaybookRecords? records = null, ReviewRules? review = null, Playbook? previous = null)
     {

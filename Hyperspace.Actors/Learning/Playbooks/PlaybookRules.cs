@@ -72,7 +72,7 @@ public static partial class PlaybookRules
         return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, BulletIdLength / 2);
     }
 
-    /// <summary>Returns the id of the lesson that a record counts or retracts.</summary>
+    /// <summary>Returns the id of the lesson that a record rates or retracts.</summary>
     public static string GetBulletId(string taskType, BulletCount count) =>
         count.RetractedId.Length > 0 ? count.RetractedId : ComputeBulletId(taskType, count.Section, count.Text, count.Replaces);
 

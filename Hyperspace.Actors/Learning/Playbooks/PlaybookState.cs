@@ -23,7 +23,9 @@ internal sealed record PlaybookLimits(int MaxLocal, int MaxRemote, int MaxLocalT
     /// <summary>The limits for strangers: 512 records for each author, and 2,048 for all authors combined.</summary>
     public static PlaybookLimits Strangers { get; } = new(0, 2_048);
 
-    /// <summary>Whether another author's oldest record is evicted, instead of the record with the fewest ratings, which may be a new lesson.</summary>
+    /// <summary>
+    /// Whether eviction removes another author's oldest record. If false, it removes the record with the fewest ratings, which may be a new lesson.
+    /// </summary>
     public bool EvictsOldest { get; init; }
 }
 
@@ -115,7 +117,7 @@ internal sealed class PlaybookState
                 ),
         ];
 
-    /// <summary>Returns the ids of retracted lessons whose text is still contained in this peer's votes.</summary>
+    /// <summary>Returns the ids of retracted lessons for which this peer still has a vote that contains the lesson's text.</summary>
     public IEnumerable<string> FindOrphanedVotes(Playbook current) =>
         Records
             .GroupBy(record => record.BulletId, StringComparer.Ordinal)
@@ -127,7 +129,10 @@ internal sealed class PlaybookState
             )
             .Select(bullet => bullet.Key);
 
-    /// <summary>Returns the audience that all records behind a new tombstone share, or the private audience if they differ.</summary>
+    /// <summary>
+    /// Returns the audience for a new tombstone. This is the audience of the lesson's records if they all have the same one, and otherwise the private
+    /// audience.
+    /// </summary>
     public Audience GetTombstoneAudience(string bulletId, Playbook current) =>
         current
             .Records.Where(record => record.BulletId == bulletId)
@@ -206,13 +211,13 @@ internal sealed class PlaybookState
     }
 
     /// <summary>
-    /// Returns the change that reports or rates one lesson, or null if nothing changes. A change holds only one lesson, so that a retraction deletes the text
-    /// together with its envelope.
+    /// Returns the change that reports or rates one lesson, or null if nothing changes. Each change holds only one lesson, so that retracting the lesson
+    /// can delete the whole envelope that contains its text.
     /// </summary>
     /// <param name="taskType">The task type.</param>
     /// <param name="lesson">The lesson or vote, without counters.</param>
     /// <param name="effect">The rating to add, or null to only report the lesson.</param>
-    /// <param name="trajectoryId">The id of the run behind the change, or null if there is none.</param>
+    /// <param name="trajectoryId">The id of the run that caused the change, or null if there is none.</param>
     /// <param name="current">The playbook built from this state.</param>
     /// <param name="audience">The audience whose counters change.</param>
     public PlaybookDelta? Update(string taskType, BulletCount lesson, BulletEffect? effect, string? trajectoryId, Playbook current, Audience audience)

@@ -22,7 +22,7 @@ internal sealed class ReviewRules(string self, IReadOnlyList<CircleInfo> circles
     /// <summary>Returns the circle that reviews an author's record, or null if the record needs no review.</summary>
     /// <param name="author">The author's peer id.</param>
     /// <param name="audience">The record's audience.</param>
-    /// <param name="createdMs">The time at which the record was created. The default is a time after every change of the setting.</param>
+    /// <param name="createdMs">The time at which the record was created, in Unix milliseconds. If omitted, the current review settings apply.</param>
     public CircleInfo? FindCircle(string author, Audience audience, ulong createdMs = ulong.MaxValue) =>
         circles.FirstOrDefault(circle => circle.ReviewSinceMs <= createdMs && Governs(circle, author, audience));
 
@@ -39,7 +39,7 @@ internal sealed class ReviewRules(string self, IReadOnlyList<CircleInfo> circles
 
     /// <summary>Returns the outcome for a generated lesson.</summary>
     /// <param name="runs">The runs that the lesson was derived from.</param>
-    /// <param name="isExempt">Whether the lesson can be derived without any run that needs review.</param>
+    /// <param name="isExempt">Whether the lesson is exempt from review, because it can be derived from runs that need no review.</param>
     /// <param name="records">All records of the lesson.</param>
     public ReviewOutcome Evaluate(IReadOnlyList<StoredTrajectory> runs, bool isExempt, IReadOnlyList<InsightRecord> records) =>
         Evaluate(

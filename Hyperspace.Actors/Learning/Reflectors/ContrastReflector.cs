@@ -16,7 +16,7 @@ internal sealed class ContrastReflector : IReflector
     /// </summary>
     public const int MaxRuns = 512;
 
-    /// <summary>The minimum number of runs on each side of a comparison in which more than one thing differs.</summary>
+    /// <summary>The minimum number of runs on each side of a comparison if the two sides differ in more than one way.</summary>
     public const int MinRuns = 3;
 
     /// <inheritdoc/>

@@ -19,7 +19,7 @@ internal sealed record DerivedBullet(
     IReadOnlyCollection<StoredTrajectory> Context
 )
 {
-    /// <summary>The ids under which the supporting runs called the tool.</summary>
+    /// <summary>The tool ids that the supporting runs used to call the tool.</summary>
     public IReadOnlyList<string> ToolIds =>
         field ??= [
             .. Helpful

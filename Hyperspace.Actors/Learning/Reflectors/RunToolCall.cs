@@ -10,7 +10,9 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// <param name="Run">The run that contains the step.</param>
 /// <param name="Id">The tool id as it appears in the step: <c>{peerId}/{name}</c>, or only the name.</param>
 /// <param name="Ok">Whether the step succeeded.</param>
-/// <param name="Parameters">The parameters by name, with settings as JSON and other values as <see cref="Data"/>. Null if the input is no JSON object.</param>
+/// <param name="Parameters">
+/// The parameters by name. Settings are stored as JSON, and other values as <see cref="Data"/>. Null if the input is not a JSON object.
+/// </param>
 internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool Ok, IReadOnlyDictionary<string, string>? Parameters)
 {
     /// <summary>The maximum number of calls that are evaluated per run. The last calls are used, because they led to the outcome.</summary>

@@ -5,8 +5,8 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
-/// <summary>How well a query fits the subject of a tag.</summary>
-/// <param name="Affinity">The logarithm of how much more likely the query's words are in the tag's entries than in all entries.</param>
+/// <summary>Measures how well a query matches the subject of a tag.</summary>
+/// <param name="Affinity">The log-likelihood ratio of the query's words in the tag's entries compared with all entries.</param>
 /// <param name="UnknownWords">The number of query words that no entry contains.</param>
 internal readonly record struct TopicMatch(double Affinity, double UnknownWords)
 {
@@ -108,11 +108,11 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
     /// <summary>Returns the search terms of an indexed entry's tag.</summary>
     public uint[] GetTagTerms(CatalogEntry entry) => _topicsByName[entry.TaskType].Terms;
 
-    /// <summary>Returns the entries that match any window of a query best, each with the match of its tag.</summary>
+    /// <summary>Returns the entries that best match any window of a query. Each entry is paired with how well its tag matches the query.</summary>
     /// <param name="query">The query.</param>
     /// <param name="isVisible">Selects the entries that can be returned.</param>
     /// <param name="limit">The maximum number of entries.</param>
-    /// <param name="documentFrequencies">For each query term, a count that is increased by the number of entries that contain the term.</param>
+    /// <param name="documentFrequencies">One count per query term. The method adds the number of entries that contain the term.</param>
     public List<(CatalogEntry Entry, TopicMatch Topic)> Search(
         RecallQuery query,
         Func<CatalogEntry, bool> isVisible,
@@ -148,8 +148,8 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
         entry is LessonEntry { Lesson: var lesson } ? lesson.Tools.Select(tool => tool.Id).Union(lesson.Sources, StringComparer.Ordinal) : [];
 
     /// <summary>
-    /// Computes the BM25 score of each entry and the score of each tag. A tag's score plus the baseline is its <see cref="TopicMatch.Affinity"/>. The baseline
-    /// is the affinity of a tag without any of the terms, so only the tags that contain a term are visited.
+    /// Computes the BM25 score of each entry and the score of each tag. Only the tags that contain a query term are visited. The returned baseline is the
+    /// <see cref="TopicMatch.Affinity"/> of a tag that contains no query term. For any other tag, the affinity is the baseline plus the tag's score.
     /// </summary>
     private (List<Topic> Scored, TopicMatch Baseline) ScoreWindow(SearchToken[] terms, DocumentCounts counts)
     {
@@ -236,7 +236,7 @@ internal sealed class CatalogIndex(SearchTokenizer tokenizer)
         /// <summary>During a search, the score for the current window.</summary>
         public double Score { get; set; }
 
-        /// <summary>Returns the match for the current window. Entries without a tag have no common subject.</summary>
+        /// <summary>Returns how well the tag matches the current window. Untagged entries share no subject, so their affinity is 0.</summary>
         public TopicMatch GetMatch(TopicMatch baseline) => baseline with { Affinity = Terms.Length == 0 ? 0 : baseline.Affinity + Score };
     }
 }

@@ -9,7 +9,7 @@ internal static class Passages
 
     private static readonly SearchValues<char> SentenceEnds = SearchValues.Create("\n。！？");
 
-    /// <summary>Returns at least one passage. Passages end at sentences where possible, and an ellipsis marks omitted text.</summary>
+    /// <summary>Splits a text into one or more passages. Passages end at sentence boundaries where possible, and an ellipsis marks omitted text.</summary>
     public static List<string> Split(string text)
     {
         var passages = new List<string>();

@@ -3,10 +3,12 @@ namespace Hyperspace.Actors.Learning.Retrieval;
 /// <summary>The limits of <c>learning.recall</c>.</summary>
 public static class RecallLimits
 {
-    /// <summary>The maximum number of lessons that are scored for one query, and the maximum number that are added for the requested tools.</summary>
+    /// <summary>
+    /// The maximum number of lessons that are scored for one query. The same limit applies to the lessons that are added for the requested tools.
+    /// </summary>
     public const int MaxLessons = 128;
 
-    /// <summary>The maximum number of notes, and of runs, that are scored for one query.</summary>
+    /// <summary>The maximum number of notes that are scored for one query. The same limit applies separately to runs.</summary>
     public const int MaxCandidates = 32;
 
     /// <summary>The maximum number of runs in a result.</summary>

@@ -3,7 +3,9 @@ using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
-/// <summary>Orders relevant items. Evidence and age change a score by a few percent, so they decide only between items of similar relevance.</summary>
+/// <summary>
+/// Orders relevant items. Evidence changes a score by at most 20% and age by at most 5%, so they affect the order only among items of similar relevance.
+/// </summary>
 internal static class RecallRanking
 {
     private const double OtherProjectFactor = 0.7;
@@ -16,7 +18,9 @@ internal static class RecallRanking
 
     private static readonly TimeSpan RecencyHalfLife = TimeSpan.FromDays(90);
 
-    /// <summary>Merges near-duplicates into the best of them, and returns the items best first. Lessons that are mostly rated wrong come last.</summary>
+    /// <summary>
+    /// Merges each group of near-duplicates into its best item, and returns the items best first. Lessons that are mostly rated wrong come last.
+    /// </summary>
     public static List<RecallHit> Rank(IEnumerable<RecallHit> hits, string? project, DateTimeOffset now, SearchTokenizer tokenizer)
     {
         var merged = new List<(RecallHit Hit, Wording Wording)>();

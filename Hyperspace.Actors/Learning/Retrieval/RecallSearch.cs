@@ -41,7 +41,7 @@ public sealed class RecallSearch : IDisposable
     private int _isIndexing;
     private bool _isDisposed;
 
-    /// <summary>Creates a search that follows the catalog.</summary>
+    /// <summary>Creates a search that stays up to date with the catalog.</summary>
     public RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time)
     {
         (_directory, _time, _tokenizer) = (directory, time, new SearchTokenizer(_stemmer));
@@ -107,7 +107,7 @@ public sealed class RecallSearch : IDisposable
     private static bool IsAboutTool(CatalogEntry entry, RecallOptions options) =>
         entry is LessonEntry { Lesson.Tools: var tools } && tools.Any(tool => options.Tools.Contains(tool.Id));
 
-    /// <summary>Scores the notes. A replaced note is left out, and its score passes to its replacement.</summary>
+    /// <summary>Scores the notes. A replaced note is omitted, and its replacement gets the higher of the two scores.</summary>
     private static IEnumerable<RecallHit> ScoreNotes(Lazy<RelevanceScorer> scorer, NoteCandidates notes)
     {
         var inherited = new Dictionary<string, PassageMatch>(StringComparer.Ordinal);

@@ -7,14 +7,14 @@ namespace Hyperspace.Actors.Learning.Retrieval;
 /// <summary>The best match between a query and a text.</summary>
 /// <param name="Passage">The part of the text that matches best.</param>
 /// <param name="Score">The weight of the shared words and phrases.</param>
-/// <param name="Significance">The strength of the match relative to chance. A match is significant from 1.</param>
-/// <param name="Threshold">The score that chance rarely reaches.</param>
+/// <param name="Significance">The strength of the match relative to chance. A value of 1 or more is significant.</param>
+/// <param name="Threshold">The score threshold for significance. Chance matches rarely reach it.</param>
 internal readonly record struct PassageMatch(string Passage, double Score, double Significance, double Threshold);
 
 /// <summary>
-/// Scores lessons, runs and notes against a query on one absolute scale. A shared word weighs the logarithm of its rarity. The threshold for a significant
-/// match grows with the logarithm of the number of comparisons, because more texts and longer queries produce better matches by chance. The constants were
-/// tuned on the development queries of the <c>lessons</c> benchmark (docs/benchmarks.md).
+/// Scores lessons, runs and notes against a query on one absolute scale. The weight of a shared word is the logarithm of its rarity. The threshold for a
+/// significant match grows with the logarithm of the number of comparisons, because more texts and longer queries produce better matches by chance. The
+/// constants were tuned on the development queries of the <c>lessons</c> benchmark (docs/benchmarks.md).
 /// </summary>
 internal sealed class RelevanceScorer
 {
@@ -134,8 +134,8 @@ internal sealed class RelevanceScorer
     }
 
     /// <summary>
-    /// Returns the negative logarithm of the share of texts that contain a word. A few lessons cannot show that "file" is common and "zstd" is rare, so the
-    /// share is averaged with an estimate from the word's rank in the token counter's vocabulary.
+    /// Returns a word's rarity: the negative logarithm of the fraction of texts that contain it. A small set of lessons is not enough to show that "file"
+    /// is common and "zstd" is rare. The fraction is therefore averaged with an estimate based on the word's rank in the token counter's vocabulary.
     /// </summary>
     private static double GetRarity(string word, long count, long frequency)
     {

@@ -81,12 +81,14 @@ internal interface ITrajectoryStore : IAsyncDisposable
     Task<GoalAttempts> GetAttemptsAsync(string taskType);
 
     /// <summary>
-    /// Loads the signed runs of a task type in order to hold them in memory. The result, in any order, contains every run that <see cref="TrajectoryState"/>
-    /// would keep if it were given the whole store. The result may also contain other runs.
+    /// Loads the signed runs of a task type that are candidates for the in-memory working set, in any order. The result includes every run that
+    /// <see cref="TrajectoryState"/> would select from the whole store, and may include others.
     /// </summary>
     Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits);
 
-    /// <summary>Returns, by task type, a number that changes when a run of the selected authors is added or removed. Outlines are ignored.</summary>
+    /// <summary>
+    /// Returns a checksum for each task type. The checksum changes when a run by a selected author is added or removed. Outlines are ignored.
+    /// </summary>
     /// <param name="taskType">The task type, or null for all task types.</param>
     /// <param name="isSelected">Returns whether an author's runs count.</param>
     Task<IReadOnlyDictionary<string, long>> GetChecksumsAsync(string? taskType, Func<string, bool> isSelected);

@@ -11,20 +11,23 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>The recipients of a local run.</summary>
 /// <param name="Audience">The peers that receive the whole run.</param>
 /// <param name="HasOutline">Whether the public receives the run's outline.</param>
-/// <param name="RevealsTaskType">Whether strangers learn the task type, from the run, its outline or the subscription to its topic.</param>
+/// <param name="RevealsTaskType">Whether the task type is revealed to strangers by the run, its outline or the subscription to its topic.</param>
 internal sealed record RunSharing(Audience Audience, bool HasOutline, bool RevealsTaskType);
 
-/// <summary>Decides which peers receive local runs and lessons, and whose text an agent may read. This type is thread-safe.</summary>
+/// <summary>Decides which peers receive local runs and lessons, and which authors' text an agent may read. This type is thread-safe.</summary>
 /// <param name="Directory">The user's circles and trust settings.</param>
 /// <param name="Circles">The service that replicates circle records.</param>
 /// <param name="Tools">The tools whose IDs strangers may learn.</param>
 /// <param name="Share">The peer's sharing mode.</param>
 internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords Circles, PublicTools Tools, ShareMode Share)
 {
-    /// <summary>Returns the audience of a run or lesson for which none was requested.</summary>
+    /// <summary>Returns the audience for a run or lesson when the caller did not specify one.</summary>
     public Audience GetDefaultAudience(string? folder) => Share == ShareMode.Public ? Audience.Public : Directory.GetDefaultAudience(folder);
 
-    /// <summary>Returns the audience of a record that this peer creates automatically about a record with the given audience.</summary>
+    /// <summary>
+    /// Returns the audience for feedback that this peer generates automatically about a record. Feedback has the record's audience, except that feedback on
+    /// a public record stays private unless the sharing mode is public.
+    /// </summary>
     public Audience GetFeedbackAudience(Audience subject) => subject.IsPublic && Share != ShareMode.Public ? Audience.Private : subject;
 
     /// <summary>Returns the recipients of a local run.</summary>
@@ -51,14 +54,16 @@ internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords C
     /// <summary>Returns whether a record comes from this peer, from one of its circles or from a trusted peer.</summary>
     public bool IsTrusted(SignedEnvelope record) => Directory.IsTrusted(AuthorIdCache.GetString(record.Author), record.Audience);
 
-    /// <summary>Returns whether a run is trusted. Own and members' outlines are excluded, because their whole runs arrive separately.</summary>
+    /// <summary>
+    /// Returns whether a run is trusted. Outlines from this peer and from circle members are excluded, because the full runs arrive separately.
+    /// </summary>
     public bool IsTrusted(StoredTrajectory run) =>
         run.IsOutline ? Directory.GetRelation(run.Author) == PeerRelation.Trusted : Directory.IsTrusted(run.Author, run.Audience);
 
     /// <summary>Returns whether a record comes from a stranger that is not blocked.</summary>
     public bool IsFromStranger(SignedEnvelope record) => IsFromStranger(AuthorIdCache.GetString(record.Author), record.Audience);
 
-    /// <summary>Returns the runs that an agent may read, without the results that strangers' tools returned in them.</summary>
+    /// <summary>Returns the runs that an agent may read, with the results of strangers' tools removed.</summary>
     public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs) => [.. runs.Where(IsTrusted).Select(RemoveUntrustedResults)];
 
     /// <summary>Returns the runs and outlines of strangers that are not blocked.</summary>

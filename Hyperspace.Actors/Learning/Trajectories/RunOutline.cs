@@ -5,7 +5,9 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Creates the outline of a run: the part that the public receives. An outline contains no text that the agent, the user or a tool wrote.</summary>
+/// <summary>
+/// Creates the outline of a run, which is the part that is shared publicly. An outline contains no text written by the agent, the user or a tool.
+/// </summary>
 internal static class RunOutline
 {
     /// <summary>The maximum number of steps in an outline. The last steps are kept.</summary>

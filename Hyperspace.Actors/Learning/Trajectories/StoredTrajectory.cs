@@ -78,7 +78,7 @@ internal sealed class StoredTrajectory
     /// <summary>Whether the record is only the outline of a run (see <see cref="RunOutline"/>).</summary>
     public bool IsOutline { get; }
 
-    /// <summary>The ID of the author's run that this record retracts, or null if the record is not a retraction.</summary>
+    /// <summary>The ID of the run that this record retracts, or null if the record is not a retraction. The run has the same author as this record.</summary>
     public string? Retracts { get; }
 
     /// <summary>The run's id, which is the hash of its envelope.</summary>
@@ -200,8 +200,8 @@ internal sealed class StoredTrajectory
     }
 
     /// <summary>
-    /// Returns whether lessons may be drawn from a step of this run. Steps of providers that <see cref="WithoutResultsOf"/> excluded do not qualify, because a
-    /// provider chooses the names of its tools and parameters.
+    /// Returns whether lessons may be drawn from a step of this run. Returns false if <see cref="WithoutResultsOf"/> excluded the step's provider, because
+    /// even the tool and parameter names are text that the provider controls.
     /// </summary>
     public bool CanLearnFrom(TrajectoryStep step) => _excludedProviders.Length == 0 || !_excludedProviders.Contains(FindProvider(step));
 

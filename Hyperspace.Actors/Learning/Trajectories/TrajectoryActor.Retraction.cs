@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Retracts local runs. A retraction is a record with the run's audience that makes every store delete the run.</summary>
+/// <summary>Retracts local runs. A retraction is a record that is sent to the run's audience and causes every recipient to delete the run.</summary>
 internal sealed partial class TrajectoryActor
 {
     private void RegisterRetractionHandlers()

@@ -6,12 +6,12 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>In-process messages between the actors of a task type.</summary>
 internal static class TrajectoryMessages
 {
-    /// <summary>A message that delivers a verified run to the actor that exchanges records with other peers.</summary>
+    /// <summary>A message that delivers a verified run to <c>TrajectoryExchangeActor</c>.</summary>
     public sealed record Ingest(SignedEnvelope Envelope);
 
     /// <summary>
-    /// A message that asks for signed records to be buffered until the task type's data is loaded into memory again. It is sent to the actor that receives
-    /// the records of other peers. The buffer has a size limit.
+    /// A message that asks <c>TrajectoryExchangeActor</c> to buffer signed records until the task type's data is loaded into memory again. The buffer has a
+    /// size limit.
     /// </summary>
     public sealed record Defer(ReceivedEnvelopes Received);
 
@@ -25,7 +25,7 @@ internal static class TrajectoryMessages
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
 
     /// <summary>
-    /// A message that requests the signed records that were buffered while a task type's data was not in memory. It is sent to the actor that holds the buffer
+    /// A message that asks <c>TrajectoryExchangeActor</c> for the signed records that it buffered while the task type's data was not in memory. It is sent
     /// once the data is loaded. The reply is <see cref="DeferredDelivered"/>.
     /// </summary>
     public sealed record DeliverDeferred;
@@ -60,8 +60,8 @@ internal static class TrajectoryMessages
     }
 
     /// <summary>
-    /// A message that reports that the lessons learned from a local run were persisted. After a crash, the run therefore does not need to be analyzed again.
-    /// The message has two recipients: the actor that holds the runs, and the actor that selects lessons and examples.
+    /// A message that reports that the lessons learned from a local run were persisted. After a crash, the run therefore does not need to be analyzed
+    /// again. The message is sent to both <c>TrajectoryActor</c> and <c>ContextActor</c>.
     /// </summary>
     public sealed record LocalRunReflected(string TrajectoryId);
 
@@ -71,7 +71,7 @@ internal static class TrajectoryMessages
 
     /// <summary>Asks the parent actor to send a signed record to its audience.</summary>
     /// <param name="Envelope">The record.</param>
-    /// <param name="TaskType">The task type whose topic carries a public record, or null for the parent's task type.</param>
+    /// <param name="TaskType">The task type on whose topic a public record is published, or null for the parent's task type.</param>
     public sealed record Publish(SignedEnvelope Envelope, string? TaskType = null);
 
     /// <summary>
@@ -98,7 +98,9 @@ internal static class TrajectoryMessages
     /// </summary>
     public sealed record Ranked;
 
-    /// <summary>Requests the catalog entries from the playbook. It passes through the actor that holds the runs, which first ranks any new runs.</summary>
+    /// <summary>
+    /// Requests the catalog entries from the playbook actor. The request passes through <c>TrajectoryActor</c>, which first ranks any new runs.
+    /// </summary>
     public sealed record BuildCatalogEntries;
 
     /// <summary>
@@ -111,8 +113,8 @@ internal static class TrajectoryMessages
     }
 
     /// <summary>
-    /// A message that stops the actor that holds a task type's runs. It is sent when the task type is unloaded from memory. The message is relayed by the actor
-    /// that selects lessons and examples, which also relays some runs. The message therefore cannot overtake those runs.
+    /// A message that stops <c>TrajectoryActor</c> when the task type is unloaded from memory. The message is relayed through <c>ContextActor</c>, so that
+    /// it cannot overtake the runs that <c>ContextActor</c> forwards.
     /// </summary>
     public sealed record StopRuns;
 

@@ -4,7 +4,7 @@ using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>Lists the public runs, and keeps the disk space of all strangers' runs within one quota across all task types.</summary>
+/// <summary>Tracks which runs are public, and limits the disk space of strangers' runs with one quota that all task types share.</summary>
 internal sealed partial class TrajectoryStoreWriter
 {
     // A run's rows in the other tables and indexes. Its envelope is counted twice, because a row can leave half of a page empty.
@@ -25,7 +25,10 @@ internal sealed partial class TrajectoryStoreWriter
 
     private long MaxStrangerRowBytes => MaxStrangerLogBytes * 4;
 
-    /// <summary>Empties the write-ahead log if strangers' runs have used their share of it. Call this method after <see cref="Commit"/>.</summary>
+    /// <summary>
+    /// Empties the write-ahead log if strangers' runs have exceeded the part of their quota that is reserved for the log. Call this method after
+    /// <see cref="Commit"/>.
+    /// </summary>
     public void TruncateLogIfDue()
     {
         _strangerLogBytes += _hasAddedStrangerRuns ? CommitOverheadBytes : 0;
@@ -63,7 +66,9 @@ internal sealed partial class TrajectoryStoreWriter
         }
     }
 
-    /// <summary>Evicts strangers' runs until an eighth of their quota is free. Every author's newest run outlasts any author's second-newest.</summary>
+    /// <summary>
+    /// Evicts strangers' runs until an eighth of their quota is free. An author's newest run is evicted only after the older runs of all authors.
+    /// </summary>
     private void EvictStrangerRuns()
     {
         var (evicted, total) = (new List<(long TaskType, RunRow Run)>(), 0L);
