@@ -3,8 +3,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Sends one request to several replicas in order of preference. The next replica is added when a request fails, or when it takes longer than
-/// <see cref="RoundTrips.GetHedgeDelay(ISwitch, PeerId)"/>. A late request stays in flight and still counts. This type is not thread-safe.
+/// Sends the same request to several replicas in order of preference (hedged requests). The next replica is tried when a request fails or is late, meaning
+/// that it takes longer than <see cref="RoundTrips.GetHedgeDelay(ISwitch, PeerId)"/>. A late request is not canceled, and its result is still used. This
+/// type is not thread-safe.
 /// </summary>
 /// <param name="services">The shared memory services.</param>
 /// <param name="peers">The replicas, in order of preference.</param>
@@ -18,7 +19,7 @@ internal sealed class HedgedRequests<T>(MemoryServices services, IReadOnlyList<P
     private int _next;
     private int _successes;
 
-    /// <summary>Returns whether the second peer may stand in for the first peer while that one is late.</summary>
+    /// <summary>Returns whether the request may be sent to the second peer because the first peer is late.</summary>
     public Func<PeerId, PeerId, bool> CanHedge { get; init; } = (_, _) => true;
 
     /// <summary>Returns the time after which a request to a peer is late.</summary>
@@ -28,9 +29,9 @@ internal sealed class HedgedRequests<T>(MemoryServices services, IReadOnlyList<P
     public IReadOnlyList<(PeerId Peer, T Result)> Results => _results;
 
     /// <summary>Sends requests and waits for them. A later call continues with the requests that are still in flight.</summary>
-    /// <param name="wanted">The number of successes to send requests for.</param>
+    /// <param name="wanted">The target number of successes, which determines how many requests are sent.</param>
     /// <param name="required">The number of successes to wait for. The method also returns when no replica is left.</param>
-    /// <param name="waitUntilLate">Whether to also wait for the remaining requests until they are late.</param>
+    /// <param name="waitUntilLate">Whether to also wait for the remaining requests until they complete or become late.</param>
     /// <param name="cancellationToken">A token that cancels the wait.</param>
     public async Task RunAsync(int wanted, int required, bool waitUntilLate, CancellationToken cancellationToken)
     {

@@ -57,7 +57,7 @@ internal sealed class LocalNotes
     /// <summary>The number of private notes that cannot be decrypted with the current key.</summary>
     public int UnreadableCount => _private.Notes.Count(note => !note.IsReadable);
 
-    /// <summary>Whether any record is placed on other peers by vnode. Circle records are not.</summary>
+    /// <summary>Whether any record is replicated to other peers by vnode. Circle records do not count, because they are replicated separately.</summary>
     public bool HasPlacedRecords => _vnodes.Values.Any(records => records.Count > 0);
 
     /// <summary>The readable notes, in no particular order.</summary>
@@ -67,7 +67,9 @@ internal sealed class LocalNotes
     public IReadOnlyDictionary<int, IReadOnlyList<RecordInfo>> GetPlacedRecords() =>
         _vnodes.ToDictionary(vnode => vnode.Key, vnode => (IReadOnlyList<RecordInfo>)[.. vnode.Value.Values]);
 
-    /// <summary>Returns whether a replica has records of a vnode that are not exactly this peer's records.</summary>
+    /// <summary>
+    /// Returns whether a replica's records for a vnode differ from this peer's records. A replica without records is not considered different.
+    /// </summary>
     public bool DiffersFrom(int vnode, VnodeDigest replica)
     {
         var own = (_vnodes.GetValueOrDefault(vnode) ?? []).Values.ToLookup(record => record.Route == RecordRoute.Ring);

@@ -166,7 +166,9 @@ internal sealed partial class MemoryActor
         return [.. notes.OrderByDescending(note => note.Score).ThenByDescending(note => note.At)];
     }
 
-    /// <summary>Reads an own or circle note by its API id. Returns null if there is no such note or if it does not match the filter.</summary>
+    /// <summary>
+    /// Reads one of this peer's notes or a circle note by its API id. Returns null if there is no such note or if it does not match the filter.
+    /// </summary>
     private MemoryNote? ReadMatching(string noteId, NoteFilter filter) =>
         NoteId.Parse(noteId) is var (_, id)
         && (_notes.Find(id)?.Note ?? (_circleNotes.Find(id) is var (item, _) ? NoteInfo.From(item, item.Item.Open) : null)) is { } note
@@ -174,7 +176,9 @@ internal sealed partial class MemoryActor
             ? ReadLocal(id) ?? ReadCircleNote(id)
             : null;
 
-    /// <summary>Expands the shortened id of an own or circle note, and leaves any other value unchanged. Returns a refusal if several notes match.</summary>
+    /// <summary>
+    /// Expands the shortened id of one of this peer's notes or a circle note. Any other value is left unchanged. Returns a refusal if several notes match.
+    /// </summary>
     private Refusal? ExpandId(string? id, out string? expanded)
     {
         var matches = id is not null && NoteId.IsPrefix(id) ? _notes.Notes.Concat(_circleNotes.Notes).Where(note => NoteId.HasPrefix(note, id)).ToList() : [];
@@ -239,8 +243,8 @@ internal sealed partial class MemoryActor
     private MemoryNote? ReadCircleNote(string id) => _circleNotes.Find(id) is var (item, replacedBy) ? ReadShared(item, replacedBy) : null;
 
     /// <summary>
-    /// Reads a shared note, regardless of who wrote it. Returns null if the note is private, has expired, was deleted by this peer or has a blocked author. The
-    /// replica that returned the note may not know of the deletion yet.
+    /// Reads a shared note by any author. Returns null if the note is private, has expired, has a blocked author or was deleted by this peer. The deletion
+    /// is checked here because the replica that returned the note may not have received it yet.
     /// </summary>
     private MemoryNote? ReadShared(ItemRecord item, string? replacedBy) =>
         item.Item.Open is { } content

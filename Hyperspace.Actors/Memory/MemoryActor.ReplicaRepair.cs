@@ -133,7 +133,9 @@ internal sealed partial class MemoryActor
         return new RepairCompleted(placement, isComplete);
     }
 
-    /// <summary>Returns the peers that should have this peer's records, and the neighbors, which may have some from an earlier ring.</summary>
+    /// <summary>
+    /// Returns the peers that should store this peer's records. Also includes the neighbors, which may still store records from an earlier ring.
+    /// </summary>
     private IEnumerable<PeerId> GetPossibleReplicas(ReplicaPlacement placement) =>
         placement.Ring.Members.Concat(placement.Trusted.Members).Concat(_services.Ring.GetNeighbors());
 

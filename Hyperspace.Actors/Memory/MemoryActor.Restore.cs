@@ -9,8 +9,8 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Fetches this peer's own records from its replicas: on request after a data loss, and automatically after a start. The data directory may come from a backup
-/// or a disk snapshot, which lacks the later notes and deletions.
+/// Fetches this peer's own records from its replicas. This happens on request after data loss, and automatically after startup, because a data directory
+/// restored from a backup or disk snapshot lacks the later notes and deletions.
 /// </summary>
 internal sealed partial class MemoryActor
 {
@@ -78,7 +78,7 @@ internal sealed partial class MemoryActor
         return [.. (await Task.WhenAll(reads).ConfigureAwait(false)).SelectMany(records => records).DistinctBy(record => record.Id)];
     }
 
-    /// <summary>Fetches the own records that peers have and this peer lacks. Each peer is asked once after a start.</summary>
+    /// <summary>Fetches this peer's own records that are missing locally from the given peers. Each peer is queried once after startup.</summary>
     private Task CatchUpAsync(IEnumerable<PeerId> peers)
     {
         if (!_hadRecordsAtStart)

@@ -230,8 +230,9 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     }
 
     /// <summary>
-    /// Returns whether this peer's own replica of a vnode needs a record. A peer outside its own ring serves all its public notes, so that trusted neighbors
-    /// find them without the index. Records that the replica already has, such as those that earlier versions stored there, need their deletions.
+    /// Returns whether a record must also be stored in this peer's own replica of a vnode. A peer that is not a member of its own ring stores all its
+    /// public notes there, so that trusted neighbors can find them without the index. Deletions are also stored if the replica already holds records of
+    /// this peer, for example from an earlier version.
     /// </summary>
     private bool BelongsInLocalReplica(int vnode, RecordRoute route)
     {

@@ -5,7 +5,9 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>The limits of the distributed memory. The record limits are part of the protocol, and every peer rejects records that exceed them.</summary>
 internal static class MemoryLimits
 {
-    /// <summary>The number of virtual nodes (vnodes) in each author's ring. A new member draws its load evenly from all other members.</summary>
+    /// <summary>
+    /// The number of virtual nodes (vnodes) in each author's ring. A new member takes over an equal share of the load from each existing member.
+    /// </summary>
     public const int VnodeCount = 750;
 
     /// <summary>The number of replicas of each partition (vnode) of the distributed memory. Each replica is on a different peer.</summary>
@@ -17,7 +19,10 @@ internal static class MemoryLimits
     /// </summary>
     public const int WriteQuorum = 2;
 
-    /// <summary>The maximum number of peers in an author's ring. They usually store the ring record too, so readers reuse the connections.</summary>
+    /// <summary>
+    /// The maximum number of peers in an author's ring. The members usually also store the ring record, so a reader can reuse the connections that it
+    /// opened to fetch that record.
+    /// </summary>
     public const int RingSize = 8;
 
     /// <summary>The maximum length of a note, in characters. Store longer texts as several notes, which can then be found individually.</summary>
@@ -43,7 +48,7 @@ internal static class MemoryLimits
     /// <summary>The maximum number of query terms. Further terms are ignored.</summary>
     public const int MaxTerms = SearchTokenizer.MaxTerms;
 
-    /// <summary>The number of leading bits of a term's hash that a stranger receives. About a hundred common words share each prefix.</summary>
+    /// <summary>The number of leading bits of a term's hash that are sent to a stranger in a query. About a hundred common words share each prefix.</summary>
     public const int PrefixBits = 10;
 
     /// <summary>The maximum number of hash prefixes in a query to a stranger.</summary>
@@ -58,13 +63,13 @@ internal static class MemoryLimits
     /// <summary>The maximum number of neighbors that a network search or a check of replicas contacts.</summary>
     public const int MaxQueriedNeighbors = 32;
 
-    /// <summary>The maximum number of authors from the index whose rings a network search queries.</summary>
+    /// <summary>The maximum number of authors whose rings are queried in one network search. The authors are found through the index.</summary>
     public const int MaxQueriedAuthors = 8;
 
     /// <summary>The maximum number of terms under which the index lists an author. The terms that occur in the most notes are chosen.</summary>
     public const int MaxIndexedTerms = 256;
 
-    /// <summary>The number of an author's newest public notes from which the terms for the index are chosen.</summary>
+    /// <summary>The number of an author's newest public notes that are used to choose the terms for the index.</summary>
     public const int MaxIndexedNotes = 1024;
 
     /// <summary>The maximum number of other authors' rings that are cached.</summary>

@@ -11,9 +11,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Searches the public notes of the network. The query goes to the storage neighbors, which in a small network have every note. At the same time, the index
-/// names authors whose notes contain the terms, and their rings are queried as well. The results are merged as if they came from one index. Only trusted peers
-/// receive the query's terms and filters; see <see cref="PrefixSearch"/>.
+/// Searches the public notes of the network. The query is sent to the storage neighbors, which in a small network have every note. In parallel, the index
+/// is searched for authors whose notes contain the terms, and those authors' rings are queried too. The results are merged as if they came from one index.
+/// Only trusted peers receive the query's terms and filters; see <see cref="PrefixSearch"/>.
 /// </summary>
 /// <param name="services">The shared memory services.</param>
 internal sealed class NetworkRecall(MemoryServices services)
@@ -29,7 +29,7 @@ internal sealed class NetworkRecall(MemoryServices services)
 
     /// <summary>The search result from one peer.</summary>
     /// <param name="Peer">The peer.</param>
-    /// <param name="Request">The request, before it was reduced to prefixes for a stranger.</param>
+    /// <param name="Request">The original request, before its terms were reduced to hash prefixes for a stranger.</param>
     /// <param name="Hits">The peer's candidates and document counts.</param>
     /// <param name="Records">
     /// The unverified envelopes of the candidates. Envelopes are omitted for candidates that were not expected to rank among the best.
@@ -50,7 +50,10 @@ internal sealed class NetworkRecall(MemoryServices services)
     /// <param name="terms">The query's terms.</param>
     /// <param name="filter">The filter that notes must match.</param>
     /// <param name="limit">The maximum number of candidates per peer. Half as many are returned after merging.</param>
-    /// <param name="searchLocal">Searches the local notes that the ring does not have, and this peer's shared notes. Called before the first await.</param>
+    /// <param name="searchLocal">
+    /// Searches the local notes. Returns one result for private and circle notes, and one for the shared notes that this peer wrote. Called before the
+    /// first await.
+    /// </param>
     /// <param name="cancellationToken">A token that cancels the search.</param>
     public async Task<Result> QueryAsync(
         IReadOnlyList<uint> terms,
@@ -118,7 +121,9 @@ internal sealed class NetworkRecall(MemoryServices services)
                 : null;
     }
 
-    /// <summary>Queries the rings of the authors that the index lists for the terms, unless the neighbors already cover them.</summary>
+    /// <summary>
+    /// Looks up the authors that use the terms in the index, and queries their rings. A ring is skipped if the queried neighbors already cover it.
+    /// </summary>
     private async Task<IEnumerable<PeerResult>> QueryRingsAsync(
         IReadOnlyList<PeerId> neighbors,
         Task<PeerResult?> fromSelf,
@@ -178,7 +183,8 @@ internal sealed class NetworkRecall(MemoryServices services)
     }
 
     /// <summary>
-    /// Queries all neighbors. An acknowledged note is on two peers besides its author, so the last neighbor is awaited only briefly once two have responded.
+    /// Queries all neighbors. At least two must respond, but the last neighbor is awaited only briefly. Its response is not essential, because every
+    /// acknowledged note is stored on two peers besides its author.
     /// </summary>
     private async Task<IReadOnlyList<PeerResult>> QueryNeighborsAsync(IReadOnlyList<PeerId> peers, MemoryRecallRequest request, CancellationToken token)
     {
@@ -259,7 +265,7 @@ internal sealed class NetworkRecall(MemoryServices services)
         }
     }
 
-    /// <summary>Corrects counts in which every replica of a note has counted the note.</summary>
+    /// <summary>Divides document counts by the replication factor, because each note was counted once per replica.</summary>
     private static DocumentCounts CountOnce(DocumentCounts counts)
     {
         static long Divide(long count) => (count + MemoryLimits.ReplicationFactor - 1) / MemoryLimits.ReplicationFactor;

@@ -20,8 +20,12 @@ internal sealed class RecordReplicator(MemoryServices services)
     /// <summary>The result of replicating records.</summary>
     /// <param name="ReplicaCount">The number of other trusted peers that have the records on disk.</param>
     /// <param name="PublicReplicaCount">The number of strangers that claim to have the records on disk.</param>
-    /// <param name="Completion">A task that ends with the remaining writes, and returns whether every regular replica has the records.</param>
-    /// <param name="Refusal">The refusal from a reachable replica, or null if no replica rejected the records or enough trusted peers have them.</param>
+    /// <param name="Completion">
+    /// A task that completes when the remaining writes have finished. Its result is whether every regular replica has the records.
+    /// </param>
+    /// <param name="Refusal">
+    /// The refusal from a reachable replica. Null if no replica rejected the records, or if enough trusted peers have stored them.
+    /// </param>
     public sealed record ReplicationResult(int ReplicaCount, int PublicReplicaCount, Task<bool> Completion, Refusal? Refusal);
 
     /// <summary>Returns the other peers that can store this peer's records of a vnode.</summary>

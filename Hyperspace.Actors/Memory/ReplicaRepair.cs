@@ -7,14 +7,14 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
 
-/// <summary>The other peers that can store some records of a vnode.</summary>
+/// <summary>The remote peers that are eligible to store a group of records in one vnode.</summary>
 /// <param name="PreferenceList">The regular replicas, followed by the fallback peers.</param>
 /// <param name="Wanted">The number of those peers that must have a copy.</param>
 internal sealed record ReplicaTargets(IReadOnlyList<PeerId> PreferenceList, int Wanted);
 
 /// <summary>
-/// Sends an author's records to the peers that should store them but lack them. The author runs this for all its records, and a replica for the public records
-/// of an absent author. If nothing differs, each peer receives one request. This type is thread-safe.
+/// Sends an author's records to the peers that should store them but lack them. An author repairs all of its own records. A replica repairs the public
+/// records of an absent author. If nothing differs, each peer receives only one request. This type is thread-safe.
 /// </summary>
 /// <param name="services">The shared memory services.</param>
 internal sealed class ReplicaRepair(MemoryServices services)
@@ -97,7 +97,9 @@ internal sealed class ReplicaRepair(MemoryServices services)
         }
     }
 
-    /// <summary>Sends this peer's new tombstones to those peers that have records of the same vnodes, such as fallback peers and former replicas.</summary>
+    /// <summary>
+    /// Sends this peer's new tombstones to the peers that still store its records in the affected vnodes, such as fallback peers and former replicas.
+    /// </summary>
     public Task DeleteLeftoversAsync(IReadOnlyList<MemoryRecord> tombstones, IEnumerable<PeerId> peers, CancellationToken cancellationToken) =>
         Task.WhenAll(
             peers

@@ -4,8 +4,8 @@ using Hyperspace.Actors.Configuration;
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Decides when an author checks its replicas: periodically, and on request. Checks run one at a time, and the delay between them grows, so that neither churn
-/// nor a full replica causes steady traffic. This type is not thread-safe and does no I/O.
+/// Schedules an author's checks of its replicas, both periodically and on request. Checks run one at a time with an increasing backoff, so that peer churn
+/// or a full replica does not cause constant traffic. This type is not thread-safe and does no I/O.
 /// </summary>
 /// <param name="options">The intervals.</param>
 internal sealed class ReplicaRepairScheduler(MemoryOptions options)
@@ -18,7 +18,7 @@ internal sealed class ReplicaRepairScheduler(MemoryOptions options)
     private DateTimeOffset _nextPeriodic;
 
     /// <summary>Requests a check.</summary>
-    /// <param name="resetBackoff">Whether the check runs as soon as possible.</param>
+    /// <param name="resetBackoff">Whether to reset the backoff, so that the check runs as soon as possible.</param>
     public void Request(bool resetBackoff = false) => (_isRequested, _checks) = (true, resetBackoff ? 0 : _checks);
 
     /// <summary>Returns whether a check is due. If so, the caller must run it and then call <see cref="End"/>.</summary>

@@ -8,10 +8,15 @@ namespace Hyperspace.Actors.Memory.Placement;
 
 /// <summary>The peers on which this peer places its own records. An instance is replaced only when its members change.</summary>
 /// <param name="Ring">The ring for public notes, and for private notes if there are too few trusted peers.</param>
-/// <param name="Trusted">The ring of the other trusted storage peers. It ignores address ranges and reputation, which only guard against strangers.</param>
+/// <param name="Trusted">
+/// The ring of the other trusted storage peers. Address ranges and reputation do not affect this ring, because they are safeguards against strangers.
+/// </param>
 internal sealed record ReplicaPlacement(PlacementRing Ring, PlacementRing Trusted);
 
-/// <summary>Maintains this peer's own ring from its neighbors and from the index peers that are closest to its key. This type is thread-safe.</summary>
+/// <summary>
+/// Maintains this peer's own ring. The members are chosen from this peer's neighbors and from the index peers that are closest to its key. This type is
+/// thread-safe.
+/// </summary>
 /// <param name="network">The switch.</param>
 /// <param name="index">The index, which finds the closest peers.</param>
 /// <param name="directory">The user's circles and trust settings.</param>
@@ -29,7 +34,10 @@ internal sealed class LocalRing(
     bool hostsReplicas
 )
 {
-    /// <summary>The protocol ID that a storage peer lists in Identify, so that no message is needed to find storage neighbors. It carries no data.</summary>
+    /// <summary>
+    /// The protocol ID that a storage peer advertises through libp2p Identify, so that its neighbors recognize it without an extra request. No data is sent
+    /// over this protocol.
+    /// </summary>
     public const string StorageProtocol = "/hyperspace/memory/1.0.0";
 
     private const int LookupCount = 2 * MemoryLimits.RingSize;
@@ -61,10 +69,12 @@ internal sealed class LocalRing(
     /// <summary>The index peers that were closest to this peer's key at the last lookup.</summary>
     public IReadOnlyList<PeerId> Closest { get; private set; } = [];
 
-    /// <summary>Whether the last lookup found so many peers that a stranger among the neighbors is unlikely to store a given note.</summary>
+    /// <summary>
+    /// Whether the last lookup indicated a large network. In a large network, an untrusted neighbor is unlikely to store any particular note.
+    /// </summary>
     public bool IsLargeNetwork { get; private set; }
 
-    /// <summary>Returns whether a peer is worth a request: it is another peer, and is neither blocked nor known to be unresponsive.</summary>
+    /// <summary>Returns whether requests can be sent to a peer. Returns false for this peer, a blocked peer or a peer known to be unresponsive.</summary>
     public bool IsUsable(PeerId peer) =>
         peer != network.LocalPeer && !network.IsUnresponsive(peer) && directory.GetRelation(peer.ToString()) != PeerRelation.Blocked;
 

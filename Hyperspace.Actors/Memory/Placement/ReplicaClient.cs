@@ -80,7 +80,10 @@ internal sealed class ReplicaClient(IRpc rpc)
     public async Task<IReadOnlyList<MemoryRecord>> GetAuthoredRecordsAsync(PeerId peer, PeerId author, CancellationToken cancellationToken) =>
         (await ReadAuthoredAsync(peer, author, [.. Enumerable.Range(0, MemoryLimits.VnodeCount)], cancellationToken).ConfigureAwait(false)).Records;
 
-    /// <summary>Returns at least the local peer's verified records that a peer stores in the given sorted vnodes, and whether a call failed.</summary>
+    /// <summary>
+    /// Fetches this peer's own records in the given sorted vnodes from a remote peer, and verifies them. The result may include records of other vnodes.
+    /// Also returns whether a call failed.
+    /// </summary>
     public async Task<(IReadOnlyList<MemoryRecord> Records, bool HasFailed)> ReadAuthoredAsync(
         PeerId peer,
         PeerId author,

@@ -68,7 +68,7 @@ internal sealed class RingCache(IIndex index, TimeProvider time, TimeSpan maxAge
         }
     }
 
-    /// <summary>Fetches the ring records under those keys that have no recent ring in the cache.</summary>
+    /// <summary>Fetches the ring records for the given keys, skipping the keys that have a recent ring in the cache.</summary>
     public async Task RefreshAsync(IEnumerable<IndexKey> keys, CancellationToken cancellationToken)
     {
         var stale = keys.Distinct().Where(key => !Find(key).Any(ring => (time.GetUtcNow() - ring.Received).Duration() < maxAge)).ToList();

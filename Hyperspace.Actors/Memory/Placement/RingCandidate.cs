@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Memory.Placement;
 /// <summary>A storage peer that may become a member of this peer's ring.</summary>
 /// <param name="Peer">The peer's ID.</param>
 /// <param name="Range">The address range that the peer connected from, or null if its address is local or unknown.</param>
-/// <param name="IsIndexPeer">Whether the peer is one of the index peers that are closest to the author's key. Every reader can reach those.</param>
+/// <param name="IsIndexPeer">Whether the peer is one of the index peers that are closest to the author's key. Every reader can reach such a peer.</param>
 internal sealed record RingCandidate(PeerId Peer, string? Range = null, bool IsIndexPeer = false)
 {
     /// <summary>The time at which the peer was last connected.</summary>

@@ -21,7 +21,7 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, II
 
     /// <summary>Publishes the records that have changed. Returns the ring record if it was published, or otherwise null.</summary>
     /// <param name="ring">This peer's ring.</param>
-    /// <param name="notes">The texts of this peer's public notes, newest first. A peer that has never had any publishes nothing.</param>
+    /// <param name="notes">The texts of this peer's public notes, newest first. A peer that has never had public notes publishes nothing.</param>
     /// <param name="now">The current time.</param>
     public SignedEnvelope? Publish(PlacementRing ring, IReadOnlyList<string> notes, DateTimeOffset now)
     {

@@ -10,10 +10,12 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
-/// <summary>Defines the two public records that lead to an author's public notes: the ring record and the term list.</summary>
+/// <summary>Defines the two public records that are used to locate an author's public notes: the ring record and the term list.</summary>
 internal static class RingRecords
 {
-    /// <summary>The number of terms in one term list. An author has several lists, so that a new term republishes only a few others.</summary>
+    /// <summary>
+    /// The number of terms in one term list. An author's terms are split across several lists, so that adding a term republishes only one short list.
+    /// </summary>
     public const int TermsPerList = 16;
 
     private const int MaxBytes = 1024;
@@ -43,8 +45,8 @@ internal static class RingRecords
     public static IndexKey GetKey(PeerId author) => IndexKey.For("memory-ring", author.ToString());
 
     /// <summary>
-    /// Returns the index key of a search term, which is the term's own hash. One stranger can receive both a prefix of the key and a prefix of the term, and
-    /// prefixes of two independent hashes would together identify the word.
+    /// Returns the index key of a search term. The key is the term's own hash, not a second hash. A stranger may receive a prefix of both the key and the
+    /// term, and prefixes of two independent hashes would together identify the word.
     /// </summary>
     public static IndexKey GetTermKey(uint term) => new(term);
 

@@ -9,10 +9,14 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <summary>The way in which a record reaches other peers.</summary>
 internal enum RecordRoute
 {
-    /// <summary>A public note, or its deletion or replacement. The replicas on the ring announce it, synchronize it and serve it to every peer.</summary>
+    /// <summary>
+    /// A public note, or its deletion or replacement. The replicas on the ring announce and synchronize the record, and serve it to every peer.
+    /// </summary>
     Ring,
 
-    /// <summary>An encrypted note. Its author sends it to trusted peers, and to strangers only if there are too few. Replicas do not pass it on.</summary>
+    /// <summary>
+    /// An encrypted note. The author sends it to trusted peers, and also to strangers if there are too few trusted peers. Replicas do not forward it.
+    /// </summary>
     Encrypted,
 
     /// <summary>A note that was shared before notes had an audience. It is sent and served only to trusted peers.</summary>

@@ -14,9 +14,7 @@ namespace Hyperspace.Actors.Memory.Records;
 /// <param name="Removed">The notes that the record deleted.</param>
 internal sealed record MemorySetAddResult(bool IsNew, IReadOnlyList<NoteInfo> Removed)
 {
-    /// <summary>
-    /// The result for an added record that changes nothing. Either the record already exists, or a deletion of that record was received first.
-    /// </summary>
+    /// <summary>The result when adding a record changes nothing, because the record already exists or its deletion arrived first.</summary>
     public static MemorySetAddResult None { get; } = new(false, []);
 }
 
@@ -120,7 +118,7 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
     /// <summary>Returns the highest sequence number used by the notes of one author and session.</summary>
     public ulong GetLastSeq(MemoryScope scope) => _tombstones.GetValueOrDefault(scope)?.GetLastSeq ?? 0;
 
-    /// <summary>Returns whether a note was forgotten.</summary>
+    /// <summary>Returns whether a note was deleted.</summary>
     public bool HasForgotten(ItemRecord item) => _tombstones.GetValueOrDefault(item.Scope)?.IsDeleted(item) ?? false;
 
     /// <summary>Adds a record.</summary>

@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Memory.Records;
 
-/// <summary>The storage that some records use, or a change of it.</summary>
+/// <summary>The storage that a set of records uses, or a change in that usage.</summary>
 /// <param name="Bytes">The size of the records.</param>
 /// <param name="DiskBytes">An upper estimate of the space that the records take in the database file.</param>
 internal readonly record struct StorageUsage(long Bytes, long DiskBytes)

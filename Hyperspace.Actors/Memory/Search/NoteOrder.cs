@@ -8,7 +8,10 @@ internal static class NoteOrder
     // An author controls the chain of replacements, and each link may cost a disk read.
     private const int MaxChainLength = 32;
 
-    /// <summary>Moves or inserts each replacement directly before the best note that it replaces, and gives it that note's score.</summary>
+    /// <summary>
+    /// Places each replacement directly before the highest-ranked note that it replaces, and gives it that note's score. A replacement that is not in the
+    /// list is inserted.
+    /// </summary>
     /// <param name="ranked">The notes, best first.</param>
     /// <param name="read">Reads a replacement that is not in the list. Returns null if the replacement must not be returned.</param>
     public static List<MemoryNote> PutReplacementsFirst(IReadOnlyList<MemoryNote> ranked, Func<string, MemoryNote?> read)

@@ -38,8 +38,7 @@ internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes,
     public static double CombineScores(double item, double scope, bool isQuestion) => (item + (ScopeWeight * scope)) * (isQuestion ? QuestionWeight : 1);
 
     /// <summary>
-    /// Returns the lowest score that a note needs to reach the given total. A note's total is its own score plus its session's score, which is assumed here to
-    /// be the highest possible.
+    /// Returns the minimum score that a note itself needs to reach the given combined score, assuming that its session has the highest possible score.
     /// </summary>
     public static double GetMinItemScore(double score) => score - ScopeWeight;
 

@@ -32,7 +32,7 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
     public IEnumerable<(int Vnode, MemorySet Records)> GetVnodes() =>
         Enumerable.Range(0, MemoryLimits.VnodeCount).Where(vnode => Find(vnode) is not null).Select(vnode => (vnode, Find(vnode)!));
 
-    /// <summary>Returns the fingerprints of an author's records. Only the author receives those of its unpublished records.</summary>
+    /// <summary>Returns the fingerprints of an author's records. Fingerprints of unpublished records are returned only to the author.</summary>
     public MemoryDigestReply GetDigests(string author, bool isAuthor)
     {
         var digests = GetVnodes()

@@ -11,8 +11,9 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Memory.Shards;
 
 /// <summary>
-/// Stores the records that authors place on this peer, with a <see cref="MemoryShardActor"/> for each vnode, and grants storage quotas. The actor also repairs
-/// the public notes of absent authors, and hands them over when this peer has left an author's ring. Notes without a ring record stay where they are.
+/// Stores the records that authors replicate to this peer, with a <see cref="MemoryShardActor"/> for each vnode, and grants storage quotas. The actor also
+/// repairs the replicas of absent authors' public notes. When this peer leaves an author's ring, the actor hands that author's public notes off to the
+/// ring's members. Notes are not moved if their author has no ring record.
 /// </summary>
 internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
 {

@@ -10,7 +10,9 @@ internal static class ShardMessages
     /// </summary>
     public sealed record Put(int Vnode, IReadOnlyList<MemoryRecord> Records);
 
-    /// <summary>A message that tells a shard to delete records, because this peer has left their author's ring and the members have them.</summary>
+    /// <summary>
+    /// A message that tells a shard to delete records after a handoff: this peer has left the author's ring, and the ring's members have the records.
+    /// </summary>
     public sealed record Drop(IReadOnlyList<string> Ids);
 
     /// <summary>Reports that an author has checked its records on this peer, so this peer does not need to repair them.</summary>
