@@ -61,8 +61,9 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     public Action<string>? EnsureCreated { get; init; }
 
     /// <summary>
-    /// A function that returns an error message with a remedy if the key file is missing from a data directory whose data depends on it, or null otherwise.
-    /// The key's owner refuses to create a new key in that case, and the <c>doctor</c> command reports the message.
+    /// A function that checks a data directory for a lost key. It returns an error message with a remedy if the key file is missing and existing data
+    /// depends on it, or null otherwise. If the key is lost, the owning component refuses to create a new one, and the <c>doctor</c> command reports the
+    /// message.
     /// </summary>
     public Func<string, string?>? DescribeLoss { get; init; }
 

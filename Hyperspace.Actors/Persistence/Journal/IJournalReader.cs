@@ -19,7 +19,7 @@ internal interface IJournalReader : IDisposable
     /// </summary>
     IReadOnlyList<JournalRow> Read(long ordering, int limit, long last = long.MaxValue);
 
-    /// <summary>Returns the persistence ids that start with <paramref name="prefix"/>. The id whose first event is the most recent comes first.</summary>
+    /// <summary>Returns the persistence ids that start with <paramref name="prefix"/>, ordered by their first event, newest first.</summary>
     IReadOnlyList<string> GetNewestPersistenceIds(string prefix, int limit);
 
     /// <summary>Returns the last sequence number of each persistence id that consists of a prefix, at least one character and a suffix.</summary>

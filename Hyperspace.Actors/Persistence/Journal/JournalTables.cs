@@ -3,7 +3,7 @@ using Akka.Serialization;
 
 namespace Hyperspace.Actors.Persistence.Journal;
 
-/// <summary>The sequence numbers of a persistence id that has old events.</summary>
+/// <summary>The sequence numbers that retention needs for a persistence id with old events.</summary>
 /// <param name="PersistenceId">The persistence id.</param>
 /// <param name="FirstDeletable">The first old event that can be deleted after a snapshot, or 0 if there is none.</param>
 /// <param name="LastOld">The last old event.</param>
@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Persistence.Journal;
 internal sealed record OldEvents(string PersistenceId, long FirstDeletable, long LastOld, long Last, long LastOrdering, long Snapshot);
 
 /// <summary>
-/// Reads and deletes the rows of a journal for retention. The SQL is valid in SQLite and PostgreSQL. Writes share the journal's queue and are small, so they
-/// never lock out a payment.
+/// Reads and deletes the rows of a journal for retention. The SQL is valid in SQLite and PostgreSQL. Writes are small and go through the journal's own
+/// write queue, so they never hold a lock that makes a payment fail.
 /// </summary>
 /// <param name="serialization">The serializers of the events and snapshots.</param>
 /// <param name="events">The name of the event table.</param>
@@ -38,7 +38,10 @@ internal abstract class JournalTables(Serialization serialization, string events
     public async Task<bool> ContainsAsync(string id) =>
         await QueryAsync($"SELECT 1 FROM {events} WHERE persistence_id = $1 LIMIT 1", _ => true, id).ConfigureAwait(false) is [_];
 
-    /// <summary>Returns up to <paramref name="limit"/> persistence ids that have events up to a position, ordered by their last such event.</summary>
+    /// <summary>
+    /// Returns up to <paramref name="limit"/> persistence ids that have events at or before a journal position. The ids are ordered by the last of those
+    /// events.
+    /// </summary>
     public Task<List<OldEvents>> FindOldAsync(long position, long limit) =>
         QueryAsync(
             $"""
@@ -92,8 +95,8 @@ internal abstract class JournalTables(Serialization serialization, string events
     }
 
     /// <summary>
-    /// Deletes a range of events that a snapshot includes. The first event of the persistence id stays, because it lists the id. The last event of the range
-    /// becomes an empty tombstone, so that its sequence number is never reused.
+    /// Deletes a range of events that a snapshot includes. The first event of the persistence id is kept, because it is needed to list the id. The last
+    /// event of the range becomes an empty tombstone, so that its sequence number is never reused.
     /// </summary>
     public async Task DeleteEventsAsync(string id, long first, long last, CancellationToken cancellationToken)
     {
@@ -119,7 +122,7 @@ internal abstract class JournalTables(Serialization serialization, string events
     /// <summary>Returns the space of deleted rows to the file system.</summary>
     public abstract Task ReclaimAsync(CancellationToken cancellationToken);
 
-    /// <summary>Returns the size of the space that the journal occupies but can reuse, in bytes.</summary>
+    /// <summary>Returns the size of the reusable free space inside the journal, in bytes.</summary>
     public abstract Task<long> GetFreeBytesAsync();
 
     /// <summary>Runs a query with the parameters $1, $2, ….</summary>

@@ -8,7 +8,8 @@ namespace Hyperspace.Actors.Persistence.Journal;
 /// once per id. Actors with any other id recover normally.
 /// </summary>
 /// <param name="isOnlyWriter">
-/// Whether this process is the only journal writer. False in a cluster, where another process may write under an id before its actor moves to this process.
+/// Whether this process is the only journal writer. False in a cluster, where another process may write events for an id before the id's actor moves to
+/// this process.
 /// </param>
 internal sealed class NewPersistenceIds(bool isOnlyWriter) : IExtension
 {

@@ -52,7 +52,9 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         });
 
     /// <summary>Writes changes atomically. A failed write can be retried safely.</summary>
-    /// <param name="after">The position that this process last wrote, or read after <see cref="BecomeWriter"/>.</param>
+    /// <param name="after">
+    /// The position of this process's last write. Before the first write, the position that was read after <see cref="BecomeWriter"/>.
+    /// </param>
     /// <param name="changes">The changes, at most one per row.</param>
     /// <param name="withLateRecords">Whether the changes include the records returned by <see cref="ReadLateRecords"/>.</param>
     /// <returns>

@@ -1,8 +1,8 @@
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Limits the bytes that a <see cref="SqliteEraser"/> rewrites. Other peers decide how often a replica deletes a note, and must not wear out its disk. This
-/// type is not thread-safe.
+/// Limits the number of bytes that a <see cref="SqliteEraser"/> rewrites. Other peers control how often a replica deletes notes, so without a limit they
+/// could wear out its disk. This type is not thread-safe.
 /// </summary>
 /// <param name="time">The monotonic clock.</param>
 internal sealed class RebuildBudget(TimeProvider time)

@@ -4,13 +4,15 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>
-/// Removes the remains of deleted rows from a SQLite file, in the background. The file's writer must set <c>secure_delete</c>, which overwrites a deleted row.
-/// That leaves the row's earlier versions in the write-ahead log, and about one row in a hundred in the unused part of a page that was split. The eraser
-/// therefore rebuilds the file and empties the log. This type is thread-safe.
+/// Removes residual data of deleted rows from a SQLite file, in the background. The file's writer must set <c>secure_delete</c>, which overwrites a deleted
+/// row. Copies can still remain in two places: the write-ahead log holds the row's earlier versions, and about one row in a hundred survives in the unused
+/// part of a split page. The eraser therefore rebuilds the file and empties the log. This type is thread-safe.
 /// </summary>
 internal sealed class SqliteEraser : IDisposable
 {
-    /// <summary>The size of the largest file that is rebuilt. Writers wait during a rebuild, so only the log of a larger file is emptied.</summary>
+    /// <summary>
+    /// The maximum size of a file that is rebuilt, in bytes. A rebuild blocks writers, so for a larger file only the write-ahead log is emptied.
+    /// </summary>
     public const long MaxRebuiltBytes = 64 * 1024 * 1024;
 
     // The pause as a multiple of the last pass's duration, so that writers rarely wait.
@@ -35,10 +37,10 @@ internal sealed class SqliteEraser : IDisposable
         _timer = new Timer(_ => Run());
     }
 
-    /// <summary>Schedules a pass. Call this method after the deletion is committed.</summary>
+    /// <summary>Schedules an erasure. Call this method after the deletion is committed.</summary>
     public void Request() => Schedule(needsRebuild: true);
 
-    /// <summary>Runs the scheduled pass, if any, and stops.</summary>
+    /// <summary>Runs the scheduled erasure, if any, and stops.</summary>
     public void Dispose()
     {
         lock (_gate)

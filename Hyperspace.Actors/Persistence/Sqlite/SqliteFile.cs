@@ -66,8 +66,8 @@ internal static class SqliteFile
     public static long EstimateRowBytes(long payloadBytes) => payloadBytes <= 1000 ? payloadBytes * 3 / 2 : payloadBytes + 4608;
 
     /// <summary>
-    /// Empties the write-ahead log if it exceeds a size. Otherwise, a stream of small writes grows the log to 4 MB. Call this method outside a transaction. If
-    /// another connection is using the log, the method does not wait and the log stays.
+    /// Empties the write-ahead log if it exceeds a size. Without this, a stream of small writes would grow the log to 4 MB. Call this method outside a
+    /// transaction. If another connection is using the log, the method returns immediately without emptying it.
     /// </summary>
     public static void TruncateLog(this SqliteConnection connection, long maxBytes)
     {
@@ -85,8 +85,8 @@ internal static class SqliteFile
     }
 
     /// <summary>
-    /// Rewrites a file from an earlier version so that it can shrink, if a quarter of it is free and its content is at most <paramref name="maxBytes"/>. The
-    /// file is locked meanwhile.
+    /// Rewrites a file created by an earlier version so that the file can shrink. This happens only if more than a quarter of the file is free and its
+    /// content is at most <paramref name="maxBytes"/>. The file is locked during the rewrite.
     /// </summary>
     public static void EnableShrinking(this SqliteConnection connection, long maxBytes)
     {

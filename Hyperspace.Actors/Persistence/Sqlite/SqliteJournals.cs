@@ -54,7 +54,7 @@ internal static class SqliteJournals
         return SqliteFile.Open(Path.Combine(dataDirectory, file), $"PRAGMA {pragma}", canShrink: true);
     }
 
-    /// <summary>Erases the remains of deleted events and snapshots from <see cref="DefaultFile"/>. Does nothing if the peer uses PostgreSQL.</summary>
+    /// <summary>Erases residual data of deleted events and snapshots from <see cref="DefaultFile"/>. Does nothing if the peer uses PostgreSQL.</summary>
     public static void EraseDeleted(ActorSystem system) =>
         system.Settings.Setup.Get<JournalStores<SqliteStore>>().GetOrElse(null!)?.DefaultStore.Eraser?.Request();
 

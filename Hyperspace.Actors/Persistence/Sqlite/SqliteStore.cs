@@ -12,8 +12,8 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = true, TimeProvider? time = null) : IDisposable
 {
     /// <summary>
-    /// The longest that a commit may take, including the flush to disk, for later commits to run directly on the caller's thread. Slower commits would keep
-    /// that thread from doing other work.
+    /// The maximum commit duration, including the flush to disk, at which later commits still run inline on the caller's thread. Slower commits would block
+    /// that thread for too long.
     /// </summary>
     public static readonly TimeSpan MaxInlineCommitDuration = TimeSpan.FromMilliseconds(1);
 
@@ -37,7 +37,9 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
     private SqliteStatements? _file;
     private bool _isDisposed;
 
-    /// <summary>Erases the remains of deleted rows on request, or null if the file never needs that. The store disposes it.</summary>
+    /// <summary>
+    /// The eraser that removes residual data of deleted rows on request, or null if the file does not need one. The store disposes the eraser.
+    /// </summary>
     public SqliteEraser? Eraser { get; init; }
 
     private bool IsSynced { get; } = isSynced;
