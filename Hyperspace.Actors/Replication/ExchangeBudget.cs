@@ -8,14 +8,17 @@ internal sealed class ExchangeBudget(double perDay)
     private double _spent;
     private DateTimeOffset _spentAt;
 
-    /// <summary>Returns the estimated cost of an index read or publication without its records, in bytes.</summary>
+    /// <summary>Returns the estimated overhead of one index read or publication, in bytes. The records themselves are not included.</summary>
     public static int GetRequestBytes(ISwitch network) =>
         network.ConnectedPeers.Count < ExchangeLimits.SmallNetworkPeers ? ExchangeLimits.SmallNetworkRequestBytes : ExchangeLimits.RequestBytes;
 
-    /// <summary>Returns whether anything is left. Half of the budget is reserved for first requests, so a repeated request cannot use it.</summary>
+    /// <summary>
+    /// Returns whether the budget allows a request. Repeated requests can use only half of the budget, because the other half is reserved for first
+    /// requests.
+    /// </summary>
     public bool Allows(bool isRepeat, DateTimeOffset now) => GetSpent(now) < (isRepeat ? perDay / 2 : perDay);
 
-    /// <summary>Returns whether the rest of the budget covers an amount.</summary>
+    /// <summary>Returns whether the remaining budget covers an amount.</summary>
     public bool Covers(long amount, DateTimeOffset now) => GetSpent(now) + amount <= perDay;
 
     /// <summary>Charges an amount, even beyond the budget. A negative value is a refund.</summary>

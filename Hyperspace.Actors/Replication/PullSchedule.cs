@@ -6,7 +6,7 @@ namespace Hyperspace.Actors.Replication;
 /// <summary>Decides when a subject's records are read from the index, and remembers which records arrived. This type is not thread-safe.</summary>
 /// <param name="budget">The budget for all reads.</param>
 /// <param name="interval">The minimum time between successful reads of a subject.</param>
-/// <param name="maxBytes">The size limit of a read, which is charged until the read ends.</param>
+/// <param name="maxBytes">The size limit of a read, in bytes. This amount is reserved from the budget until the read ends.</param>
 /// <param name="maxKnownIds">The maximum number of record IDs that are remembered for a subject.</param>
 internal sealed class PullSchedule(ExchangeBudget budget, TimeSpan interval, int maxBytes, int maxKnownIds)
 {
@@ -31,7 +31,7 @@ internal sealed class PullSchedule(ExchangeBudget budget, TimeSpan interval, int
         return true;
     }
 
-    /// <summary>Returns the IDs of the latest records that reads of a subject returned.</summary>
+    /// <summary>Returns the IDs of the records most recently read for a subject.</summary>
     public IReadOnlyList<string> GetKnownIds(string subject) => _subjects.TryGetValue(subject, out var known) ? [.. known.Ids] : [];
 
     /// <summary>Records the result of a read. An incomplete read is due again after a backoff.</summary>
@@ -49,7 +49,10 @@ internal sealed class PullSchedule(ExchangeBudget budget, TimeSpan interval, int
         known.Failures = isComplete ? 0 : known.Failures + 1;
     }
 
-    /// <summary>Makes a subject due, including the records that it already returned. Call this method when those records were not retained.</summary>
+    /// <summary>
+    /// Makes a subject due for a read and clears its known record IDs, so that those records are fetched again. Call this method if the records from
+    /// earlier reads were discarded.
+    /// </summary>
     public void Invalidate(string subject)
     {
         if (_subjects.TryGetValue(subject, out var known))
