@@ -18,7 +18,7 @@ public sealed record RetentionStatus(TimeSpan? Shortened, TimeSpan? TimeToFirstD
 
 /// <summary>Measures the stores of a peer.</summary>
 /// <param name="options">The peer's options.</param>
-/// <param name="getStores">A function that returns the peer's stores. It is called on first use, so that startup does not pay for it.</param>
+/// <param name="getStores">A function that returns the peer's stores. It is called on first use, so that it does not slow down startup.</param>
 public sealed class PeerStorage(PeerOptions options, Func<StoreManifest> getStores)
 {
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);

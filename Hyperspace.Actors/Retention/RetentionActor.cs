@@ -8,8 +8,9 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Retention;
 
 /// <summary>
-/// Runs one <see cref="RetentionSweep"/> at a time. The state is stored in the default journal, so a backup or failover keeps it together with the positions
-/// that it refers to. Each sweep starts with an event, so it never deletes the newest row, whose position SQLite would reuse.
+/// Runs one <see cref="RetentionSweep"/> at a time. The state is stored in the default journal, so that it stays consistent with the journal positions
+/// after a restore or failover. Each sweep first persists an event. This ensures that the sweep never deletes the journal's newest row, whose position
+/// SQLite would reuse.
 /// </summary>
 internal sealed class RetentionActor : JournaledActor
 {
@@ -136,7 +137,7 @@ internal sealed class RetentionActor : JournaledActor
     /// <summary>A periodic message that starts a sweep when one is due.</summary>
     public sealed record Tick;
 
-    /// <summary>Runs a sweep now, or after the running one. The reply is <see cref="Swept"/>.</summary>
+    /// <summary>A message that runs a sweep now, or after the current sweep finishes. The reply is <see cref="Swept"/>.</summary>
     public sealed record Sweep;
 
     /// <summary>The result of a sweep, with the first error or null.</summary>

@@ -9,15 +9,17 @@ public static class RetentionLimits
     /// <summary>The interval between sweeps.</summary>
     public static readonly TimeSpan SweepInterval = TimeSpan.FromHours(1);
 
-    /// <summary>The minimum retention period, also above the disk limit. A retry with an idempotency key is safe for at least this long.</summary>
+    /// <summary>
+    /// The minimum retention period, which applies even when the disk limit is exceeded. A retry with an idempotency key is safe for at least this long.
+    /// </summary>
     public static readonly TimeSpan MinPeriod = TimeSpan.FromDays(1);
 
-    /// <summary>The maximum retention period, other than an unlimited one.</summary>
+    /// <summary>The maximum finite retention period.</summary>
     public static readonly TimeSpan MaxPeriod = TimeSpan.FromDays(3650);
 
     /// <summary>The minimum time between an upgrade from a version without retention and the first deletion.</summary>
     public static readonly TimeSpan UpgradeNotice = TimeSpan.FromDays(7);
 
-    /// <summary>The longest downtime that counts toward the age of records. A longer one cannot be distinguished from a wrong clock.</summary>
+    /// <summary>The maximum downtime that counts toward the age of records. A longer gap cannot be distinguished from a wrong clock.</summary>
     public static readonly TimeSpan MaxDowntime = TimeSpan.FromDays(7);
 }

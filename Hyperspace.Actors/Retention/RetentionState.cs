@@ -6,18 +6,18 @@ namespace Hyperspace.Actors.Retention;
 /// <summary>A position in each journal.</summary>
 internal readonly record struct JournalPositions(long Default, long Payments);
 
-/// <summary>The positions that the journals had reached at a value of <see cref="RetentionState.Age"/>.</summary>
+/// <summary>The journal positions at one point in time, measured as <see cref="RetentionState.Age"/>.</summary>
 internal readonly record struct RetentionMark(TimeSpan Age, JournalPositions Positions);
 
-/// <summary>The journal positions up to which events are old.</summary>
+/// <summary>The journal positions up to which events are older than the retention period.</summary>
 /// <param name="Traces">The position in the default journal, after the disk limit is applied.</param>
 /// <param name="ConfiguredTraces">The position in the default journal without the disk limit.</param>
 /// <param name="Ledger">The position in the payments journal.</param>
 internal readonly record struct RetentionCutoffs(long Traces, long ConfiguredTraces, long Ledger);
 
 /// <summary>
-/// Measures the age of journal events without trusting their timestamps or the wall clock. Each sweep marks the journals' positions on a clock that counts
-/// monotonic running time and plausible downtime. This type is immutable and does no I/O.
+/// Measures the age of journal events without relying on their timestamps or the wall clock. The state has its own clock, which counts monotonic running
+/// time plus plausible downtime. Each sweep records the journals' positions against that clock. This type is immutable and does no I/O.
 /// </summary>
 /// <param name="Wall">The wall time that corresponds to <see cref="Age"/>.</param>
 /// <param name="IsUpgrade">Whether the journals have records from a version without retention.</param>
@@ -30,13 +30,16 @@ internal sealed record RetentionState(DateTimeOffset Wall, bool IsUpgrade)
     /// <summary>The time since the first sweep.</summary>
     public TimeSpan Age { get; init; }
 
-    /// <summary>The difference between the wall clock and <see cref="Wall"/> at the last sweep. It counts only if the next sweep confirms it.</summary>
+    /// <summary>
+    /// The difference between the wall clock and <see cref="Wall"/> at the last sweep. The difference counts as downtime only if the next sweep measures it
+    /// again.
+    /// </summary>
     public TimeSpan Gap { get; init; }
 
     /// <summary>The retention period of traces that the disk limit enforces, or null if the configured period applies.</summary>
     public TimeSpan? Shortened { get; init; }
 
-    /// <summary>The marks, oldest first: one per sweep for two days, and then one per day.</summary>
+    /// <summary>The recorded journal positions, oldest first: one per sweep for the last two days, and one per day before that.</summary>
     public ImmutableList<RetentionMark> Marks { get; init; } = [];
 
     private bool IsInNoticePeriod => IsUpgrade && Age < RetentionLimits.UpgradeNotice;
@@ -73,13 +76,15 @@ internal sealed record RetentionState(DateTimeOffset Wall, bool IsUpgrade)
         return next.WithMark(new RetentionMark(Age + elapsed + downtime, positions), options).WithDiskUse(usedBytes, next.Age - Age, options);
     }
 
-    /// <summary>Returns the positions up to which events are old.</summary>
+    /// <summary>Returns the journal positions up to which events are older than the retention period.</summary>
     public RetentionCutoffs GetCutoffs(RetentionOptions options) =>
         IsInNoticePeriod
             ? default
             : new(FindPositions(Min(Shortened, options.Traces)).Default, FindPositions(options.Traces).Default, FindPositions(options.Ledger).Payments);
 
-    /// <summary>Returns the time until records from before the upgrade are first deleted, or null if that has happened or never will.</summary>
+    /// <summary>
+    /// Returns the time until records from before the upgrade are first deleted. Returns null if deletion has already started or will never happen.
+    /// </summary>
     public TimeSpan? GetTimeToFirstDeletion(long usedBytes, RetentionOptions options)
     {
         var period = usedBytes > options.MaxDiskBytes ? TimeSpan.Zero : Min(Shortened, Min(options.Traces, options.Ledger));

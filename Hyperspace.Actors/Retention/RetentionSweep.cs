@@ -31,7 +31,10 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
     public async Task<JournalPositions> GetPositionsAsync() =>
         new(await _default.GetPositionAsync().ConfigureAwait(false), await _payments.GetPositionAsync().ConfigureAwait(false));
 
-    /// <summary>Returns the size of all stores. Above the limit, free space inside the journals is subtracted, because deleting more would not help.</summary>
+    /// <summary>
+    /// Returns the size of all stores in bytes. If the size exceeds the disk limit, free space inside the journals is subtracted, because deleting more
+    /// records would not reduce that space.
+    /// </summary>
     public async Task<long> GetUsedBytesAsync() =>
         storage.Measure().Sum(store => store.Bytes) is var total && total <= storage.Options.Retention.MaxDiskBytes
             ? total
@@ -150,7 +153,7 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
         return false;
     }
 
-    /// <summary>Ensures that a snapshot includes the old events, and returns the last event that it includes.</summary>
+    /// <summary>Ensures that a snapshot includes the old events. Returns the sequence number of the last event in the snapshot.</summary>
     private async Task<long> SaveSnapshotAsync(JournalTables tables, OldEvents old, RetentionRule rule, CancellationToken cancellationToken)
     {
         var trim = old.Last - old.LastOld <= MaxCountedEvents ? rule.Trim : null;
