@@ -21,8 +21,8 @@ internal readonly record struct SearchToken(uint Term, string Word, uint Parent 
 internal sealed record WordCounts(IReadOnlyDictionary<uint, int> Terms, int Length, bool IsQuestion);
 
 /// <summary>
-/// Splits lessons, runs, notes and queries into search terms. Terms are sent to other peers, so the term of an ordinary word must never change. This type is
-/// thread-safe.
+/// Splits lessons, runs, notes and queries into search terms. Terms are sent to other peers, so the term for an ordinary word must stay the same across
+/// versions. This type is thread-safe.
 /// </summary>
 /// <param name="stemmer">The stemmer that reduces words to their stems.</param>
 internal sealed class SearchTokenizer(Stemmer stemmer)
@@ -173,7 +173,10 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
             _ => "",
         };
 
-    /// <summary>Returns whether a stop word is written like a name: "IT", "the Who", or "Will" and "Don" unless they are verbs.</summary>
+    /// <summary>
+    /// Returns whether a stop word is used as a name, judging by its capitalization. Examples are "IT", "the Who", and "Will" or "Don" when they are not
+    /// verbs.
+    /// </summary>
     private static bool IsName(string text, int start, int end)
     {
         if (end - start < 2 || !char.IsUpper(text[start]))
@@ -207,7 +210,10 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
         }
     }
 
-    /// <summary>Adds each pair of adjacent characters of a script without spaces. A Chinese character is also a term by itself.</summary>
+    /// <summary>
+    /// Adds a token for each pair of adjacent characters (bigram) in a script that is written without spaces. Each Chinese character is also added by
+    /// itself.
+    /// </summary>
     private static void AddPairs(List<SearchToken> tokens, string text, int start, int end)
     {
         List<int> offsets = [.. Enumerable.Range(start, end - start).Where(i => !IsMark(text[i])), end];
