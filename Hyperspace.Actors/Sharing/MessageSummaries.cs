@@ -14,8 +14,8 @@ internal static class MessageSummaries
     public const string ReservedTopics = "hyperspace/";
 
     /// <summary>
-    /// Returns whether the content of an RPC request is listed. Other requests are only counted, so the tickets and keys in <c>circle.*</c> requests never
-    /// reach the log.
+    /// Returns whether the log lists the content of requests to an RPC method. Other requests are only counted, so the tickets and keys in <c>circle.*</c>
+    /// requests never reach the log.
     /// </summary>
     public static bool HasContent(string method) =>
         method

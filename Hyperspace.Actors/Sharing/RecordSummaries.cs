@@ -10,7 +10,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Actors.Sharing;
 
-/// <summary>Describes signed records. Records that repeat have no ID and a constant text, so that they share one entry.</summary>
+/// <summary>Summarizes signed records. Recurring records get a constant text and no ID, so that they are merged into one log entry.</summary>
 internal static class RecordSummaries
 {
     private const int MaxDepth = 4;

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Sharing;
 
-/// <summary>Adds the records that this peer publishes to its circles to the <see cref="SharedLog"/>.</summary>
+/// <summary>A decorator that adds an entry to the <see cref="SharedLog"/> for each record that this peer publishes to a circle.</summary>
 internal sealed class RecordingCircleRecords(ICircleRecords inner, IPeerDirectory directory, SharedLog log) : ICircleRecords
 {
     public Task<int> PublishAsync(SignedEnvelope record)

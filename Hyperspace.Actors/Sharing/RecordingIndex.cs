@@ -4,7 +4,10 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Sharing;
 
-/// <summary>Adds the records that are published to the index to the <see cref="SharedLog"/>. <see cref="RecordingRpc"/> counts the index's requests.</summary>
+/// <summary>
+/// A decorator that adds an entry to the <see cref="SharedLog"/> for each record that is published to the index. Index requests are counted by
+/// <see cref="RecordingRpc"/>.
+/// </summary>
 internal sealed class RecordingIndex(IIndex inner, SharedLog log) : IIndex
 {
     public void Publish(SignedEnvelope record)

@@ -3,7 +3,10 @@ using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Sharing;
 
-/// <summary>Adds published gossip messages and subscriptions to the <see cref="SharedLog"/>. Every neighbor learns the topic of a subscription.</summary>
+/// <summary>
+/// Adds published gossip messages and subscriptions to the <see cref="SharedLog"/>. Subscriptions are included because they reveal the topic to every
+/// neighbor.
+/// </summary>
 internal sealed class RecordingPubSub(IPubSub inner, SharedLog log) : IPubSub
 {
     public IReadOnlyCollection<string> Topics => inner.Topics;

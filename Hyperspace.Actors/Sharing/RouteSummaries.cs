@@ -2,7 +2,7 @@ using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Sharing;
 
-/// <summary>Describes messages that were only counted.</summary>
+/// <summary>Summarizes messages that were counted without recording their content.</summary>
 internal static class RouteSummaries
 {
     private const string Unlisted = "too many to list individually";

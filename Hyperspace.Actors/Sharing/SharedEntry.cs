@@ -29,7 +29,7 @@ public sealed record SharedEntry(string Kind, Recipient To, string Id, string Su
 /// <param name="Kind">The kind.</param>
 /// <param name="Recipients">Recipient types or names, one of which must match.</param>
 /// <param name="Text">Text that the summary or the ID contains. ASCII case is ignored.</param>
-/// <param name="Since">The earliest time of the latest message.</param>
+/// <param name="Since">The lower bound for the time of an entry's latest message.</param>
 /// <param name="IncludesSync">Whether to include <see cref="SharedKinds.Sync"/> when no kind is specified.</param>
 /// <param name="Limit">The maximum number of entries.</param>
 /// <param name="Offset">The number of entries to skip.</param>

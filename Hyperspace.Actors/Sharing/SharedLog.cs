@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Sharing;
 
 /// <summary>
-/// Lists the data that has left this peer. A sender only increments a counter or copies its message. Parsing, redaction and disk access happen later, in
-/// batches. This type is thread-safe.
+/// Logs the data that has left this peer. The sending thread only increments a counter or copies the message. Parsing, redaction and disk access happen
+/// later, in batches. This type is thread-safe.
 /// </summary>
 public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDisposable
 {
@@ -86,7 +86,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
     /// <summary>Counts a message without looking at its content.</summary>
     internal void Count(Route route) => Add(route, 0, [], []);
 
-    /// <summary>Records a message with its content. Beyond the limits of one write, the message is only counted.</summary>
+    /// <summary>Records a message with its content. If the current batch has reached its limits, the message is only counted.</summary>
     internal void Record(Route route, ReadOnlySpan<byte> payload, ReadOnlySpan<byte> request = default) =>
         Add(
             route,

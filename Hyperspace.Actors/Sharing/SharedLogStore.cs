@@ -106,7 +106,7 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
         return entries;
     }
 
-    /// <summary>Erases the summaries of the notes, runs, lessons and votes that have one of the given IDs or summaries.</summary>
+    /// <summary>Erases the summary of each note, run, lesson or vote that matches one of the given IDs or summaries.</summary>
     public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries)
     {
         if (_connection is not null || File.Exists(path))

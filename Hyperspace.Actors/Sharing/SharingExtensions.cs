@@ -14,8 +14,8 @@ namespace Hyperspace.Actors.Sharing;
 public static class SharingExtensions
 {
     /// <summary>
-    /// Registers <see cref="SharedLog"/> and wraps the services through which data leaves the peer, so that every feature is recorded without calling the log.
-    /// Call this method after registering the network and the circles.
+    /// Registers <see cref="SharedLog"/> and decorates the services that send data out of the peer. Outbound data is then logged without any feature having
+    /// to call the log. Call this method after registering the network and the circles.
     /// </summary>
     public static IServiceCollection AddSharedLog(this IServiceCollection services) =>
         services

@@ -3,16 +3,16 @@ namespace Hyperspace.Actors.Sharing;
 /// <summary>Limits for the list of data that has left this peer.</summary>
 internal static class SharingLimits
 {
-    /// <summary>The maximum number of entries of one kind. The oldest are deleted first, so one kind never evicts another.</summary>
+    /// <summary>The maximum number of entries of each kind. The oldest entries of that kind are deleted first, so one kind never evicts another.</summary>
     public const int MaxEntriesPerKind = 5_000;
 
     /// <summary>The maximum length of an entry's summary, in characters.</summary>
     public const int MaxSummaryLength = 240;
 
-    /// <summary>The maximum number of RPC messages per method and peer that one write lists individually. Further messages are only counted.</summary>
+    /// <summary>The maximum number of RPC messages per method and peer that are logged individually in one batch. Further messages are only counted.</summary>
     public const int MaxCallsPerWrite = 32;
 
-    /// <summary>The maximum number of records per topic or circle that one write lists individually. Further records are only counted.</summary>
+    /// <summary>The maximum number of records per topic or circle that are logged individually in one batch. Further records are only counted.</summary>
     public const int MaxRecordsPerWrite = 1_000;
 
     /// <summary>The maximum total size of the messages that wait to be summarized. Further messages are only counted.</summary>
