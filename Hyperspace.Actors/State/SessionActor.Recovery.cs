@@ -64,8 +64,8 @@ internal sealed partial class SessionActor
         reservation.Operation.StartsWith(StepKinds.Payment + ":", StringComparison.Ordinal);
 
     /// <summary>
-    /// Asks the cluster's gateway process which calls have ended, among those that were in progress when this session was restored from its journal. This
-    /// polling is needed because a call's outcome may have been sent to a process that no longer exists.
+    /// Asks the cluster's gateway process whether the calls that were in progress at recovery have ended. This polling is needed because a call's outcome
+    /// may have been sent to a process that no longer exists.
     /// </summary>
     private void PollRecoveredCalls()
     {
@@ -163,7 +163,7 @@ internal sealed partial class SessionActor
             );
     }
 
-    /// <summary>Makes the task that owns this session update its cost, if the task has already ended.</summary>
+    /// <summary>Tells the task that owns this session to update its cost. Does nothing unless the session has ended.</summary>
     private void NotifyTask(SessionState state)
     {
         if (state.Ended is not null && TaskCommands.FindOwner(state.Begun.Id) is { } task && _registry.TryGet<ActorKeys.Tasks>(out var tasks))

@@ -34,7 +34,7 @@ internal static class SessionEvents
     /// <summary>An event that records how much of a completed operation's cost was refunded. An amount of zero means that nothing was refunded.</summary>
     public sealed record Refunded(string ReservationId, Amount Amount) : ISessionEvent;
 
-    /// <summary>A refund was claimed for a completed operation that was not awaiting one.</summary>
+    /// <summary>A refund was claimed for a completed operation that had not been marked as refundable.</summary>
     public sealed record RefundClaimed(string IdempotencyKey) : ISessionEvent;
 
     /// <summary>A reservation was released in full because the operation cost nothing.</summary>

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.State;
 /// <param name="Reserved">The operation's reservation.</param>
 /// <param name="Step">The operation's index in the trace, or null while it is in flight.</param>
 /// <param name="Answer">
-/// The cached result, or null if the operation is in flight or its result was lost. A result that was too large to cache has no outcome.
+/// The cached result, or null if the operation is in flight or its result was lost. If the result was too large to cache, only its receipt is stored.
 /// </param>
 internal sealed record IdempotentOperation(SessionEvents.AmountReserved Reserved, int? Step = null, KeptAnswer? Answer = null);
 
@@ -42,7 +42,8 @@ internal sealed partial record SessionState
         };
 
     /// <summary>
-    /// Returns the state without the inputs, outputs and cached results of all but the newest steps. Costs and idempotency keys stay, so a retry is not paid.
+    /// Returns a state in which only the newest steps keep their inputs, outputs and cached results. Costs and idempotency keys are kept for all steps, so
+    /// that a retry is not charged again.
     /// </summary>
     public SessionState WithPayloadsOfNewest(int steps)
     {
@@ -82,7 +83,10 @@ internal sealed partial record SessionState
             : null;
     }
 
-    /// <summary>Returns the event that makes a fully charged operation refundable, or null if it is running, refundable or already refunded.</summary>
+    /// <summary>
+    /// Returns the event that makes a fully charged operation refundable. Returns null if the operation is still running, is already refundable or was
+    /// already refunded.
+    /// </summary>
     public SessionEvents.RefundClaimed? DecideRefundClaim(string idempotencyKey) =>
         IdempotentOperations.GetValueOrDefault(idempotencyKey) is { Step: { } step, Reserved: { ChannelKey: not null } reserved }
         && Trace[step].Cost == reserved.Amount

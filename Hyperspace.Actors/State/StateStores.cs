@@ -30,5 +30,5 @@ public static class StateStores
 /// <summary>Prepares an idle session for deletion.</summary>
 /// <param name="SessionId">The session's id.</param>
 /// <param name="SequenceNr">The sequence number of the last event that retention has seen.</param>
-/// <param name="OnlyIfEnded">Whether a session that has not ended is kept.</param>
+/// <param name="OnlyIfEnded">Whether to delete the session only if it has ended.</param>
 internal sealed record ExpireSession(SessionId SessionId, long SequenceNr, bool OnlyIfEnded) : ISessionMessage, IExpireCommand, IInternalMessage;
