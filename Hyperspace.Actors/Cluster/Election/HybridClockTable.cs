@@ -41,8 +41,8 @@ internal static class HybridClockTable
     }
 
     /// <summary>
-    /// Updates the stored offset between the leader's clock and the database clock, if the leader's clock has drifted or been adjusted. Also saves the current
-    /// time according to the old offset. That time is needed because the leader may already have signed records with timestamps up to it.
+    /// Updates the stored offset between the leader's clock and the database clock, if the leader's clock has drifted or been adjusted. Also saves the
+    /// current time according to the old offset, because the leader may already have signed records with timestamps up to that time.
     /// </summary>
     public static async Task HeartbeatAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -135,9 +135,8 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     }
 
     /// <summary>
-    /// Connects to the leader's API, waiting for a leader to be elected if necessary. On success, returns the stream and the leader's address. The address is
-    /// null if this process is the leader. On failure, the stream is null and the second value is an error message. If the call failed because there is no
-    /// leader, that message is null too.
+    /// Connects to the leader's API, waiting for a leader to be elected if necessary. On success, returns the stream and the leader's address, which is
+    /// null if this process is the leader. On failure, returns a null stream and an error message, which is null if there is no leader.
     /// </summary>
     private async Task<(Stream? Server, string? Place)> ConnectToLeaderAsync(Socket caller)
     {

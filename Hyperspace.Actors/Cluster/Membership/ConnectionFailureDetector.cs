@@ -7,8 +7,8 @@ using Akka.Remote;
 namespace Hyperspace.Actors.Cluster.Membership;
 
 /// <summary>
-/// A failure detector that marks a process unreachable as soon as its connection is lost, or when its heartbeats time out. Fast detection speeds up failover.
-/// Even if a member is already marked as down, Akka does not remove it or move its shards until it is also marked unreachable.
+/// A failure detector that marks a process unreachable as soon as its connection is lost, or when its heartbeats time out. Fast detection speeds up
+/// failover, because Akka removes a downed member and moves its shards only after the member is also marked unreachable.
 /// </summary>
 internal sealed class ConnectionFailureDetector(Config config, EventStream events) : DeadlineFailureDetector(config, events)
 {

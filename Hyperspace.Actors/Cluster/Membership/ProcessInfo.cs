@@ -23,8 +23,8 @@ public sealed record ProcessInfo(string Host, int ProcessId, bool IsLeader, Date
     public long ServedCallCount { get; init; }
 
     /// <summary>
-    /// The address on which the process accepts connections from follower processes, which use it to forward API requests, among other things. Null if the
-    /// process accepts no such connections, for example because it is a follower itself.
+    /// The address on which the process accepts connections from followers, for example for forwarded API requests. Null if the process accepts no such
+    /// connections, as is the case for a follower.
     /// </summary>
     public string? Address { get; init; }
 

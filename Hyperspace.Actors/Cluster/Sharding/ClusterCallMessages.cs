@@ -42,8 +42,8 @@ internal interface ICallEvent : IInternalMessage
 }
 
 /// <summary>
-/// A message that carries part of a response between processes and may be large. After sending a large part, the handler waits until the caller acknowledges
-/// it. Because of this wait, data that is still in transit counts toward the handler's limit on response size.
+/// A message that carries part of a response between processes and may be large. After sending a large part, the handler waits for the caller's
+/// acknowledgment. This ensures that data in transit counts toward the handler's limit on response size.
 /// </summary>
 internal interface ILargePart : IInternalMessage
 {
