@@ -12,6 +12,7 @@ internal sealed class LearnNetwork : IAsyncDisposable
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan TrustSettleDuration = TimeSpan.FromSeconds(2.5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FetchInterval = TimeSpan.FromMilliseconds(400);
     private readonly List<LearnPeer> _peers = [];
     private readonly List<BanditAgent> _agents = [];
     private readonly Dictionary<string, string> _ids = new(StringComparer.Ordinal);
@@ -137,16 +138,17 @@ internal sealed class LearnNetwork : IAsyncDisposable
     public async Task<TimeSpan?> WaitForConvergenceAsync(CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
-        while (clock.Elapsed < Timeout)
+        for (var turn = 0; clock.Elapsed < Timeout; turn++)
         {
-            _peers.ForEach(peer => peer.FetchSums([.. _ids.Values]));
+            // All peers reading all tools together would time out on a small machine, and exceed the index's request limit.
+            _peers[turn % _peers.Count].FetchSums([.. _ids.Values]);
             var models = await Task.WhenAll(_peers.Select(p => p.GetDigestAsync(cancellationToken)));
             if (models.Distinct().Count() == 1)
             {
                 return clock.Elapsed;
             }
 
-            await Task.Delay(PollInterval, cancellationToken);
+            await Task.Delay(FetchInterval, cancellationToken);
         }
 
         return null;
