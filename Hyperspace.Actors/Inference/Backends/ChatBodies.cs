@@ -156,7 +156,7 @@ internal static class ChatBodies
             ["shift"] = false,
         };
 
-        // Ollama takes "format": null for a format. It then runs a thinking model twice, and counts both prompts.
+        // Ollama treats "format": null as a format. It then runs a thinking model twice, and counts the thinking as part of the prompt.
         body.Where(field => field.Value is null).Select(field => field.Key).ToList().ForEach(name => body.Remove(name));
         return body;
     }
