@@ -23,13 +23,13 @@ public static class OnChainExtensions
     /// <see cref="IChains"/>, <see cref="PeerIdentity"/> and <see cref="TimeProvider"/> services.
     /// </summary>
     public static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, PeerOptions options) =>
-        builder.WithChannelsOnChain(new ChannelWatchPolicy { SettleThresholdMicro = options.SettleChannelAtMicro }, TransferInterval);
+        builder.WithChannelsOnChain(new ChannelClaimPolicy { SettleThresholdMicro = options.SettleChannelAtMicro }, TransferInterval);
 
     /// <summary>
     /// Registers the supporting actors for on-chain channels. This overload takes a custom policy for watching channels and a custom polling interval for
     /// cross-chain transfers.
     /// </summary>
-    internal static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, ChannelWatchPolicy watch, TimeSpan transferInterval)
+    internal static AkkaConfigurationBuilder WithChannelsOnChain(this AkkaConfigurationBuilder builder, ChannelClaimPolicy watch, TimeSpan transferInterval)
     {
         builder
             .WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format)
@@ -54,7 +54,7 @@ public static class OnChainExtensions
             var escrows = Escrows.Get(resolver);
 
             // A host can register its own policy as a service.
-            var policy = resolver.GetService<ChannelWatchPolicy>() ?? watch;
+            var policy = resolver.GetService<ChannelClaimPolicy>() ?? watch;
             return ActorProps.Create(() =>
                 new ChannelWatchActor(registry, escrows, new PayerId(identity.PeerId.ToString()), policy, resolver.GetService<TimeProvider>())
             );

@@ -12,7 +12,7 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
 {
     private readonly CancellationTokenSource _stopping = new();
 
-    public ChannelWatchActor(IReadOnlyActorRegistry registry, IEscrows escrows, PayerId self, ChannelWatchPolicy policy, TimeProvider time)
+    public ChannelWatchActor(IReadOnlyActorRegistry registry, IEscrows escrows, PayerId self, ChannelClaimPolicy policy, TimeProvider time)
     {
         var log = Context.GetLogger();
         var watcher = new ChannelWatcher(registry, escrows, self, policy, time, log, _stopping.Token);

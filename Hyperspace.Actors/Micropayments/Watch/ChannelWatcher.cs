@@ -19,7 +19,7 @@ internal sealed class ChannelWatcher(
     IReadOnlyActorRegistry registry,
     IEscrows escrows,
     PayerId self,
-    ChannelWatchPolicy policy,
+    ChannelClaimPolicy policy,
     TimeProvider time,
     ILoggingAdapter log,
     CancellationToken stopping
@@ -59,7 +59,7 @@ internal sealed class ChannelWatcher(
             .Values.Where(channel => IsDue(channel) && policy.NeedsRead(channel.Earnings, Now))
             .OrderBy(channel => channel.Earnings.UnclaimedMicro == 0)
             .ThenBy(channel => channel.Earnings.ObservedAt + channel.Earnings.WithdrawDelaySeconds)
-            .Take(ChannelWatchPolicy.MaxReadsPerInterval)
+            .Take(ChannelClaimPolicy.MaxReadsPerInterval)
             .ToList();
         await ForEachAsync(due.Select(channel => channel.Earnings.ChannelId), MaxConcurrentReads, CheckAsync);
         StartClaims();

@@ -126,7 +126,7 @@ public sealed class TransferTests
                     builder
                         .WithChains(new ChainPollingOptions { PollInterval = TimeSpan.FromMilliseconds(50) })
                         .WithMicropayments(new PayerTimeouts { MinBackoff = TimeSpan.FromMilliseconds(50), MaxBackoff = TimeSpan.FromMilliseconds(200) })
-                        .WithChannelsOnChain(new ChannelWatchPolicy { Interval = TimeSpan.FromMilliseconds(200) }, TimeSpan.FromMilliseconds(100)),
+                        .WithChannelsOnChain(new ChannelClaimPolicy { Interval = TimeSpan.FromMilliseconds(200) }, TimeSpan.FromMilliseconds(100)),
                 services => services.AddSingleton(identity).AddSingleton(network.Join(identity.PeerId)).AddChains(),
                 own => own with { Chains = options }
             );

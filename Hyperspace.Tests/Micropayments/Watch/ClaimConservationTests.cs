@@ -23,7 +23,7 @@ public class ClaimConservationTests
 
     private sealed class History(ChannelDomain domain, Random random)
     {
-        private static readonly ChannelWatchPolicy Policy = new() { SettleThresholdMicro = 200 };
+        private static readonly ChannelClaimPolicy Policy = new() { SettleThresholdMicro = 200 };
         private static readonly ChannelId Id = ChannelPair.ChannelId;
         private static readonly PayerId Self = new("self");
         private static readonly VoucherVerifierFactory Unsigned = (_, _) => _ => true;

@@ -51,7 +51,7 @@ internal sealed class EscrowPeer(LocalChain chain) : IAsyncDisposable
     )
     {
         var peer = new EscrowPeer(chain);
-        var policy = new ChannelWatchPolicy
+        var policy = new ChannelClaimPolicy
         {
             Interval = 2 * Poll,
             MaxPollInterval = TimeSpan.Zero,

@@ -24,7 +24,7 @@ namespace Hyperspace.Tests.Micropayments.Watch;
 public sealed class NativeClaimTests
 {
     private const ulong ChainId = 808080;
-    private static readonly ChannelWatchPolicy FastPolicy = new()
+    private static readonly ChannelClaimPolicy FastPolicy = new()
     {
         Interval = TimeSpan.FromMilliseconds(50),
         MaxPollInterval = TimeSpan.Zero,

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Micropayments;
 namespace Hyperspace.Actors.Micropayments.Watch;
 
 /// <summary>Determines when a payee reads, claims and closes its funded channels. Times are in Unix seconds. This type does no I/O.</summary>
-internal sealed record ChannelWatchPolicy
+internal sealed record ChannelClaimPolicy
 {
     /// <summary>The maximum number of escrow reads per <see cref="Interval"/>, which keeps the peer within the rate limit of a public RPC endpoint.</summary>
     public const int MaxReadsPerInterval = 32;
