@@ -112,24 +112,3 @@ internal sealed record GasEstimate(string IntentId, ulong? Gas, string? Revert =
 /// <param name="Send">The intents whose newest transaction is sent after the events are persisted.</param>
 /// <param name="State">The state with transient observations applied. The events are applied on top of this state.</param>
 internal sealed record ChainDecision(IReadOnlyList<IChainEvent> Events, IReadOnlyList<string> Send, ChainState State);
-
-/// <summary>The polling and retry settings of the chain actor.</summary>
-internal sealed record ChainPollingOptions
-{
-    /// <summary>The polling interval for a chain that has in-flight transactions.</summary>
-    public TimeSpan PollInterval { get; init; } = TimeSpan.FromSeconds(2);
-
-    /// <summary>The time after which an unmined transaction is resent, in case it was dropped.</summary>
-    public TimeSpan ResendInterval { get; init; } = TimeSpan.FromSeconds(15);
-
-    /// <summary>
-    /// The time to wait before an unmined transaction is replaced by one with higher fees. Only the pending transaction with the lowest nonce is replaced.
-    /// </summary>
-    public TimeSpan FeeBumpDelay { get; init; } = TimeSpan.FromSeconds(45);
-
-    /// <summary>
-    /// The number of blocks for which a nonce conflict must last before the pending transaction is rejected. A conflict means that an unknown transaction
-    /// appears to have used the same nonce.
-    /// </summary>
-    public ulong NonceConflictBlocks { get; init; } = 64;
-}

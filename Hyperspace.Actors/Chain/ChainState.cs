@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Numerics;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
@@ -17,9 +16,6 @@ internal sealed record ChainState
 {
     private const int MaxIdLength = 160;
     private const int MaxDataBytes = 64 * 1024;
-
-    // go-ethereum accepts a replacement only with a fee increase of 10%, and other clients require 12.5%.
-    private const int BumpPercent = 25;
 
     // Other parties decide how many of these calls there are, so they must not evict a top-up, which a contract would execute twice.
     private static readonly byte[][] ClaimSelectors =
@@ -187,9 +183,6 @@ internal sealed record ChainState
     /// <summary>Records an error from a chain's node on every pending transaction request for that chain.</summary>
     public ChainState WithError(ulong chainId, string error) =>
         Open.Where(id => Intents[id].TransactionRequest.ChainId == chainId).Aggregate(this, (state, id) => state.With(id, i => i with { Error = error }));
-
-    /// <summary>Returns the minimum fee for a replacement transaction, which is more than 25% above the previous fee.</summary>
-    internal static BigInteger BumpFee(BigInteger fee) => (fee * (100 + BumpPercent) / 100) + 1;
 
     private static byte[] HashContent(ulong chainId, ReadOnlySpan<byte> to, ReadOnlySpan<byte> data) =>
         Keccak256.Hash([.. BitConverter.GetBytes(chainId), .. to, .. data]);

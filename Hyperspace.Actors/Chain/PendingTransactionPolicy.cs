@@ -10,6 +10,9 @@ namespace Hyperspace.Actors.Chain;
 /// </summary>
 internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryResult result, IWallet wallet, ChainPollingOptions times, DateTimeOffset now)
 {
+    // go-ethereum accepts a replacement only with a fee increase of 10%, and other clients require 12.5%.
+    private const int BumpPercent = 25;
+
     // More replacements would only grow the journal. The last one is resent indefinitely.
     private const int MaxReplacements = 20;
 
@@ -68,8 +71,8 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
     private ChainEvents.Signed? Replace(ChainIntent intent)
     {
         var newest = intent.Signed[^1];
-        var priority = BigInteger.Max(result.Price.PriorityFee, ChainState.BumpFee(newest.PriorityFee));
-        var max = BigInteger.Max(MaxFee(priority), ChainState.BumpFee(newest.MaxFee));
+        var priority = BigInteger.Max(result.Price.PriorityFee, BumpFee(newest.PriorityFee));
+        var max = BigInteger.Max(MaxFee(priority), BumpFee(newest.MaxFee));
         return intent.Signed.Count > MaxReplacements || max > chain.MaxFeePerGasWei || priority > max || !newest.From.Span.SequenceEqual(wallet.Address.Span)
             ? null
             : Sign(intent, newest.Nonce, max, priority, newest.GasLimit);
@@ -105,4 +108,7 @@ internal sealed class PendingTransactionPolicy(ChainOptions chain, ChainQueryRes
             mined.Receipt.GasUsed * mined.Receipt.EffectiveGasPrice,
             now
         );
+
+    /// <summary>Returns the minimum fee for a replacement transaction, which is more than 25% above the previous fee.</summary>
+    private static BigInteger BumpFee(BigInteger fee) => (fee * (100 + BumpPercent) / 100) + 1;
 }
