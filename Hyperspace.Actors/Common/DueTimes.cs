@@ -1,6 +1,6 @@
 namespace Hyperspace.Actors.Common;
 
-/// <summary>Compares due times with a wall clock that can be set back.</summary>
+/// <summary>Checks whether a time is due, even if the system clock was set back.</summary>
 internal static class DueTimes
 {
     // Covers jitter and a time that was read shortly before the due time was set.

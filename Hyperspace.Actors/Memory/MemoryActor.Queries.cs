@@ -200,7 +200,7 @@ internal sealed partial class MemoryActor
         {
             Sender.Tell(
                 NoteId.IsPrefix(get.Id)
-                    ? new Refusal(ErrorCodes.NotFound, $"No own or circle note has an id that starts with '{get.Id}'. Pass the full id of a public note.")
+                    ? new Refusal(ErrorCodes.NotFound, $"No note of yours or of your circles starts with id '{get.Id}'. A public note needs its full id.")
                     : new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a note id returned by memory.store, memory.recall or memory.list.")
             );
             return;

@@ -69,7 +69,7 @@ public sealed class TrafficMeter
     /// <summary>Charges a ping and its response to the budget. Their bytes are counted as framing.</summary>
     internal void ChargePing(bool isInbound) => Budget.Charge(GetBackgroundKind(isInbound), 2 * GetWireBytes(0));
 
-    /// <summary>Counts the overhead of a batch of frames. A relayed connection has no packets of its own.</summary>
+    /// <summary>Counts the overhead of a batch of frames. Packet headers are counted only for direct connections.</summary>
     /// <param name="bytes">The size of the frames.</param>
     /// <param name="dataBytes">The part of the size that is stream data.</param>
     /// <param name="isSent">Whether the frames were sent.</param>

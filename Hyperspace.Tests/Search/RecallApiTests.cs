@@ -112,7 +112,7 @@ public class RecallApiTests
 
         Assert.Equal(1, (int)(await peer.CallAsync("memory.forget", new { id = newest }))["forgotten"]!);
         var missing = await Assert.ThrowsAnyAsync<CommandException>(() => peer.CallAsync("memory.get", new { id = newest }));
-        Assert.Contains("No own or circle note", missing.Message, StringComparison.Ordinal);
+        Assert.Contains("No note of yours or of your circles", missing.Message, StringComparison.Ordinal);
 
         foreach (var port in Enumerable.Range(1, 6))
         {

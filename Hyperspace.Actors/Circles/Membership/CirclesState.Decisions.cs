@@ -163,7 +163,7 @@ internal sealed partial record CirclesState
             : Append(circle, new CircleEntry { Remove = Self }, signer, new CircleEvents.Left(circle.Id));
     }
 
-    /// <summary>Decides whether to change a default audience.</summary>
+    /// <summary>Validates a change of the default audience for new data, and returns the events to persist.</summary>
     public Reply<ICircleEvent[]> SetDefault(CircleCommands.SetDefault set)
     {
         var folder = set.Folder ?? "";

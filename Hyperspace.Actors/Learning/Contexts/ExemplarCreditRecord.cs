@@ -72,7 +72,7 @@ internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, 
         {
             refusal = new Refusal(
                 ErrorCodes.BadEnvelope,
-                "The gossip message has the wrong type or task type: expected exemplar credits (usage counts of example runs) for the topic's task type."
+                "Invalid gossip message: expected the usage counts of example runs for this topic."
             );
         }
         else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsValidCredit))

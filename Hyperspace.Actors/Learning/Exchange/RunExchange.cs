@@ -47,7 +47,8 @@ internal sealed partial class RunExchange(IIndex index, ISwitch network, ITraffi
     }
 
     /// <summary>
-    /// Publishes this peer's best stored records of a task type again, at most once per process start. New records take priority in the publishing budget.
+    /// Publishes this peer's best stored records of a task type again, at most once per process start.
+    /// Nothing is sent if half of the daily limit for publishing is used up.
     /// </summary>
     public void Republish(string taskType, IEnumerable<SignedEnvelope> envelopes)
     {

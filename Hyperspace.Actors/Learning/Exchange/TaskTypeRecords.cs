@@ -65,7 +65,7 @@ internal static class TaskTypeRecords
         }
     }
 
-    /// <summary>Validates a verified record and returns its placement, or null if the record is invalid or not public.</summary>
+    /// <summary>Returns the place of a signed record in the index, or null if its content is invalid or not public.</summary>
     public static PlacedRecord? Place(SignedEnvelope record)
     {
         if (!record.Audience.IsPublic || FindTaskType(record) is not { } taskType)

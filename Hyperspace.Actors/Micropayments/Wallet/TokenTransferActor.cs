@@ -77,7 +77,7 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
         }
         else
         {
-            Sender.Tell(new Refusal(ErrorCodes.OperationDenied, "The transfer is not approved with the wallet key. Nothing was sent."));
+            Sender.Tell(new Refusal(ErrorCodes.OperationDenied, "The transfer lacks a valid signature from the wallet key. Nothing was sent."));
         }
     }
 

@@ -17,7 +17,7 @@ internal static class ChainCommand
         var selection = new ChainSelection(prefersConfigured: true);
         var yes = new Option<bool>("--yes", "-y") { Description = "Pay for gas without asking for confirmation." };
         var deploy = new Command("deploy", $"Deploy Hyperspace's own escrow unless it exists, and add it to {ChainsFile.Name}.") { yes };
-        return new Command("chain", "Set up a chain that lacks the standard escrow.")
+        return new Command("chain", "Deploy a payment contract on a blockchain that has none.")
         {
             selection.AddTo(deploy).WithHandler((parsed, cancellationToken) => RunAsync(parsed, selection, parsed.GetValue(yes), cancellationToken)),
         };
