@@ -138,7 +138,8 @@ internal static class AuthorConsensus
 
         return sharedKeys == 0
             ? 0
-            : Math.Clamp(((2 * agreed) - sharedKeys) / Math.Sqrt(sharedKeys) / FullVoteDeviations, -1, 1) * Math.Min(1, sharedKeys / TrustRules.MinEvidence);
+            : Math.Clamp(((2 * agreed) - sharedKeys) / Math.Sqrt(sharedKeys) / FullVoteDeviations, -1, 1)
+                * Math.Min(1, sharedKeys / AuthorTrustRules.MinEvidence);
     }
 
     /// <summary>

@@ -16,7 +16,7 @@ internal sealed record PeerEvidence
     public ImmutableSortedDictionary<string, Tally> Replays { get; init; } = ImmutableSortedDictionary.Create<string, Tally>(StringComparer.Ordinal);
 
     /// <summary>
-    /// How often the remote peer's published results correctly predicted this peer's latest observations. At most <see cref="TrustRules.RecentWindow"/>
+    /// How often the remote peer's published results correctly predicted this peer's latest observations. At most <see cref="AuthorTrustRules.RecentWindow"/>
     /// observations are covered.
     /// </summary>
     public Tally RecentPredictions { get; init; }
@@ -90,13 +90,14 @@ internal sealed record PeerEvidence
         var added = new Tally(Math.Max(0, next.Predictions.For - before.For), Math.Max(0, next.Predictions.Against - before.Against));
         next = next with
         {
-            RecentPredictions = RecentPredictions.CappedAt(Math.Max(0, TrustRules.RecentWindow - added.Count)) + added.CappedAt(TrustRules.RecentWindow),
+            RecentPredictions =
+                RecentPredictions.CappedAt(Math.Max(0, AuthorTrustRules.RecentWindow - added.Count)) + added.CappedAt(AuthorTrustRules.RecentWindow),
         };
         if (LieDetectedAt is not null)
         {
             next = next with { PredictionsSinceLie = PredictionsSinceLie + added };
         }
 
-        return TrustRules.IsLying(next) ? next with { LieDetectedAt = at, PredictionsSinceLie = default } : next;
+        return AuthorTrustRules.IsLying(next) ? next with { LieDetectedAt = at, PredictionsSinceLie = default } : next;
     }
 }

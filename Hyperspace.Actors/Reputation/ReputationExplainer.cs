@@ -116,10 +116,10 @@ internal static class ReputationExplainer
             (_, > 0) => $"No other peer can confirm the peer yet, so the outcomes that it reports are given a provisional trust weight of {weight:0.##}.",
             _ when record.LieDetectedAt is not null =>
                 "The outcomes that the peer reports are stored but ignored until they have matched locally observed outcomes for some time.",
-            _ when TrustRules.HasEvidence(record, state.RequiredConfirmations) =>
+            _ when AuthorTrustRules.HasEvidence(record, state.RequiredConfirmations) =>
                 "The outcomes that the peer reports are ignored, because they are no more accurate than random guesses.",
             _ => $"The peer is in quarantine, so the outcomes that it reports are ignored. Its reports will count once they have been compared with "
-                + $"{TrustRules.MinEvidence:0} locally observed outcomes, or once {state.RequiredConfirmations} independent peers confirm them.",
+                + $"{AuthorTrustRules.MinEvidence:0} locally observed outcomes, or once {state.RequiredConfirmations} independent peers confirm them.",
         };
 
     private static ReputationReason CreateReason(string kind, Tally tally, string text) =>

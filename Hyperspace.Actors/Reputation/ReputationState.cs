@@ -64,7 +64,7 @@ internal sealed class ReputationState
 
     /// <summary>Returns true if the user trusts a peer, or if the peer has earned any trust and is not blocked.</summary>
     public bool IsTrusted(string peerId, DateTimeOffset now) =>
-        peerId == Self || (GetAssignedWeight(peerId) ?? TrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now)) > 0;
+        peerId == Self || (GetAssignedWeight(peerId) ?? AuthorTrustRules.GetRawScore(GetEvidence(peerId), RequiredConfirmations, now)) > 0;
 
     /// <summary>Returns the ratings that count toward a provider's reputation. Strangers' ratings cannot lower the reputation of a trusted provider.</summary>
     public Tally GetRatings(string provider, Func<string, double> getEarnedWeight, DateTimeOffset now)
@@ -237,7 +237,7 @@ internal sealed class ReputationState
                 CallRecorded call => With(call.PeerId, p =>
                         p with
                         {
-                            Calls = (p.Calls * TrustRules.GetDecayFactor(call.At - p.CallsUpdatedAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
+                            Calls = (p.Calls * AuthorTrustRules.GetDecayFactor(call.At - p.CallsUpdatedAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
                             CallsUpdatedAt = call.At,
                             PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),
                         }
@@ -282,7 +282,7 @@ internal sealed class ReputationState
         {
             if (receipts[i].Payee == rating.Ratee && IsInScope(receipts[i], rating.Scope, rating.RatedId))
             {
-                moved += (against - receipts[i].FailureWeight) * TrustRules.GetDecayFactor(record.CallsUpdatedAt - receipts[i].PaidAt);
+                moved += (against - receipts[i].FailureWeight) * AuthorTrustRules.GetDecayFactor(record.CallsUpdatedAt - receipts[i].PaidAt);
                 receipts[i] = receipts[i] with { FailureWeight = against };
             }
         }

@@ -44,16 +44,23 @@ internal sealed class TrustTable
     /// <summary>Computes the table from <paramref name="state"/> as of <paramref name="now"/>.</summary>
     public static TrustTable From(ReputationState state, DateTimeOffset now)
     {
-        var rawScores = state.Peers.ToDictionary(p => p.Key, p => TrustRules.GetRawScore(p.Value, state.RequiredConfirmations, now), StringComparer.Ordinal);
-        var verified = state.Peers.Where(p => TrustRules.IsVerified(p.Value) && rawScores[p.Key] > 0).Select(p => p.Key).ToHashSet(StringComparer.Ordinal);
+        var rawScores = state.Peers.ToDictionary(
+            p => p.Key,
+            p => AuthorTrustRules.GetRawScore(p.Value, state.RequiredConfirmations, now),
+            StringComparer.Ordinal
+        );
+        var verified = state
+            .Peers.Where(p => AuthorTrustRules.IsVerified(p.Value) && rawScores[p.Key] > 0)
+            .Select(p => p.Key)
+            .ToHashSet(StringComparer.Ordinal);
 
         // If local outcomes have verified any authors, only those authors set the reference score. Authors that are merely confirmed by other peers do not.
-        var reference = TrustRules.GetReferenceScore(verified.Count > 0 ? verified.Select(p => rawScores[p]) : rawScores.Values);
-        var strangerWeight = rawScores.Values.Count(raw => raw > 0) < state.RequiredConfirmations ? TrustRules.ProvisionalWeight : 0;
+        var reference = AuthorTrustRules.GetReferenceScore(verified.Count > 0 ? verified.Select(p => rawScores[p]) : rawScores.Values);
+        var strangerWeight = rawScores.Values.Count(raw => raw > 0) < state.RequiredConfirmations ? AuthorTrustRules.ProvisionalWeight : 0;
         double Earned(string peerId) =>
             peerId == state.Self ? 1
             : rawScores.TryGetValue(peerId, out var raw)
-                ? Math.Min(1, raw / reference) * TrustRules.GetVerificationFactor(state.GetEvidence(peerId), state.RequiredConfirmations)
+                ? Math.Min(1, raw / reference) * AuthorTrustRules.GetVerificationFactor(state.GetEvidence(peerId), state.RequiredConfirmations)
             : 0;
         var rows = state.Peers.ToFrozenDictionary(
             p => p.Key,
@@ -61,7 +68,9 @@ internal sealed class TrustTable
             {
                 var earned = Earned(p.Key);
                 var weight =
-                    earned > 0 || TrustRules.HasEvidence(p.Value, state.RequiredConfirmations) || TrustRules.IsDoubted(p.Value) ? earned : strangerWeight;
+                    earned > 0 || AuthorTrustRules.HasEvidence(p.Value, state.RequiredConfirmations) || AuthorTrustRules.IsDoubted(p.Value)
+                        ? earned
+                        : strangerWeight;
                 var (reputation, hasNegative) = ComputeReputation(state, p.Key, earned, state.GetRatings(p.Key, Earned, now), now);
                 return new Row(earned, weight, reputation, verified.Contains(p.Key) ? earned : 0, hasNegative);
             },
@@ -71,7 +80,7 @@ internal sealed class TrustTable
             state.Self,
             rows,
             strangerWeight,
-            TrustRules.GetUnverifiedWitnessWeight(rows.Values.Sum(r => r.Verified), state.RequiredConfirmations)
+            AuthorTrustRules.GetUnverifiedWitnessWeight(rows.Values.Sum(r => r.Verified), state.RequiredConfirmations)
         );
     }
 
@@ -112,7 +121,7 @@ internal sealed class TrustTable
     /// </summary>
     public static (Tally Calls, Tally Ratings, Tally Replays) GetProviderEvidence(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now) =>
         (
-            (record.Calls * TrustRules.GetDecayFactor(now - record.CallsUpdatedAt)).CappedAt(MaxCallEvidence),
+            (record.Calls * AuthorTrustRules.GetDecayFactor(now - record.CallsUpdatedAt)).CappedAt(MaxCallEvidence),
             ratings.CappedAt(MaxRatingEvidence),
             record.LieDetectedAt is not null && earned == 0 ? new Tally(0, MaxReplayEvidence) : new Tally(earned * MaxReplayEvidence, 0)
         );

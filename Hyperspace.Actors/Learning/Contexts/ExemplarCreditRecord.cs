@@ -70,10 +70,7 @@ internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, 
         var author = envelope.Author.ToString();
         if (envelope.Type != EnvelopeTypes.ExemplarCredits || credits.TaskType != taskType)
         {
-            refusal = new Refusal(
-                ErrorCodes.BadEnvelope,
-                "Invalid gossip message: expected the usage counts of example runs for this topic."
-            );
+            refusal = new Refusal(ErrorCodes.BadEnvelope, "Invalid gossip message: expected the usage counts of example runs for this topic.");
         }
         else if (credits.Credits.Count is 0 or > MaxPerEnvelope || !credits.Credits.All(IsValidCredit))
         {

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Reputation;
 namespace Hyperspace.Actors.Reputation;
 
 /// <summary>The rules that convert evidence to trust weights. For the rationale behind the constants, see docs/decisions, ADR-0023.</summary>
-internal static class TrustRules
+internal static class AuthorTrustRules
 {
     /// <summary>The number of an author's published outcomes that this peer must verify before it adjusts its trust in that author.</summary>
     public const double MinEvidence = 8;

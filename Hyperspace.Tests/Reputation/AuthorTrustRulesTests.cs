@@ -5,7 +5,7 @@ using Hyperspace.Contracts.Reputation;
 
 namespace Hyperspace.Tests.Reputation;
 
-public sealed class TrustRulesTests
+public sealed class AuthorTrustRulesTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch.AddYears(50);
     private static readonly string Predictions = ReplaySources.Predictions(ReplaySources.Matrix);
@@ -14,7 +14,7 @@ public sealed class TrustRulesTests
     public void Strangers_have_provisional_weight_until_enough_peers_can_confirm_them()
     {
         var state = ReputationState.Empty("me", confirmations: 2);
-        Assert.Equal(TrustRules.ProvisionalWeight, Table(state).GetWeight("stranger"));
+        Assert.Equal(AuthorTrustRules.ProvisionalWeight, Table(state).GetWeight("stranger"));
         Assert.Equal(1, Table(state).GetWeight("me"));
         state = After(state, Predictions, new Replay("a", 40, 4), new Replay("b", 40, 4));
         Assert.Equal(0, Table(state).GetWeight("stranger"));
@@ -24,7 +24,7 @@ public sealed class TrustRulesTests
     [Fact]
     public void Agreements_below_the_minimum_evidence_earn_no_weight()
     {
-        var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("lucky", TrustRules.MinEvidence - 1, 0), new Replay("steady", 60, 10));
+        var state = After(ReputationState.Empty("me", 0), Predictions, new Replay("lucky", AuthorTrustRules.MinEvidence - 1, 0), new Replay("steady", 60, 10));
         Assert.Equal(0, Table(state).GetWeight("lucky"));
         Assert.True(Table(state).GetWeight("steady") > 0.9);
     }
@@ -33,7 +33,7 @@ public sealed class TrustRulesTests
     public void Consensus_grants_trust_until_local_outcomes_contradict_it()
     {
         var state = After(ReputationState.Empty("me", 2), ReplaySources.Consensus, new Replay("a", 8, 1), new Replay("b", 1.5, 0), new Replay("c", 2, 9));
-        Assert.Equal((true, true), (Table(state).GetWeight("a") > 0.9, Table(state).GetWeight("b") == TrustRules.ProvisionalWeight));
+        Assert.Equal((true, true), (Table(state).GetWeight("a") > 0.9, Table(state).GetWeight("b") == AuthorTrustRules.ProvisionalWeight));
         Assert.Equal(0, Table(state).GetWeight("c"));
         state = After(state, Predictions, new Replay("a", 6, 40));
         Assert.Equal(0, Table(state).GetWeight("a"));
@@ -49,8 +49,8 @@ public sealed class TrustRulesTests
         Assert.Equal(0, Table(state, TimeSpan.FromDays(30)).GetWeight("liar"));
         state = After(state, Predictions, new Replay("liar", 400, 30));
         Assert.Equal(0, Table(state).GetWeight("liar"));
-        Assert.InRange(Table(state, TrustRules.RecoveryTime / 10).GetWeight("liar"), 0.1, 0.9);
-        Assert.Equal(1, Table(state, TrustRules.RecoveryTime).GetWeight("liar"));
+        Assert.InRange(Table(state, AuthorTrustRules.RecoveryTime / 10).GetWeight("liar"), 0.1, 0.9);
+        Assert.Equal(1, Table(state, AuthorTrustRules.RecoveryTime).GetWeight("liar"));
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class TrustRulesTests
 
         Assert.True(Table(state).GetReputation("good") > 0.9);
         Assert.True(Table(state).GetReputation("bad") < 0.1);
-        Assert.True(Table(state, TrustRules.HalfLife * 6).GetReputation("bad") > 0.3);
+        Assert.True(Table(state, AuthorTrustRules.HalfLife * 6).GetReputation("bad") > 0.3);
         Assert.Equal(20, state.GetEvidence("good").PaidCalls);
         Assert.Null(state.Decide(new ReputationCommands.CallCompleted("me", true), Start));
         Assert.Equal(MinReputationFilter.Unknown, Table(state).GetReputation("nobody"));
