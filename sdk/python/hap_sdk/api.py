@@ -91,10 +91,11 @@ class TaskStep(Record):
     output: Optional[Dict[str, Any]]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
     timeout_ms: Optional[int]
-    """The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt
-    gets half of the task's remaining time, provided that another worker can take over."""
+    """The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. Defaults to half of
+    the task's remaining time if another worker is available to retry the step."""
     approval: Optional[str]
-    """A question that the task's caller must approve. The caller sees the step's input, which becomes its output if approved."""
+    """The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input
+    becomes the step's output."""
 
 
 class _ToolProviderRequired(TypedDict):
@@ -195,7 +196,7 @@ class AssignedTask(Record):
     traceparent: Optional[str]
     """The task's W3C Trace Context traceparent, if any. Propagate it with your calls."""
     reply_to: Optional[str]
-    """The task_id of your question if this task is the answer to it, or null for a new task."""
+    """If this task answers a question that you asked, the task_id that you passed with the question. Null for a new task."""
 
 
 class Audit(Record):
@@ -253,7 +254,7 @@ class BridgedTools(Record):
     note: Optional[str]
     """Instructions for offering the available tools. Present only if the request listed no tools."""
     warning: Optional[str]
-    """A warning that no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise."""
+    """A warning if no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise."""
 
 
 class Budget(Record):
@@ -293,7 +294,7 @@ class Bullet(Record):
     learnt_at: Optional[str]
     """The time at which the oldest retained evidence for the bullet was signed."""
     author: str
-    """The ID of the peer that wrote the bullet, or that recorded the earliest run that supports it."""
+    """The ID of the peer that wrote the bullet or recorded its earliest supporting run."""
     author_name: Optional[str]
     """The author's display name, or null if the author is not in one of this peer's circles."""
     audience: str
@@ -416,7 +417,7 @@ class Circle(Record):
     members: int
     """The number of members, including this peer."""
     is_default: bool
-    """Whether text goes to this circle by default."""
+    """Whether this circle is the default audience for runs, lessons and shared notes."""
     share_results: bool
     """Whether the runs that agents report over MCP include tool results."""
     folders: List[str]
@@ -495,7 +496,8 @@ class Credit(Record):
     used: Union[float, str]
     """The credit in use: the counterparty's debt to this peer, minus this peer's debt to the counterparty. Never negative."""
     left: Union[float, str]
-    """The counterparty's remaining credit. For a stranger, this is at most the rest of today's allowance for all strangers."""
+    """The counterparty's remaining credit. For a stranger, this is capped by the remainder of today's shared allowance for all
+    strangers."""
     promised: Union[float, str]
     """The part of the remaining credit that is allocated to deposits of the counterparty's open channels."""
     position: Union[float, str]
@@ -540,7 +542,7 @@ class Debt(Record):
     owed: float
     """The net debt according to this peer."""
     payable: float
-    """The lower of the two peers' figures, or zero if there is a problem."""
+    """The lower of the amounts that this peer and the creditor report as owed, or zero if there is a problem."""
     chain_id: Optional[int]
     """The EIP-155 ID of the chain on which the debt can be paid, or null if there is a problem."""
     to: Optional[str]
@@ -565,7 +567,7 @@ class DeclaredAnnotations(Record):
 
 
 class DefaultAudience(Record):
-    """The default audience for text."""
+    """The default audience for runs, lessons and shared notes."""
 
     audience: str
     """A circle's name, or "private". Pass it as the "audience" parameter of other methods."""
@@ -630,13 +632,13 @@ class DiskUse(Record):
     stores: List[StoreUse]
     """The size of each store, largest first."""
     max_bytes: Optional[int]
-    """The size above which traces are deleted earlier, or null if there is no limit."""
+    """The total size above which traces are deleted before their retention period ends, or null if there is no limit."""
     retention_days: Optional[float]
     """The current retention period of traces, idle sessions and ended tasks, or null if it is unlimited."""
     ledger_retention_days: Optional[float]
     """The time after which payments are compacted into totals, or null if they never are."""
     days_to_first_deletion: Optional[float]
-    """The time until records from before an upgrade are first deleted, or null if no such deletion is pending."""
+    """The number of days until retention first deletes records that predate an upgrade, or null if no such deletion is pending."""
 
 
 class EndedSubscription(Record):
@@ -666,7 +668,7 @@ class Feedback(Record):
     """The peers that received the query: "private", "public" or a circle's name. A vote never leaves the audience of its capability, and
     a vote on an unknown capability stays private."""
     counts_published: bool
-    """Whether all peers receive the vote as a number."""
+    """Whether the vote is included in the vote counts that all peers receive."""
 
 
 class FetchReceipt(Record):
@@ -823,8 +825,8 @@ class Income(Record):
     """The total income for one tool, buyer or day."""
 
     name: Optional[str]
-    """The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by a version that
-    did not store the tool."""
+    """The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by an older version
+    that did not store the tool."""
     currency: str
     """The currency of the amount."""
     amount: Union[float, str]
@@ -834,7 +836,7 @@ class Income(Record):
     paid: Union[float, str]
     """The part of the amount that was received as money: settled on chain, or recorded with ledger.received."""
     owed: Union[float, str]
-    """The part of the amount that has not been received and that no escrow holds, such as payments on credit."""
+    """The part of the amount that is neither received nor held in escrow, such as payments on credit."""
     claimable: Union[float, str]
     """The part of the amount that an escrow holds until this peer claims it."""
 
@@ -1040,7 +1042,7 @@ class MemoryState(Record):
     vnodes: int
     """The number of vnodes (partitions) for which this peer stores records, out of 750."""
     holders: int
-    """The number of peers in the ring that stores this peer's notes, at most 8."""
+    """The number of storage peers in this peer's replica ring, at most 8."""
 
 
 class ModelCatalog(Record):
@@ -1089,14 +1091,14 @@ class Neighbour(Record):
 
 
 class NetworkStatus(Record):
-    """The way in which a peer joins the network and is reached."""
+    """A peer's network mode and reachability."""
 
     mode: Literal["public", "circles", "off"]
     """The network mode: "public", "circles" or "off"."""
     loopback_only: bool
     """Whether the peer listens only on loopback addresses. Such a peer does not join the public network in any mode."""
     reachability: Literal["public", "private", "unknown"]
-    """Whether other peers can dial this peer: "public", "private" behind a NAT or firewall, or "unknown" until it is tested."""
+    """Whether other peers can dial this peer: "public", "private" (behind a NAT or firewall) or "unknown" (not tested yet)."""
     relays: List[str]
     """The peer IDs of the relays at which this peer has a reservation."""
     steps: List[NetworkStep]
@@ -1140,7 +1142,7 @@ class OfferedModel(Record):
     """A model that this peer sells."""
 
     name: str
-    """The model's name. Its earnings are listed under "model:" and this name."""
+    """The model's name. Its earnings are listed under the name "model:NAME"."""
     price_in: float
     """The price of input tokens, in USDC per million."""
     price_out: float
@@ -1171,7 +1173,7 @@ class OpenQuestion(Record):
     approval: bool
     """Whether the plan requests an approval. Otherwise, a worker asked the question."""
     round: int
-    """The number of earlier questions in the step's attempt. It distinguishes a question from its repetition."""
+    """The number of earlier questions in the step's attempt. Use it to distinguish questions that have the same text."""
 
 
 class PartHealth(Record):
@@ -1258,7 +1260,7 @@ class PeerInfo(Record):
     network: NetworkStatus
     """The network mode, reachability and connectivity steps."""
     traffic: TrafficStatus
-    """The bytes by protocol, and the cap on background traffic."""
+    """The traffic per protocol, and the cap on background traffic."""
 
 
 class PeerName(Record):
@@ -1331,10 +1333,11 @@ class PracticeGoal(Record):
 
 
 class ProtocolTraffic(Record):
-    """The bytes of one protocol."""
+    """The traffic of one protocol."""
 
     protocol: str
-    """The protocol, such as "rpc/tool" or "dht". Handshakes, keep-alives, framing and estimated TCP/IP headers are "connection"."""
+    """The protocol, such as "rpc/tool" or "dht". Handshakes, keep-alives, framing and estimated TCP/IP headers are counted under
+    "connection"."""
     sent: int
     """The number of bytes sent."""
     received: int
@@ -1380,7 +1383,8 @@ class RecalledItem(Record):
     text: str
     """A lesson's text, a run's input, or the matching passage of a note."""
     relevance: float
-    """How well the item matches the query, from 0 to 1. 0 for a lesson that only concerns one of the requested tools."""
+    """How well the item matches the query, from 0 to 1. The value is 0 for a lesson that is returned only because it is about a
+    requested tool."""
     author: str
     """The author's peer ID."""
     author_name: Optional[str]
@@ -1469,7 +1473,7 @@ class ReloadedChains(Record):
     """The result of reloading chains.json."""
 
     restart_required: bool
-    """Whether the peer is a cluster, whose processes apply new chain settings only when they restart."""
+    """Whether a restart is required because the peer is a cluster. Cluster processes apply new chain settings only when they restart."""
 
 
 class Replacement(Record):
@@ -1538,7 +1542,7 @@ class Run(Record):
     shared_with: str
     """The run's audience: "private", "public" or a circle's name."""
     trusted: bool
-    """Whether the run comes from this peer, one of its circles or a trusted peer. Do not show other runs to a model."""
+    """Whether the run comes from this peer, one of its circles or a trusted peer. Do not show untrusted runs to a model."""
     outline: bool
     """Whether the record is only the outline of a run, without any text."""
     trajectory_id: Optional[str]
@@ -1594,7 +1598,8 @@ class SellerCheck(Record):
     verdict: str
     """The verdict: "passed", "failed" or "inconclusive". An inconclusive check does not count as a pass or a failure."""
     gap: Optional[float]
-    """The median gap between the logprobs, from 0 to 10, or null if too few were returned. Up to 0.15 passes, and 0.4 or more fails."""
+    """The median difference between the seller's and the reference's logprobs, from 0 to 10, or null if too few logprobs were returned.
+    A gap of up to 0.15 passes, and 0.4 or more fails."""
     cost: float
     """The amount paid to the seller and the reference for completed requests, in USDC."""
     reason: str
@@ -1787,7 +1792,8 @@ class StoredMemory(Record):
     refusal: Optional[str]
     """The reason that a replica peer rejected the note, such as an exceeded quota, or null if no peer rejected it."""
     notice: Optional[str]
-    """Explains how to share a note that stayed private because there is no default circle, or that an imported note exists."""
+    """A message for the user. It explains how to share a note that stayed private because there is no default circle, or reports that an
+    imported note already exists."""
     preview: Optional[NotePreview]
     """The data that would leave this peer, if a preview was requested."""
 
@@ -1886,7 +1892,7 @@ class TaskStepResult(Record):
     status: Literal["waiting", "working", "input-required", "completed", "failed", "canceled"]
     """The status of the step."""
     work: str
-    """The task type or tool that the step requires, "plan" or "approval"."""
+    """The task type or tool that the step requires. For a nested plan or an approval, the value is "plan" or "approval"."""
     worker: Optional[str]
     """The ID of the tool that executes the step, or null until a worker is chosen."""
     attempts: int
@@ -1904,7 +1910,8 @@ class TaskStepResult(Record):
     blocks: List[Any]
     """The step's files and links as MCP content blocks, unless the task's blocks include them."""
     history: List[TaskAttempt]
-    """The attempts, oldest first. Of a busy worker's refusals, only the latest is listed. Empty for a step that was not run."""
+    """The attempts, oldest first. If a busy worker declined several times, only its latest refusal is listed. Empty for a step that was
+    not run."""
 
 
 class Tool(Record):
@@ -2028,13 +2035,13 @@ class TrafficStatus(Record):
     """The traffic with other peers since the peer started."""
 
     protocols: List[ProtocolTraffic]
-    """The bytes of each protocol, largest first."""
+    """The traffic of each protocol, largest first."""
     background_bytes: int
     """The bytes sent and received that count toward the cap."""
     max_bytes_per_day: Optional[int]
     """The cap on background traffic, or null if there is none."""
     cap_reached: bool
-    """Whether the cap is reached, so that the peer has paused its background work for strangers."""
+    """Whether the cap is reached. If so, the peer has paused its background work for strangers."""
 
 
 class TrustSetting(Record):
@@ -2066,7 +2073,7 @@ class WalletChain(Record):
     facilitator: bool
     """Whether a facilitator is configured to pay for gas."""
     withdraw_delay_seconds: int
-    """The shortest time for which a buyer must wait to withdraw a deposit without this peer's consent."""
+    """The minimum time that a buyer must wait before withdrawing a deposit without this peer's consent, in seconds."""
     channels: Optional[ChannelFunds]
     """The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer."""
     problems: List[str]
@@ -2104,7 +2111,8 @@ class WalletTransfer(Record):
     creditor: Optional[str]
     """The peer to which the transfer pays a debt, or null for a plain transfer."""
     status: str
-    """pending (can still take effect), failed (no tokens moved), confirmed, or acknowledged (the creditor has also recorded it)."""
+    """The status: "pending" (can still take effect), "failed" (no tokens moved), "confirmed", or "acknowledged" (the creditor has also
+    recorded the transfer)."""
     transaction_hash: Optional[str]
     """The hash of the transaction, or null until the transfer is confirmed."""
     error: Optional[str]
@@ -2156,10 +2164,11 @@ class TaskStepInput(_TaskStepInputRequired, total=False):
     output: Mapping[str, Any]
     """A JSON Schema that the step's output must match. If the output does not match, another worker is tried."""
     timeoutMs: int
-    """The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt
-    gets half of the task's remaining time, provided that another worker can take over."""
+    """The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. Defaults to half of
+    the task's remaining time if another worker is available to retry the step."""
     approval: str
-    """A question that the task's caller must approve. The caller sees the step's input, which becomes its output if approved."""
+    """The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input
+    becomes the step's output."""
 
 
 TaskPlan._records = {"steps": TaskStep}

@@ -200,7 +200,7 @@ export interface Api {
     configure(params: CircleConfigureParams, options?: CallOptions): Promise<Circle>
     /** Creates a circle, which is a private group of peers. This peer is its first admin. A peer's first circle is its default audience. */
     create(params: CircleCreateParams, options?: CallOptions): Promise<Circle>
-    /** Returns the default audience for text. */
+    /** Returns the default audience for runs, lessons and shared notes. */
     getDefault(params?: CircleGetDefaultParams, options?: CallOptions): Promise<DefaultAudience>
     /** Issues a ticket that admits a peer to a circle. Only admins can invite. This peer must be running when the ticket is used. */
     invite(params: CircleInviteParams, options?: CallOptions): Promise<CircleInvitation>
@@ -214,7 +214,7 @@ export interface Api {
     members(params: CircleMembersParams, options?: CallOptions): Promise<CircleMember[]>
     /** Makes a member an admin, who can invite, remove and promote members. Only admins can promote. */
     promote(params: CirclePromoteParams, options?: CallOptions): Promise<Circle>
-    /** Removes a member, rotates the circle's key and revokes all tickets. The peer keeps the records that it already has. Requires an admin. */
+    /** Removes a member, rotates the circle's key and revokes all tickets. The removed member keeps the records that it already has. Only admins can remove members. */
     remove(params: CircleRemoveParams, options?: CallOptions): Promise<Circle>
     /** Sets the default audience for runs, lessons and shared notes, and returns all circles. */
     setDefault(params: CircleSetDefaultParams, options?: CallOptions): Promise<Circle[]>
@@ -238,7 +238,7 @@ export interface Api {
   learning: {
     /** Returns trusted playbook advice, example runs and notes to use in the next run. Pass the returned contextId to selfImproving.recordTrajectory, so that this peer can learn whether the advice and examples helped. */
     context(params?: LearningContextParams, options?: CallOptions): Promise<RunContext>
-    /** Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. It persists across restarts, and pauses while the task type is unused or exceeds its traffic budget. Circle records arrive without a subscription. */
+    /** Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no subscription. */
     follow(params: LearningFollowParams, options?: CallOptions): Promise<FollowedTaskType>
     /** Returns the playbook of a task type, which contains the advice of this peer, its circles and its trusted peers. */
     playbook(params?: LearningPlaybookParams, options?: CallOptions): Promise<PlaybookBullets>
@@ -260,7 +260,7 @@ export interface Api {
     closeRound(params?: Record<string, never>, options?: CallOptions): Promise<Settlement>
     /** Returns how much more another peer may owe this peer on credit, per currency. Debts in the opposite direction are deducted from the amount owed. Both peers see the same figures. */
     credit(params: LedgerCreditParams, options?: CallOptions): Promise<Credit[]>
-    /** Returns this peer's net debts, and asks each creditor for its address and its own figure. Starts no payment. */
+    /** Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own ledger. No payment is made. */
     debts(params?: LedgerDebtsParams, options?: CallOptions): Promise<Debt[]>
     /** Returns this peer's income, net of refunds, grouped by tool, buyer or day. Each total is split into paid and owed. */
     income(params?: LedgerIncomeParams, options?: CallOptions): Promise<Income[]>
@@ -288,7 +288,7 @@ export interface Api {
     get(params: LessonsGetParams, options?: CallOptions): Promise<Lesson>
     /** Lists the lessons of this peer, its circles and its trusted peers, newest first. */
     list(params?: LessonsListParams, options?: CallOptions): Promise<LessonPage>
-    /** Sends one of this peer's lessons to a further audience. */
+    /** Shares one of this peer's lessons with an additional audience. */
     publish(params: LessonsPublishParams, options?: CallOptions): Promise<Lesson>
     /** Reports that a lesson helped or was wrong. The rating goes to the lesson's audience. */
     rate(params: LessonsRateParams, options?: CallOptions): Promise<Lesson>
@@ -296,11 +296,11 @@ export interface Api {
     review(params: LessonsReviewParams, options?: CallOptions): Promise<LessonReview>
   }
   matrix: {
-    /** Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes, unless the peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings. */
+    /** Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes, unless this peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings. */
     feedback(params: MatrixFeedbackParams, options?: CallOptions): Promise<Feedback>
     /** Publishes the description of a skill or agent of this peer, so that other peers can find it. */
     register(params: MatrixRegisterParams, options?: CallOptions): Promise<CapabilityName>
-    /** Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for similar tasks across the network. Fitting results from this peer, its circles and trusted peers come before those of strangers. If nothing fits, waits for the network's index, like tool.discover. By default, the query is not sent. If still nothing fits, a peer that runs with --matrix peers sends the query to its circle, and with --matrix api then also to a search API. */
+    /** Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for similar tasks across the network. Suitable results from this peer, its circles and trusted peers rank ahead of strangers' results. If no result is suitable, the search waits for the network's index, like tool.discover. By default, the query never leaves this peer. With --matrix peers, a search that still has no suitable result sends the query to the circle. With --matrix api, it then also sends the query to a search API. */
     search(params: MatrixSearchParams, options?: CallOptions): Promise<Hit[]>
     /** Withdraws a skill or agent that this peer registered with matrix.register. */
     unregister(params: MatrixUnregisterParams, options?: CallOptions): Promise<CapabilityName>
@@ -314,7 +314,7 @@ export interface Api {
     get(params: MemoryGetParams, options?: CallOptions): Promise<KeptMemory>
     /** Lists your notes, newest first. */
     list(params?: MemoryListParams, options?: CallOptions): Promise<KeptMemory[]>
-    /** Searches notes by content and returns the best matches first. A replaced note follows its replacement. */
+    /** Searches notes by content and returns the best matches first. A replaced note is listed after the note that replaces it. */
     recall(params: MemoryRecallParams, options?: CallOptions): Promise<RecalledMemory[]>
     /** Restores your notes from the copies that other peers store, after this peer has lost its data. This peer must still use its original identity. Restoring private notes also requires their encryption key. */
     restore(params?: MemoryRestoreParams, options?: CallOptions): Promise<RestoredMemories>
@@ -325,7 +325,7 @@ export interface Api {
   }
   micropayments: {
     channel: {
-      /** Closes a channel. An escrow pays the amount spent and refunds the rest. On credit, no money moves and the debt remains. */
+      /** Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit channel, no money moves and the debt remains. */
       close(params: MicropaymentsChannelCloseParams, options?: CallOptions): Promise<Channel>
       /** Returns a channel in which this peer is the payer or the payee. */
       get(params: MicropaymentsChannelGetParams, options?: CallOptions): Promise<Channel>
@@ -346,7 +346,7 @@ export interface Api {
     fetch(params: MicropaymentsFetchParams, options?: CallOptions): Promise<Fetched>
   }
   models: {
-    /** Checks that sellers serve the chat model that they name. Sends 8 generated prompts to each seller and to a trusted reference, and compares the top logprobs of the first token. The requests are paid, within the daily limit. A seller that fails has half its reputation until it passes a later check. */
+    /** Checks that sellers serve the chat model that they advertise. Sends 8 generated prompts to each seller and to a trusted reference seller, and compares the top logprobs of the first token. The requests are paid, within the daily limit. If a seller fails, its reputation is halved until it passes a later check. */
     check(params: ModelsCheckParams, options?: CallOptions): Promise<SellerCheck[]>
     key: {
       /** Creates an inference key, which allows only the model endpoints under /v1. Only this call returns the key's secret. */
@@ -360,7 +360,7 @@ export interface Api {
     list(params?: Record<string, never>, options?: CallOptions): Promise<ModelCatalog>
     /** Stops selling a model, and returns it. */
     remove(params: ModelsRemoveParams, options?: CallOptions): Promise<OfferedModel>
-    /** Sells the models of a model server, and returns them. Models with the same names are replaced. */
+    /** Offers a model server's models for sale, and returns them. Existing offers with the same names are replaced. */
     sell(params?: ModelsSellParams, options?: CallOptions): Promise<OfferedModel[]>
   }
   node: {
@@ -402,7 +402,7 @@ export interface Api {
     plan(params: RecursivePlanParams, options?: CallOptions): Promise<TaskPlan>
     /** Reports progress on a task assigned to you. */
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
-    /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. A repeated call returns the same new task, or resumes it if it has failed too. A task with a denied approval cannot be resumed. */
+    /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Calling this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed. */
     resume(params: RecursiveResumeParams, options?: CallOptions): Promise<TaskResult>
     /** Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget. */
     run(params: RecursiveRunParams, options?: CallOptions): Promise<TaskResult>
@@ -434,7 +434,7 @@ export interface Api {
     recordTrajectory(params: SelfImprovingRecordTrajectoryParams, options?: CallOptions): Promise<RecordedRun>
   }
   shared: {
-    /** Lists the data that has left this peer and its recipients, newest first. Repeated messages share one entry. */
+    /** Lists the data that has left this peer, newest first, with its recipients. Repeated messages share one entry. */
     list(params?: SharedListParams, options?: CallOptions): Promise<SharedItem[]>
   }
   state: {
@@ -448,7 +448,7 @@ export interface Api {
     list(params?: StateListParams, options?: CallOptions): Promise<ListedSession[]>
   }
   tool: {
-    /** Searches for tools in the local registry, this peer's circles and the cached records. Only if no tool fits, waits for the network's index. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools. */
+    /** Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools. */
     discover(params?: ToolDiscoverParams, options?: CallOptions): Promise<Tool[] | Discovery>
     /** Calls a local or remote tool and charges the session's budget. The maxPrice parameter limits the price. If maxPrice is omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither maxPrice nor a last known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid. If the provider is a stranger and the parameters contain a recognized secret, the call fails with OPERATION_DENIED and nothing is sent. */
     invoke(params: ToolInvokeParams, options?: CallOptions): Promise<ToolResult>
@@ -470,13 +470,13 @@ export interface Api {
     set(params: TrustSetParams, options?: CallOptions): Promise<TrustSetting[]>
   }
   wallet: {
-    /** Deploys Hyperspace's own escrow at its deterministic address, unless it exists. The wallet pays for gas. If the transaction is not final within a minute, the call fails, and a repeated call waits for the same transaction. The peer uses the escrow only if chains.json lists it. */
+    /** Deploys Hyperspace's own escrow contract at its deterministic address, unless it is already deployed. The wallet pays for gas. The call fails if the transaction is not final within a minute. A retry then waits for the same transaction. The peer uses the escrow only if chains.json lists it. */
     deployEscrow(params: WalletDeployEscrowParams, options?: CallOptions): Promise<DeployedEscrow>
     /** Returns the wallet's address, and its balances, deposits and earnings on each configured chain. Queries each chain's RPC node. */
     get(params?: Record<string, never>, options?: CallOptions): Promise<WalletSummary>
     /** Applies the peer's chains.json without a restart. Fails with CONFLICT if the file removes or replaces a chain, token or escrow that the peer is using. */
     reloadChains(params?: Record<string, never>, options?: CallOptions): Promise<ReloadedChains>
-    /** Starts a token transfer for 'hyperspace wallet send' or 'hyperspace ledger settle'. The transfer is exempt from the daily limit, so the API token is not enough: the call fails with OPERATION_DENIED unless the wallet key has approved it. */
+    /** Starts a token transfer for 'hyperspace wallet send' or 'hyperspace ledger settle'. The transfer is exempt from the daily limit, so it requires a signature from the wallet key in addition to the API token. Without that signature, the call fails with OPERATION_DENIED. */
     send(params: WalletSendParams, options?: CallOptions): Promise<WalletTransfer>
     /** Lists the last 1,000 transfers and debt payments from the wallet, oldest first. */
     transfers(params?: WalletTransfersParams, options?: CallOptions): Promise<WalletTransfer[]>
@@ -561,7 +561,7 @@ export interface BridgeSettleMPPParams {
 export interface BridgeStoreMCPLoginParams {
   /** The server's URL: https://, or http:// on this machine. */
   url: string
-  /** An object with tokenType, accessToken and obtainedAt. A refresh also requires refreshToken, clientId and authorizationServer, and uses expiresIn, clientSecret and tokenEndpointAuthMethod if they are present. */
+  /** An object with tokenType, accessToken and obtainedAt. To let the peer refresh the token, also include refreshToken, clientId and authorizationServer. The fields expiresIn, clientSecret and tokenEndpointAuthMethod are optional. */
   login: Record<string, unknown>
 }
 
@@ -569,7 +569,7 @@ export interface BridgeStoreMCPLoginParams {
 export interface CircleConfigureParams {
   /** The circle's name. */
   name: string
-  /** Whether the runs that agents report over MCP include tool results when they are shared with the circle. */
+  /** Whether to include tool results when a run that an agent reports over MCP is shared with the circle. */
   shareResults?: boolean | null | undefined
   /** Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members. */
   reviewLessons?: boolean | null | undefined
@@ -685,7 +685,7 @@ export interface LearningContextParams {
   notes?: "circles" | "mine" | "network" | "none" | null | undefined
   /** Whether to also return strangers' lessons, in publicBullets. This subscribes to the task type, like learning.follow. Default: false. */
   includePublic?: boolean | null | undefined
-  /** Whether includePublic must not subscribe to the task type. Set this if a model chose the name. Default: false. */
+  /** Whether to skip the subscription that includePublic creates, which other peers can see. Set this if a model chose the task type's name. Default: false. */
   privateTaskType?: boolean | null | undefined
 }
 
@@ -721,7 +721,7 @@ export interface LearningRecallParams {
 
 /** The parameters of learning.reflect. */
 export interface LearningReflectParams {
-  /** The outcome of the run. It does not rate the insights: call lessons.rate for that. */
+  /** The outcome of the run. The outcome does not rate the insights. Use lessons.rate to rate them. */
   outcome: "success" | "failure"
   /** The lessons learned from the run, one sentence each. */
   insights: string[]
@@ -729,7 +729,7 @@ export interface LearningReflectParams {
   execution?: unknown
   /** The task type, a tag such as "code-review". Any text is accepted and normalized. Default: "general". */
   taskType?: string | null | undefined
-  /** The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay within that run's audience. Otherwise, the default is the default circle, or private if there is none. */
+  /** The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay within that run's audience. Other lessons go to the default circle by default, or stay private if there is none. */
   audience?: string | null | undefined
   /** The absolute path of the agent's working directory, which selects the default circle and names the project. */
   folder?: string | null | undefined
@@ -751,7 +751,7 @@ export interface LearningTaskTypesParams {
   query?: string | null | undefined
   /** The maximum number of task types to return. Default: 100. */
   limit?: number | null | undefined
-  /** Whether to omit the task types that only strangers use. Strangers choose those names. Default: false. */
+  /** Whether to omit the task types that only strangers use, whose names are untrusted text. Default: false. */
   trustedOnly?: boolean | null | undefined
 }
 
@@ -843,7 +843,7 @@ export interface LedgerReceivedParams {
 export interface LedgerSettlementsParams {
   /** Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned. */
   round?: string | null | undefined
-  /** Fetches this peer's settlements from the network, and lists only the received settlements by or about it. */
+  /** The ID of a peer whose settlements to fetch from the network. The received settlements are then limited to those by or about that peer. */
   peerId?: string | null | undefined
 }
 
@@ -865,7 +865,7 @@ export interface LessonsAddParams {
   text: string
   /** An optional tag. The default is "general". A correction always has the tag of the replaced lesson. */
   taskType?: string | null | undefined
-  /** The ID, or a unique prefix, of a lesson that this lesson corrects. The new lesson has the same tag and audience. The correction of a public lesson is published only if the audience is "public". */
+  /** The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's tag and audience. A correction of a public lesson is published only if the audience parameter is "public". */
   replaces?: string | null | undefined
   /** The IDs of the network tools that the lesson is about. */
   tools?: string[] | null | undefined
@@ -923,7 +923,7 @@ export interface LessonsRateParams {
 export interface LessonsReviewParams {
   /** The lesson's ID, or a unique prefix. */
   id: string
-  /** Whether the members' agents receive the lesson. */
+  /** Whether to approve the lesson, so that the members' agents receive it. */
   approve: boolean
 }
 
@@ -937,7 +937,7 @@ export interface MatrixFeedbackParams {
   query?: string | null | undefined
   /** A complete search result. A result from matrix.search replaces id and query. A result from tool.discover replaces only id. */
   result?: JudgedResult | null | undefined
-  /** The peers that receive the query: "private", "public" or a circle's name. The default is the default circle. With "private", no numbers are shared either. */
+  /** The peers that receive the query: "private", "public" or a circle's name. The default is the default circle. With "private", the vote counts are not shared either. */
   audience?: string | null | undefined
   /** The absolute path of the agent's working directory, which selects the default circle. */
   folder?: string | null | undefined
@@ -965,9 +965,9 @@ export interface MatrixSearchParams {
   types?: string[] | null | undefined
   /** The maximum number of results to return. Default: 10. */
   limit?: number | null | undefined
-  /** Whether to skip the fallbacks of --matrix. Default: false. */
+  /** Whether to skip the fallback searches that --matrix enables. Default: false. */
   localOnly?: boolean | null | undefined
-  /** The absolute path of the agent's working directory, which selects the circle. In a private folder, there are no fallbacks. */
+  /** The absolute path of the agent's working directory, which selects the circle to query. If the folder's default audience is private, fallback searches are skipped. */
   folder?: string | null | undefined
 }
 
@@ -1001,7 +1001,7 @@ export interface MemoryForgetParams {
 
 /** The parameters of memory.get. */
 export interface MemoryGetParams {
-  /** The note ID. For an own or circle note, the first 8 characters are enough. */
+  /** The note ID. For your own notes and circle notes, the first 8 characters are enough. */
   id: string
 }
 
@@ -1051,15 +1051,15 @@ export interface MemoryStoreParams {
   tags?: string[] | null | undefined
   /** The time at which the note is deleted automatically. If omitted, the note does not expire. */
   expiresAt?: string | null | undefined
-  /** The ID, or its first 8 or more characters, of an older note of yours that this note supersedes. The older note is retained, and its replacedBy field refers to the new note. */
+  /** The ID of one of your older notes that this note supersedes. A prefix of at least 8 characters is enough. The older note is retained, and its replacedBy field refers to the new note. */
   replaces?: string | null | undefined
   /** The peers that can read the note: "private", "public" or a circle's name. Takes precedence over "shared". */
   audience?: string | null | undefined
-  /** Whether to only return the data that would leave this peer and its recipients, without storing anything. Default: false. */
+  /** Whether to return the data that would leave this peer, and the recipients, without storing anything. Default: false. */
   preview?: boolean | null | undefined
   /** The absolute path of the agent's working directory, which selects the default circle and names the note's project. A public note has no project. */
   folder?: string | null | undefined
-  /** The time at which the note was written, to import a note from memory.export. A note with the same time, session and content is not stored again. */
+  /** The time at which the note was written. Set this when importing a note from memory.export. A note with the same time, session and content is not stored again. */
   at?: string | null | undefined
 }
 
@@ -1151,7 +1151,7 @@ export interface ModelsCheckParams {
   name: string
   /** The peer ID of the only seller to check. If omitted, up to 8 sellers are checked. */
   seller?: string | null | undefined
-  /** The peer ID of the seller to trust: this peer, a circle member or a trusted peer. Defaults to this peer, or the cheapest. */
+  /** The peer ID of the reference seller: this peer, a circle member or a trusted peer. Defaults to this peer if it sells the model, and otherwise to the cheapest of those sellers. */
   reference?: string | null | undefined
 }
 
@@ -1223,7 +1223,7 @@ export interface RecursiveCancelParams {
 export interface RecursiveCompleteParams {
   /** The task ID from the recursive.task notification. */
   taskId: string
-  /** The result, as a string or structured data. To ask the caller, pass {"state": "input-required", "taskId": ID, "question": TEXT}. The answer arrives as a new task whose replyTo is that ID. */
+  /** The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "taskId": ID, "question": TEXT}. The answer arrives as a new task whose replyTo is that ID. */
   output: unknown
   /** Files and links that accompany the output, as MCP content blocks. */
   blocks?: unknown[] | null | undefined
@@ -1277,7 +1277,7 @@ export interface RecursiveResumeParams {
   taskId: string
   /** The ID of the session to charge. Defaults to the session of the earlier task. */
   sessionId?: string | null | undefined
-  /** The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget. */
+  /** The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget, capped by the session's remaining budget. */
   budget?: number | string | BudgetTerms | null | undefined
   /** The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task. */
   timeoutMs?: number | null | undefined
@@ -1299,13 +1299,13 @@ export interface RecursiveRunParams {
   budget?: number | string | BudgetTerms | null | undefined
   /** The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total. Default: 600000. */
   timeoutMs?: number | null | undefined
-  /** Whether to wait for the task to end or ask. If false, the call returns immediately, and you can poll recursive.get. Default: true. */
+  /** Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll recursive.get. Default: true. */
   wait?: boolean | null | undefined
   /** Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default: true. */
   share?: boolean | null | undefined
   /** The idempotency key. A retry with the same key returns the same task, which is not executed or paid again. */
   idempotencyKey?: string | null | undefined
-  /** The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID always uses that tool. */
+  /** The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A step that names a tool by ID uses that tool regardless of the audience. */
   audience?: string | null | undefined
   /** The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded. */
   reward?: number | null | undefined
@@ -1393,7 +1393,7 @@ export interface SelfImprovingPreviewParams {
   audience?: string | null | undefined
   /** The absolute path of the agent's working directory, which selects the default circle. */
   folder?: string | null | undefined
-  /** Whether to leave the task type out of the outline. Set this if a model chose the name. Default: false. */
+  /** Whether to omit the task type from the public outline. Set this if a model chose the task type's name. Default: false. */
   privateTaskType?: boolean | null | undefined
 }
 
@@ -1421,15 +1421,15 @@ export interface SelfImprovingRecordTrajectoryParams {
   output?: unknown
   /** The ID of the session in which the run took place. This ID is not shared with other peers. */
   sessionId?: string | null | undefined
-  /** The context ID that learning.context returned for this run. The context is credited with the run's outcome once. This ID is not shared with other peers. */
+  /** The context ID that learning.context returned for this run. The run's outcome counts once as feedback on that context. This ID is not shared with other peers. */
   contextId?: string | null | undefined
-  /** The trajectory ID of a failed run with the same input that this run repairs. */
+  /** The trajectory ID of a failed run that this run repairs. Both runs have the same input. */
   repairs?: string | null | undefined
   /** The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or private if there is none. With "private", no outline is published. */
   audience?: string | null | undefined
   /** The absolute path of the agent's working directory, which selects the default circle. */
   folder?: string | null | undefined
-  /** Whether to leave the task type out of the outline. Set this if a model chose the name. Default: false. */
+  /** Whether to omit the task type from the public outline. Set this if a model chose the task type's name. Default: false. */
   privateTaskType?: boolean | null | undefined
   /** Whether to return the data that would be shared, without recording anything. Default: false. */
   preview?: boolean | null | undefined
@@ -1521,9 +1521,9 @@ export interface ToolInvokeParams {
   idempotencyKey?: string | null | undefined
   /** The timeout for the call, in milliseconds. Default: 30000. */
   timeoutMs?: number | null | undefined
-  /** The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the peer's open folders. The path is never sent to other peers. */
+  /** The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the folders that the peer is configured to allow. The path is never sent to other peers. */
   folder?: string | null | undefined
-  /** A caller-chosen ID that requests the tool's progress as tool.progress notifications. Requires the WebSocket (/ws) or an NDJSON response. */
+  /** A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the WebSocket (/ws) or an NDJSON response. */
   progressId?: string | null | undefined
 }
 
@@ -1695,9 +1695,9 @@ export interface TaskStep {
   tries?: number | null | undefined
   /** A JSON Schema that the step's output must match. If the output does not match, another worker is tried. */
   output?: Record<string, unknown> | null | undefined
-  /** The timeout of each attempt, in milliseconds. A worker that times out is stopped and refunds its price. If omitted, an attempt gets half of the task's remaining time, provided that another worker can take over. */
+  /** The timeout of each attempt, in milliseconds. A worker that times out is stopped, and its payment is refunded. Defaults to half of the task's remaining time if another worker is available to retry the step. */
   timeoutMs?: number | null | undefined
-  /** A question that the task's caller must approve. The caller sees the step's input, which becomes its output if approved. */
+  /** The text of an approval request for the task's caller. The caller also sees the step's input. If the caller approves, that input becomes the step's output. */
   approval?: string | null | undefined
 }
 
@@ -1787,7 +1787,7 @@ export interface AssignedTask {
   sessionId: string
   /** The task's W3C Trace Context traceparent, if any. Propagate it with your calls. */
   traceparent: string | null
-  /** The taskId of your question if this task is the answer to it, or null for a new task. */
+  /** If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task. */
   replyTo?: string | null
 }
 
@@ -1841,7 +1841,7 @@ export interface BridgedTools {
   available?: string[]
   /** Instructions for offering the available tools. Present only if the request listed no tools. */
   note?: string
-  /** A warning that no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise. */
+  /** A warning if no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise. */
   warning?: string
 }
 
@@ -1879,7 +1879,7 @@ export interface Bullet {
   authors: number
   /** The time at which the oldest retained evidence for the bullet was signed. */
   learntAt: string | null
-  /** The ID of the peer that wrote the bullet, or that recorded the earliest run that supports it. */
+  /** The ID of the peer that wrote the bullet or recorded its earliest supporting run. */
   author: string
   /** The author's display name, or null if the author is not in one of this peer's circles. */
   authorName: string | null
@@ -1993,7 +1993,7 @@ export interface Circle {
   role: string
   /** The number of members, including this peer. */
   members: number
-  /** Whether text goes to this circle by default. */
+  /** Whether this circle is the default audience for runs, lessons and shared notes. */
   isDefault: boolean
   /** Whether the runs that agents report over MCP include tool results. */
   shareResults: boolean
@@ -2067,7 +2067,7 @@ export interface Credit {
   limit: number | string
   /** The credit in use: the counterparty's debt to this peer, minus this peer's debt to the counterparty. Never negative. */
   used: number | string
-  /** The counterparty's remaining credit. For a stranger, this is at most the rest of today's allowance for all strangers. */
+  /** The counterparty's remaining credit. For a stranger, this is capped by the remainder of today's shared allowance for all strangers. */
   left: number | string
   /** The part of the remaining credit that is allocated to deposits of the counterparty's open channels. */
   promised: number | string
@@ -2109,7 +2109,7 @@ export interface Debt {
   currency: string
   /** The net debt according to this peer. */
   owed: number
-  /** The lower of the two peers' figures, or zero if there is a problem. */
+  /** The lower of the amounts that this peer and the creditor report as owed, or zero if there is a problem. */
   payable: number
   /** The EIP-155 ID of the chain on which the debt can be paid, or null if there is a problem. */
   chainId: number | null
@@ -2133,7 +2133,7 @@ export interface DeclaredAnnotations {
   openWorldHint: boolean | null
 }
 
-/** The default audience for text. */
+/** The default audience for runs, lessons and shared notes. */
 export interface DefaultAudience {
   /** A circle's name, or "private". Pass it as the "audience" parameter of other methods. */
   audience: string
@@ -2191,13 +2191,13 @@ export interface DiskUse {
   totalBytes: number
   /** The size of each store, largest first. */
   stores: StoreUse[]
-  /** The size above which traces are deleted earlier, or null if there is no limit. */
+  /** The total size above which traces are deleted before their retention period ends, or null if there is no limit. */
   maxBytes: number | null
   /** The current retention period of traces, idle sessions and ended tasks, or null if it is unlimited. */
   retentionDays: number | null
   /** The time after which payments are compacted into totals, or null if they never are. */
   ledgerRetentionDays: number | null
-  /** The time until records from before an upgrade are first deleted, or null if no such deletion is pending. */
+  /** The number of days until retention first deletes records that predate an upgrade, or null if no such deletion is pending. */
   daysToFirstDeletion: number | null
 }
 
@@ -2223,7 +2223,7 @@ export interface Feedback {
   outcomes: number
   /** The peers that received the query: "private", "public" or a circle's name. A vote never leaves the audience of its capability, and a vote on an unknown capability stays private. */
   audience: string
-  /** Whether all peers receive the vote as a number. */
+  /** Whether the vote is included in the vote counts that all peers receive. */
   countsPublished: boolean
 }
 
@@ -2367,7 +2367,7 @@ export interface Hit {
 
 /** The total income for one tool, buyer or day. */
 export interface Income {
-  /** The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by a version that did not store the tool. */
+  /** The tool, the buyer, or the date (such as 2026-12-31). Null if the income was not for a tool, or was recorded by an older version that did not store the tool. */
   name: string | null
   /** The currency of the amount. */
   currency: string
@@ -2377,7 +2377,7 @@ export interface Income {
   calls: number
   /** The part of the amount that was received as money: settled on chain, or recorded with ledger.received. */
   paid: number | string
-  /** The part of the amount that has not been received and that no escrow holds, such as payments on credit. */
+  /** The part of the amount that is neither received nor held in escrow, such as payments on credit. */
   owed: number | string
   /** The part of the amount that an escrow holds until this peer claims it. */
   claimable: number | string
@@ -2571,7 +2571,7 @@ export interface MemoryState {
   held: number
   /** The number of vnodes (partitions) for which this peer stores records, out of 750. */
   vnodes: number
-  /** The number of peers in the ring that stores this peer's notes, at most 8. */
+  /** The number of storage peers in this peer's replica ring, at most 8. */
   holders: number
 }
 
@@ -2617,13 +2617,13 @@ export interface Neighbour {
   limited: boolean
 }
 
-/** The way in which a peer joins the network and is reached. */
+/** A peer's network mode and reachability. */
 export interface NetworkStatus {
   /** The network mode: "public", "circles" or "off". */
   mode: "public" | "circles" | "off"
   /** Whether the peer listens only on loopback addresses. Such a peer does not join the public network in any mode. */
   loopbackOnly: boolean
-  /** Whether other peers can dial this peer: "public", "private" behind a NAT or firewall, or "unknown" until it is tested. */
+  /** Whether other peers can dial this peer: "public", "private" (behind a NAT or firewall) or "unknown" (not tested yet). */
   reachability: "public" | "private" | "unknown"
   /** The peer IDs of the relays at which this peer has a reservation. */
   relays: string[]
@@ -2663,7 +2663,7 @@ export interface NotedTask {
 
 /** A model that this peer sells. */
 export interface OfferedModel {
-  /** The model's name. Its earnings are listed under "model:" and this name. */
+  /** The model's name. Its earnings are listed under the name "model:NAME". */
   name: string
   /** The price of input tokens, in USDC per million. */
   priceIn: number
@@ -2693,7 +2693,7 @@ export interface OpenQuestion {
   data: unknown
   /** Whether the plan requests an approval. Otherwise, a worker asked the question. */
   approval: boolean
-  /** The number of earlier questions in the step's attempt. It distinguishes a question from its repetition. */
+  /** The number of earlier questions in the step's attempt. Use it to distinguish questions that have the same text. */
   round: number
 }
 
@@ -2775,7 +2775,7 @@ export interface PeerInfo {
   underway: LongWork[]
   /** The network mode, reachability and connectivity steps. */
   network: NetworkStatus
-  /** The bytes by protocol, and the cap on background traffic. */
+  /** The traffic per protocol, and the cap on background traffic. */
   traffic: TrafficStatus
 }
 
@@ -2843,9 +2843,9 @@ export interface PracticeGoal {
   failed: string | null
 }
 
-/** The bytes of one protocol. */
+/** The traffic of one protocol. */
 export interface ProtocolTraffic {
-  /** The protocol, such as "rpc/tool" or "dht". Handshakes, keep-alives, framing and estimated TCP/IP headers are "connection". */
+  /** The protocol, such as "rpc/tool" or "dht". Handshakes, keep-alives, framing and estimated TCP/IP headers are counted under "connection". */
   protocol: string
   /** The number of bytes sent. */
   sent: number
@@ -2887,7 +2887,7 @@ export interface RecalledItem {
   shortId: string
   /** A lesson's text, a run's input, or the matching passage of a note. */
   text: string
-  /** How well the item matches the query, from 0 to 1. 0 for a lesson that only concerns one of the requested tools. */
+  /** How well the item matches the query, from 0 to 1. The value is 0 for a lesson that is returned only because it is about a requested tool. */
   relevance: number
   /** The author's peer ID. */
   author: string
@@ -2969,7 +2969,7 @@ export interface RecordedRun {
 
 /** The result of reloading chains.json. */
 export interface ReloadedChains {
-  /** Whether the peer is a cluster, whose processes apply new chain settings only when they restart. */
+  /** Whether a restart is required because the peer is a cluster. Cluster processes apply new chain settings only when they restart. */
   restartRequired: boolean
 }
 
@@ -3033,7 +3033,7 @@ export interface Run {
   bodyBytes: number | null
   /** The run's audience: "private", "public" or a circle's name. */
   sharedWith: string
-  /** Whether the run comes from this peer, one of its circles or a trusted peer. Do not show other runs to a model. */
+  /** Whether the run comes from this peer, one of its circles or a trusted peer. Do not show untrusted runs to a model. */
   trusted: boolean
   /** Whether the record is only the outline of a run, without any text. */
   outline: boolean
@@ -3085,7 +3085,7 @@ export interface SellerCheck {
   reference: string | null
   /** The verdict: "passed", "failed" or "inconclusive". An inconclusive check does not count as a pass or a failure. */
   verdict: string
-  /** The median gap between the logprobs, from 0 to 10, or null if too few were returned. Up to 0.15 passes, and 0.4 or more fails. */
+  /** The median difference between the seller's and the reference's logprobs, from 0 to 10, or null if too few logprobs were returned. A gap of up to 0.15 passes, and 0.4 or more fails. */
   gap: number | null
   /** The amount paid to the seller and the reference for completed requests, in USDC. */
   cost: number
@@ -3265,7 +3265,7 @@ export interface StoredMemory {
   audience: string
   /** The reason that a replica peer rejected the note, such as an exceeded quota, or null if no peer rejected it. */
   refusal?: string | null
-  /** Explains how to share a note that stayed private because there is no default circle, or that an imported note exists. */
+  /** A message for the user. It explains how to share a note that stayed private because there is no default circle, or reports that an imported note already exists. */
   notice?: string | null
   /** The data that would leave this peer, if a preview was requested. */
   preview?: NotePreview | null
@@ -3357,7 +3357,7 @@ export interface TaskStepResult {
   id: string
   /** The status of the step. */
   status: "waiting" | "working" | "input-required" | "completed" | "failed" | "canceled"
-  /** The task type or tool that the step requires, "plan" or "approval". */
+  /** The task type or tool that the step requires. For a nested plan or an approval, the value is "plan" or "approval". */
   work: string
   /** The ID of the tool that executes the step, or null until a worker is chosen. */
   worker: string | null
@@ -3375,7 +3375,7 @@ export interface TaskStepResult {
   taskId: string | null
   /** The step's files and links as MCP content blocks, unless the task's blocks include them. */
   blocks: unknown[]
-  /** The attempts, oldest first. Of a busy worker's refusals, only the latest is listed. Empty for a step that was not run. */
+  /** The attempts, oldest first. If a busy worker declined several times, only its latest refusal is listed. Empty for a step that was not run. */
   history: TaskAttempt[]
 }
 
@@ -3491,13 +3491,13 @@ export interface TraceStep {
 
 /** The traffic with other peers since the peer started. */
 export interface TrafficStatus {
-  /** The bytes of each protocol, largest first. */
+  /** The traffic of each protocol, largest first. */
   protocols: ProtocolTraffic[]
   /** The bytes sent and received that count toward the cap. */
   backgroundBytes: number
   /** The cap on background traffic, or null if there is none. */
   maxBytesPerDay: number | null
-  /** Whether the cap is reached, so that the peer has paused its background work for strangers. */
+  /** Whether the cap is reached. If so, the peer has paused its background work for strangers. */
   capReached: boolean
 }
 
@@ -3527,7 +3527,7 @@ export interface WalletChain {
   payout: string | null
   /** Whether a facilitator is configured to pay for gas. */
   facilitator: boolean
-  /** The shortest time for which a buyer must wait to withdraw a deposit without this peer's consent. */
+  /** The minimum time that a buyer must wait before withdrawing a deposit without this peer's consent, in seconds. */
   withdrawDelaySeconds: number
   /** The funds in payment channels. Null only in the output of 'hyperspace wallet balance' for a stopped peer. */
   channels: ChannelFunds | null
@@ -3563,7 +3563,7 @@ export interface WalletTransfer {
   currency: string
   /** The peer to which the transfer pays a debt, or null for a plain transfer. */
   creditor: string | null
-  /** pending (can still take effect), failed (no tokens moved), confirmed, or acknowledged (the creditor has also recorded it). */
+  /** The status: "pending" (can still take effect), "failed" (no tokens moved), "confirmed", or "acknowledged" (the creditor has also recorded the transfer). */
   status: string
   /** The hash of the transaction, or null until the transfer is confirmed. */
   transactionHash: string | null

@@ -179,8 +179,8 @@ class BridgeMethods(Methods):
         the tokens and never displays them. 'hyperspace tools login' obtains a login and calls this method.
 
         url: The server's URL: https://, or http:// on this machine.
-        login: An object with token_type, access_token and obtained_at. A refresh also requires refresh_token, client_id and
-            authorization_server, and uses expires_in, client_secret and token_endpoint_auth_method if they are present.
+        login: An object with token_type, access_token and obtained_at. To let the peer refresh the token, also include refresh_token,
+            client_id and authorization_server. The fields expires_in, client_secret and token_endpoint_auth_method are optional.
         """
         params = {"url": url, "login": login}
         return self._caller.call("bridge.storeMCPLogin", params, api.StoredLogin)
@@ -193,7 +193,7 @@ class CircleMethods(Methods):
         """Changes the settings of a circle. An omitted setting stays unchanged.
 
         name: The circle's name.
-        share_results: Whether the runs that agents report over MCP include tool results when they are shared with the circle.
+        share_results: Whether to include tool results when a run that an agent reports over MCP is shared with the circle.
         review_lessons: Whether members' new lessons need an admin's approval. Only an admin can set it, and it applies to all members.
         """
         params = {"name": name, "shareResults": share_results, "reviewLessons": review_lessons}
@@ -209,7 +209,7 @@ class CircleMethods(Methods):
         return self._caller.call("circle.create", params, api.Circle)
 
     def get_default(self, *, folder: Optional[str] = None) -> api.DefaultAudience:
-        """Returns the default audience for text.
+        """Returns the default audience for runs, lessons and shared notes.
 
         folder: The absolute path of the agent's working directory. If omitted, the peer-wide default is returned.
         """
@@ -264,8 +264,8 @@ class CircleMethods(Methods):
         return self._caller.call("circle.promote", params, api.Circle)
 
     def remove(self, name: str, peer_id: str) -> api.Circle:
-        """Removes a member, rotates the circle's key and revokes all tickets. The peer keeps the records that it already has. Requires
-        an admin.
+        """Removes a member, rotates the circle's key and revokes all tickets. The removed member keeps the records that it already has.
+        Only admins can remove members.
 
         name: The circle's name.
         peer_id: The member's peer ID or display name.
@@ -359,8 +359,8 @@ class LearningMethods(Methods):
             circles.
         include_public: Whether to also return strangers' lessons, in public_bullets. This subscribes to the task type, like
             learning.follow. Default: False.
-        private_task_type: Whether include_public must not subscribe to the task type. Set this if a model chose the name. Default:
-            False.
+        private_task_type: Whether to skip the subscription that include_public creates, which other peers can see. Set this if a model
+            chose the task type's name. Default: False.
         """
         params = {
             "taskType": task_type,
@@ -375,8 +375,8 @@ class LearningMethods(Methods):
         return self._caller.call("learning.context", params, api.RunContext)
 
     def follow(self, task_type: str) -> api.FollowedTaskType:
-        """Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. It persists across
-        restarts, and pauses while the task type is unused or exceeds its traffic budget. Circle records arrive without a
+        """Subscribes this peer to a task type's public runs and lessons. Other peers can see the subscription. The subscription persists
+        across restarts, and pauses while the task type is unused or exceeds its traffic budget. Runs and lessons from circles need no
         subscription.
 
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized.
@@ -429,12 +429,12 @@ class LearningMethods(Methods):
     ) -> api.RecordedLessons:
         """Adds insights from a run to the playbook of a task type. Returns the playbook entries (bullets) for the insights.
 
-        outcome: The outcome of the run. It does not rate the insights: call lessons.rate for that.
+        outcome: The outcome of the run. The outcome does not rate the insights. Use lessons.rate to rate them.
         insights: The lessons learned from the run, one sentence each.
         execution: The run that produced the insights, as a trajectory ID or a free-form description.
         task_type: The task type, a tag such as "code-review". Any text is accepted and normalized. Default: general.
         audience: The peers that receive the lessons: "private", "public" or a circle's name. Lessons from a private or circle run stay
-            within that run's audience. Otherwise, the default is the default circle, or private if there is none.
+            within that run's audience. Other lessons go to the default circle by default, or stay private if there is none.
         folder: The absolute path of the agent's working directory, which selects the default circle and names the project.
         preview: Whether to return the data that would be shared, without recording anything. Default: False.
         """
@@ -470,7 +470,7 @@ class LearningMethods(Methods):
 
         query: A natural-language description of the task. If omitted, all task types match.
         limit: The maximum number of task types to return. Default: 100.
-        trusted_only: Whether to omit the task types that only strangers use. Strangers choose those names. Default: False.
+        trusted_only: Whether to omit the task types that only strangers use, whose names are untrusted text. Default: False.
         """
         params = {"query": query, "limit": limit, "trustedOnly": trusted_only}
         return self._caller.call("learning.taskTypes", params, api.KnownTaskType)
@@ -522,7 +522,8 @@ class LedgerMethods(Methods):
         return self._caller.call("ledger.credit", params, api.Credit)
 
     def debts(self, *, peer: Optional[str] = None) -> List[api.Debt]:
-        """Returns this peer's net debts, and asks each creditor for its address and its own figure. Starts no payment.
+        """Returns this peer's net debts. Queries each creditor for its payment address and for the amount owed according to its own
+        ledger. No payment is made.
 
         peer: The creditor's peer ID. If omitted, all circle members and trusted peers are included.
         """
@@ -613,7 +614,8 @@ class LedgerMethods(Methods):
         for one period (round). The result also shows whether the two sides of each debt report the same amount.
 
         round: Returns only this round, such as 20261123T075000Z. If omitted, the most recent rounds are returned.
-        peer_id: Fetches this peer's settlements from the network, and lists only the received settlements by or about it.
+        peer_id: The ID of a peer whose settlements to fetch from the network. The received settlements are then limited to those by or
+            about that peer.
         """
         params = {"round": round, "peerId": peer_id}
         return self._caller.call("ledger.settlements", params, api.Settlements)
@@ -660,8 +662,8 @@ class LessonsMethods(Methods):
 
         text: The lesson, in one or two sentences.
         task_type: An optional tag. The default is "general". A correction always has the tag of the replaced lesson.
-        replaces: The ID, or a unique prefix, of a lesson that this lesson corrects. The new lesson has the same tag and audience. The
-            correction of a public lesson is published only if the audience is "public".
+        replaces: The ID, or a unique prefix, of the lesson to correct. The new lesson inherits that lesson's tag and audience. A
+            correction of a public lesson is published only if the audience parameter is "public".
         tools: The IDs of the network tools that the lesson is about.
         audience: The peers that receive the lesson: "private", "public" or a circle's name. The default is the default circle, or
             private.
@@ -717,7 +719,7 @@ class LessonsMethods(Methods):
         return self._caller.call("lessons.list", params, api.LessonPage)
 
     def publish(self, id: str, audience: str) -> api.Lesson:
-        """Sends one of this peer's lessons to a further audience.
+        """Shares one of this peer's lessons with an additional audience.
 
         id: The lesson's ID, or a unique prefix.
         audience: "public" or a circle's name.
@@ -738,7 +740,7 @@ class LessonsMethods(Methods):
         """Approves or rejects a pending lesson. Only an admin of the lesson's circle can review it.
 
         id: The lesson's ID, or a unique prefix.
-        approve: Whether the members' agents receive the lesson.
+        approve: Whether to approve the lesson, so that the members' agents receive it.
         """
         params = {"id": id, "approve": approve}
         return self._caller.call("lessons.review", params, api.LessonReview)
@@ -758,7 +760,7 @@ class MatrixMethods(Methods):
         folder: Optional[str] = None,
     ) -> api.Feedback:
         """Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the
-        number of up and down votes, unless the peer runs with --share none. A vote on this peer's own tool, skill or agent affects
+        number of up and down votes, unless this peer runs with --share none. A vote on this peer's own tool, skill or agent affects
         only this peer's rankings.
 
         vote: The vote: 1 if the result was useful, or -1 if it was not.
@@ -767,7 +769,7 @@ class MatrixMethods(Methods):
         result: A complete search result. A result from matrix.search replaces id and query. A result from tool.discover replaces only
             id.
         audience: The peers that receive the query: "private", "public" or a circle's name. The default is the default circle. With
-            "private", no numbers are shared either.
+            "private", the vote counts are not shared either.
         folder: The absolute path of the agent's working directory, which selects the default circle.
         """
         params = {"vote": vote, "id": id, "query": query, "result": result, "audience": audience, "folder": folder}
@@ -804,17 +806,17 @@ class MatrixMethods(Methods):
         folder: Optional[str] = None,
     ) -> List[api.Hit]:
         """Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and
-        how well each result worked for similar tasks across the network. Fitting results from this peer, its circles and trusted
-        peers come before those of strangers. If nothing fits, waits for the network's index, like tool.discover. By default, the
-        query is not sent. If still nothing fits, a peer that runs with --matrix peers sends the query to its circle, and with
-        --matrix api then also to a search API.
+        how well each result worked for similar tasks across the network. Suitable results from this peer, its circles and trusted
+        peers rank ahead of strangers' results. If no result is suitable, the search waits for the network's index, like
+        tool.discover. By default, the query never leaves this peer. With --matrix peers, a search that still has no suitable result
+        sends the query to the circle. With --matrix api, it then also sends the query to a search API.
 
         query: A natural-language description of the task.
         types: The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.
         limit: The maximum number of results to return. Default: 10.
-        local_only: Whether to skip the fallbacks of --matrix. Default: False.
-        folder: The absolute path of the agent's working directory, which selects the circle. In a private folder, there are no
-            fallbacks.
+        local_only: Whether to skip the fallback searches that --matrix enables. Default: False.
+        folder: The absolute path of the agent's working directory, which selects the circle to query. If the folder's default audience
+            is private, fallback searches are skipped.
         """
         params = {"query": query, "types": types, "limit": limit, "localOnly": local_only, "folder": folder}
         return self._caller.call("matrix.search", params, api.Hit)
@@ -867,7 +869,7 @@ class MemoryMethods(Methods):
     def get(self, id: str) -> api.KeptMemory:
         """Returns one of your notes, a note of your circles or a public note, by ID.
 
-        id: The note ID. For an own or circle note, the first 8 characters are enough.
+        id: The note ID. For your own notes and circle notes, the first 8 characters are enough.
         """
         params = {"id": id}
         return self._caller.call("memory.get", params, api.KeptMemory)
@@ -899,7 +901,7 @@ class MemoryMethods(Methods):
         until: Optional[str] = None,
         limit: Optional[int] = None,
     ) -> List[api.RecalledMemory]:
-        """Searches notes by content and returns the best matches first. A replaced note follows its replacement.
+        """Searches notes by content and returns the best matches first. A replaced note is listed after the note that replaces it.
 
         query: The natural-language search query.
         scope: The notes to search. "circles" searches your notes and the notes of your circles. "mine" searches your notes, and
@@ -951,15 +953,14 @@ class MemoryMethods(Methods):
             notes that are not private. Default: False.
         tags: Tags to filter by in memory.recall.
         expires_at: The time at which the note is deleted automatically. If omitted, the note does not expire.
-        replaces: The ID, or its first 8 or more characters, of an older note of yours that this note supersedes. The older note is
-            retained, and its replaced_by field refers to the new note.
+        replaces: The ID of one of your older notes that this note supersedes. A prefix of at least 8 characters is enough. The older
+            note is retained, and its replaced_by field refers to the new note.
         audience: The peers that can read the note: "private", "public" or a circle's name. Takes precedence over "shared".
-        preview: Whether to only return the data that would leave this peer and its recipients, without storing anything. Default:
-            False.
+        preview: Whether to return the data that would leave this peer, and the recipients, without storing anything. Default: False.
         folder: The absolute path of the agent's working directory, which selects the default circle and names the note's project. A
             public note has no project.
-        at: The time at which the note was written, to import a note from memory.export. A note with the same time, session and content
-            is not stored again.
+        at: The time at which the note was written. Set this when importing a note from memory.export. A note with the same time,
+            session and content is not stored again.
         """
         params = {
             "content": content,
@@ -1029,7 +1030,8 @@ class MicropaymentsChannelMethods(Methods):
     """micropayments.channel.*"""
 
     def close(self, channel_id: str) -> PayChannel:
-        """Closes a channel. An escrow pays the amount spent and refunds the rest. On credit, no money moves and the debt remains.
+        """Closes a channel. For an escrow channel, the escrow pays the spent amount to the payee and refunds the rest. For a credit
+        channel, no money moves and the debt remains.
 
         channel_id: The channel ID (0x followed by 64 hex digits), as returned by micropayments.channel.list.
         """
@@ -1126,14 +1128,14 @@ class ModelsMethods(Methods):
         self.key: ModelsKeyMethods = ModelsKeyMethods(caller)
 
     def check(self, name: str, *, seller: Optional[str] = None, reference: Optional[str] = None) -> List[api.SellerCheck]:
-        """Checks that sellers serve the chat model that they name. Sends 8 generated prompts to each seller and to a trusted reference,
-        and compares the top logprobs of the first token. The requests are paid, within the daily limit. A seller that fails has half
-        its reputation until it passes a later check.
+        """Checks that sellers serve the chat model that they advertise. Sends 8 generated prompts to each seller and to a trusted
+        reference seller, and compares the top logprobs of the first token. The requests are paid, within the daily limit. If a seller
+        fails, its reputation is halved until it passes a later check.
 
         name: The model's name.
         seller: The peer ID of the only seller to check. If omitted, up to 8 sellers are checked.
-        reference: The peer ID of the seller to trust: this peer, a circle member or a trusted peer. Defaults to this peer, or the
-            cheapest.
+        reference: The peer ID of the reference seller: this peer, a circle member or a trusted peer. Defaults to this peer if it sells
+            the model, and otherwise to the cheapest of those sellers.
         """
         params = {"name": name, "seller": seller, "reference": reference}
         return self._caller.call("models.check", params, api.SellerCheck)
@@ -1162,7 +1164,7 @@ class ModelsMethods(Methods):
         audience: Optional[str] = None,
         concurrency: Optional[int] = None,
     ) -> List[api.OfferedModel]:
-        """Sells the models of a model server, and returns them. Models with the same names are replaced.
+        """Offers a model server's models for sale, and returns them. Existing offers with the same names are replaced.
 
         backend: The URL of an Ollama, llama.cpp, v_llm or other OpenAI-compatible server. If omitted, servers on this machine are
             detected.
@@ -1294,8 +1296,8 @@ class RecursiveMethods(ServeMixin, Methods):
         """Submits the result of a task assigned to you. A result of more than about 4 MB fails the task, and the payment is refunded.
 
         task_id: The task ID from the recursive.task notification.
-        output: The result, as a string or structured data. To ask the caller, pass {"state": "input-required", "task_id": ID,
-            "question": TEXT}. The answer arrives as a new task whose reply_to is that ID.
+        output: The result, as a string or structured data. To ask the caller a question, pass {"state": "input-required", "task_id":
+            ID, "question": TEXT}. The answer arrives as a new task whose reply_to is that ID.
         blocks: Files and links that accompany the output, as MCP content blocks.
         """
         params = {"taskId": task_id, "output": output, "blocks": blocks}
@@ -1363,12 +1365,14 @@ class RecursiveMethods(ServeMixin, Methods):
         timeout_ms: Optional[int] = None,
         wait: Optional[bool] = None,
     ) -> api.TaskResult:
-        """Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. A
-        repeated call returns the same new task, or resumes it if it has failed too. A task with a denied approval cannot be resumed.
+        """Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Calling
+        this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task
+        with a denied approval cannot be resumed.
 
         task_id: The ID of the failed or canceled task.
         session_id: The ID of the session to charge. Defaults to the session of the earlier task.
-        budget: The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget.
+        budget: The maximum cost of the remaining steps. Defaults to the unspent part of the earlier task's budget, capped by the
+            session's remaining budget.
         timeout_ms: The timeout for the remaining steps, in milliseconds. Defaults to the timeout of the earlier task.
         wait: Whether to wait until the new task ends or has an open question. Default: True.
         """
@@ -1404,14 +1408,14 @@ class RecursiveMethods(ServeMixin, Methods):
             ends.
         timeout_ms: The timeout for the whole task, in milliseconds. Open questions pause the timeout for up to 24 hours in total.
             Default: 600000.
-        wait: Whether to wait for the task to end or ask. If false, the call returns immediately, and you can poll recursive.get.
-            Default: True.
+        wait: Whether to wait until the task ends or has an open question. If false, the call returns immediately, and you can poll
+            recursive.get. Default: True.
         share: Whether to record the run so that other peers can learn from it. Only tasks that have a task type are recorded. Default:
             True.
         idempotency_key: The idempotency key. A retry with the same key returns the same task, which is not executed or paid again.
         audience: The peers whose workers may receive the task: "private", a circle's name, or "public" to include strangers. Defaults
             to this peer, the default circle and trusted peers. "public" also reveals the task type, but does not publish the run. A
-            step that names a tool by ID always uses that tool.
+            step that names a tool by ID uses that tool regardless of the audience.
         reward: The reward to record if the task completes, from 0 to 1. If omitted, only a failed task is recorded.
         folder: The absolute path of the caller's working directory, which selects the default circle for workers and for the recorded
             run.
@@ -1534,7 +1538,8 @@ class SelfImprovingMethods(Methods):
         audience: The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or
             private if there is none. With "private", no outline is published.
         folder: The absolute path of the agent's working directory, which selects the default circle.
-        private_task_type: Whether to leave the task type out of the outline. Set this if a model chose the name. Default: False.
+        private_task_type: Whether to omit the task type from the public outline. Set this if a model chose the task type's name.
+            Default: False.
         """
         params = {
             "taskType": task_type,
@@ -1587,13 +1592,14 @@ class SelfImprovingMethods(Methods):
         input: The input of the run.
         output: The output of the run.
         session_id: The ID of the session in which the run took place. This ID is not shared with other peers.
-        context_id: The context ID that learning.context returned for this run. The context is credited with the run's outcome once.
-            This ID is not shared with other peers.
-        repairs: The trajectory ID of a failed run with the same input that this run repairs.
+        context_id: The context ID that learning.context returned for this run. The run's outcome counts once as feedback on that
+            context. This ID is not shared with other peers.
+        repairs: The trajectory ID of a failed run that this run repairs. Both runs have the same input.
         audience: The peers that receive the whole run: "private", "public" or a circle's name. The default is the default circle, or
             private if there is none. With "private", no outline is published.
         folder: The absolute path of the agent's working directory, which selects the default circle.
-        private_task_type: Whether to leave the task type out of the outline. Set this if a model chose the name. Default: False.
+        private_task_type: Whether to omit the task type from the public outline. Set this if a model chose the task type's name.
+            Default: False.
         preview: Whether to return the data that would be shared, without recording anything. Default: False.
         """
         params = {
@@ -1627,7 +1633,7 @@ class SharedMethods(Methods):
         limit: Optional[int] = None,
         offset: Optional[int] = None,
     ) -> List[api.SharedItem]:
-        """Lists the data that has left this peer and its recipients, newest first. Repeated messages share one entry.
+        """Lists the data that has left this peer, newest first, with its recipients. Repeated messages share one entry.
 
         kind: Returns only entries of this kind.
         to: Returns only entries for this recipient: "public", a circle's name, a peer ID, a display name or a URL. "circle", "peer" and
@@ -1735,9 +1741,9 @@ class ToolMethods(ToolMixin, Methods):
         timeout_ms: Optional[int] = None,
         explain: Optional[bool] = None,
     ) -> Union[List[api.Tool], api.Discovery]:
-        """Searches for tools in the local registry, this peer's circles and the cached records. Only if no tool fits, waits for the
-        network's index. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted
-        peers rank ahead of all strangers' tools.
+        """Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index
+        only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer,
+        circle members and trusted peers rank ahead of all strangers' tools.
 
         query: A natural-language description of the task.
         capabilities: The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.
@@ -1791,9 +1797,9 @@ class ToolMethods(ToolMixin, Methods):
             stored, the retry fails with ALREADY_SERVED.
         timeout_ms: The timeout for the call, in milliseconds. Default: 30000.
         folder: The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved
-            against this folder. Defaults to the peer's open folders. The path is never sent to other peers.
-        progress_id: A caller-chosen ID that requests the tool's progress as tool.progress notifications. Requires the WebSocket (/ws)
-            or an NDJSON response.
+            against this folder. Defaults to the folders that the peer is configured to allow. The path is never sent to other peers.
+        progress_id: A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the
+            WebSocket (/ws) or an NDJSON response.
         """
         params = {
             "toolId": tool_id,
@@ -1940,9 +1946,9 @@ class WalletMethods(Methods):
     """wallet.*"""
 
     def deploy_escrow(self, chain_id: int) -> api.DeployedEscrow:
-        """Deploys Hyperspace's own escrow at its deterministic address, unless it exists. The wallet pays for gas. If the transaction is
-        not final within a minute, the call fails, and a repeated call waits for the same transaction. The peer uses the escrow only
-        if chains.json lists it.
+        """Deploys Hyperspace's own escrow contract at its deterministic address, unless it is already deployed. The wallet pays for gas.
+        The call fails if the transaction is not final within a minute. A retry then waits for the same transaction. The peer uses the
+        escrow only if chains.json lists it.
 
         chain_id: The EIP-155 ID of a configured chain.
         """
@@ -1969,7 +1975,8 @@ class WalletMethods(Methods):
         creditor: Optional[str] = None,
     ) -> api.WalletTransfer:
         """Starts a token transfer for 'hyperspace wallet send' or 'hyperspace ledger settle'. The transfer is exempt from the daily
-        limit, so the API token is not enough: the call fails with OPERATION_DENIED unless the wallet key has approved it.
+        limit, so it requires a signature from the wallet key in addition to the API token. Without that signature, the call fails
+        with OPERATION_DENIED.
 
         id: The ID of the transfer. A repeated call returns the same transfer.
         chain_id: The EIP-155 ID of a configured chain, as a decimal string.
