@@ -81,12 +81,11 @@ public sealed class RealModelServerTests : IAsyncLifetime
         Assert.Equal((ChatFinishReason.Length, 7), (cut.FinishReason, cut.Usage.OutputTokenCount));
         await Assert.ThrowsAnyAsync<IOException>(() => Connect("broken").CompleteChatStreamingAsync("Hi").ToListAsync().AsTask());
 
-        // The model would never produce this text without the schema.
+        // The schema forbids the model's only answer. Its choices among the allowed tokens are random, and llama.cpp allows endless reasoning.
+        Assert.Contains("two", cut.Content[0].Text, StringComparison.Ordinal);
         var format = ChatResponseFormat.CreateJsonSchemaFormat("answer", BinaryData.FromString("""{"const":"yes"}"""));
-        Assert.Equal(
-            "\"yes\"",
-            (await Connect("endless").CompleteChatAsync(["Hi"], new() { ResponseFormat = format, MaxOutputTokenCount = 30 })).Value.Content[0].Text.Trim()
-        );
+        var constrained = await Connect("endless").CompleteChatAsync(["Hi"], new() { ResponseFormat = format, MaxOutputTokenCount = 7 });
+        Assert.DoesNotContain(constrained.Value.Content, part => part.Text.Contains("two", StringComparison.Ordinal));
 
         // A tool call that the token limit truncated does not end the conversation.
         var truncated = new AssistantChatMessage([ChatToolCall.CreateFunctionToolCall("1", "weather", BinaryData.FromString("""{"city": "Pa"""))]);
