@@ -51,7 +51,12 @@ internal static class ApiPage
 
         text.Append("## Records\n\n");
         var requestRecords = ApiSchemas.CollectRecords(methods.SelectMany(m => m.Request.Members).Select(m => m.Type));
-        foreach (var record in requestRecords.Concat(ApiSchemas.CollectRecords(methods.Select(m => m.Result))).OrderBy(r => r.Name, StringComparer.Ordinal))
+        foreach (
+            var record in requestRecords
+                .Concat(ApiSchemas.CollectRecords(methods.Select(m => m.Result)))
+                .DistinctBy(r => r.Name)
+                .OrderBy(r => r.Name, StringComparer.Ordinal)
+        )
         {
             text.Append($"### {record.Name}\n\n{record.Summary}\n\n");
             AppendMembers(text, record, requestRecords.Contains(record));
