@@ -77,6 +77,13 @@ public sealed class ModelRouterTests
         Assert.Contains(remedy, error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Unknown_pinned_seller_is_named_in_the_error()
+    {
+        var (_, error) = SellerFilter.Select([Seller("id")], new ChatJob(ModelMarket.Chat("m")), "ada", new());
+        Assert.StartsWith("No seller has the peer ID 'ada'", error!.Message, StringComparison.Ordinal);
+    }
+
     private static ModelSeller Seller(string id, ulong usdc = 5, SellerRelation relation = SellerRelation.Circle) =>
         new(id, relation, new ModelOffer("m", new ModelPrice(usdc * 1_000_000, 0, usdc * 1_000_000), ModelFeatures.Chat, 0), null);
 

@@ -118,6 +118,14 @@ public class ModelTranslatorTests
         Assert.Equal((400, code), (error.Status, error.Code));
     }
 
+    [Fact]
+    public void Responses_request_without_input_names_that_field() =>
+        Assert.StartsWith(
+            "Invalid input",
+            Assert.Throws<ModelRequestException>(() => TranslateResponses("""{ "model": "m" }""")).Message,
+            StringComparison.Ordinal
+        );
+
     private static ResponsesRequest TranslateResponses(string json, ResponseStore? store = null) =>
         ResponsesTranslator.Translate(JsonElement.Parse(json), id => store?.Find("key", id));
 

@@ -143,7 +143,12 @@ internal sealed class RemoteModelCall(InvocationServices services, ModelSeller s
             _cost = e.IsUnsent || e.Status is RpcStatus.Unimplemented or RpcStatus.PermissionDenied ? Amount.MicroUsdc(0) : null;
             cancellationToken.ThrowIfCancellationRequested();
             _isSellerAtFault = e.Status != RpcStatus.PathTooSmall;
-            return Fail(ErrorCodes.PeerUnreachable, $"The connection to the seller failed: {e.Message}");
+            return Fail(
+                ErrorCodes.PeerUnreachable,
+                e.IsUnsent
+                    ? $"The seller is offline or unreachable. Nothing was charged. Retry later. ({e.Message})"
+                    : $"The connection to the seller failed: {e.Message}"
+            );
         }
         catch (InvalidProtocolBufferException)
         {

@@ -23,6 +23,13 @@ internal static class SellerFilter
     /// <param name="settings">The user's settings.</param>
     public static (List<ModelSeller> Sellers, ModelError? Error) Select(IReadOnlyList<ModelSeller> known, ModelJob job, string? pinned, ModelOptions settings)
     {
+        if (pinned is not null && known.All(seller => seller.Id != pinned))
+        {
+            var message =
+                $"No seller has the peer ID '{Truncation.ToLength(pinned, ModelOffer.MaxNameLength)}'. Run 'hyperspace models list --json' for the IDs.";
+            return ([], new ModelError(404, "model_not_found", message));
+        }
+
         var matching = known.Where(seller => (pinned ?? seller.Id) == seller.Id && Matches(seller.Offer, job)).ToList();
         var allowed = matching.FindAll(seller => IsAllowed(seller, settings));
         if (allowed.Count == 0)
@@ -71,7 +78,7 @@ internal static class SellerFilter
             var limit = Amount.MicroUsdc(settings.MaxPriceMicro);
             return new(
                 402,
-                "price_changed",
+                "price_too_high",
                 $"Every seller of {model} charges more than {limit} per million tokens. Nothing was sent. Increase --model-max-price."
             );
         }

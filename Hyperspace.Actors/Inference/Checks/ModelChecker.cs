@@ -49,7 +49,7 @@ public sealed class ModelChecker(IInference inference, Action<ReputationCommands
     {
         if (reference is null)
         {
-            return new CheckResult(seller.Seller, null, CheckVerdict.Inconclusive, "No own or circle seller of the model can serve as the reference.");
+            return new CheckResult(seller.Seller, null, CheckVerdict.Inconclusive, "No reference: a check needs a second, trusted seller of the model.");
         }
 
         var (gaps, cost, failure) = await MeasureAsync(seller, reference, cancellationToken).ConfigureAwait(false);

@@ -69,9 +69,9 @@ internal sealed record KeysState(ImmutableDictionary<string, InferenceKey> Keys)
         {
             return new Refusal(
                 ErrorCodes.BudgetExceeded,
-                $"The inference key '{key.Name}' has {Amount.MicroUsdc(remaining)} left of its limit of {key.Limit}, and the request needs "
-                    + $"{Amount.MicroUsdc(total - reserved)}{(reserved > 0 ? " more" : "")}. That amount was not paid. "
-                    + "Create a key with a higher limit with 'hyperspace models key create NAME --limit USDC'."
+                $"The inference key '{key.Name}' has {Amount.MicroUsdc(remaining)} left of its limit of {key.Limit}, and the request must reserve "
+                    + $"{Amount.MicroUsdc(total - reserved)}{(reserved > 0 ? " more" : "")}. That amount was not charged. "
+                    + "Lower max_tokens, or create a key with a higher limit: 'hyperspace models key create NAME --limit USDC'."
             );
         }
 

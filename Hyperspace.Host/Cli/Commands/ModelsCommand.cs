@@ -33,7 +33,7 @@ internal static class ModelsCommand
         };
         var keyVariable = new Option<string?>("--backend-key-env") { Description = "The name of the environment variable that holds the server's API key." };
         var models = new Option<string[]>("--model") { Description = "A model to sell. Can be repeated (default: all of the server's models)." };
-        var input = CreateAmountOption("--price-in", "The price of input tokens, in USDC per million (default: free).");
+        var input = CreateAmountOption("--price-in", "The price of input tokens, in USDC per million. The other prices require it (default: free).");
         var output = CreateAmountOption("--price-out", "The price of output tokens, in USDC per million (default: the input price).");
         var cached = CreateAmountOption("--price-cached", "The price of cached input tokens, in USDC per million (default: the input price).");
         var audience = new Option<string?>("--audience")
@@ -88,7 +88,7 @@ internal static class ModelsCommand
                 {
                     Print.Lines(
                         "No models are available. Run 'hyperspace models sell' on this peer or on a circle member. "
-                            + "To use strangers' models, start the peer with --model-strangers."
+                            + "Strangers' models need --model-strangers, and models above --model-max-price are hidden."
                     );
                     return;
                 }

@@ -99,7 +99,9 @@ internal static class ResponsesTranslator
             }
         }
 
-        return items;
+        return items.Count > 0 || body.FindString("instructions") is not null
+            ? items
+            : throw ModelRequestException.Invalid("Invalid input: expected a string or a non-empty array of items.");
 
         void Resolve(string id, string code)
         {
