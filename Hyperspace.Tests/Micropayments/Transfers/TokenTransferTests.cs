@@ -78,9 +78,9 @@ public sealed class TokenTransferTests(WalletPeers peers) : IClassFixture<Wallet
             },
         ];
 
-        await Task.WhenAll(altered.Select(other => AssertRefusedAsync("not approved", other, approval)));
-        await AssertRefusedAsync("not approved", order, "0x00");
-        await AssertRefusedAsync("not approved", order, TransferApproval.Sign(order, Creditor.Wallet));
+        await Task.WhenAll(altered.Select(other => AssertRefusedAsync("valid signature", other, approval)));
+        await AssertRefusedAsync("valid signature", order, "0x00");
+        await AssertRefusedAsync("valid signature", order, TransferApproval.Sign(order, Creditor.Wallet));
         await AssertRefusedAsync("valid checksum", order with { To = "0x5AAeb6053F3E94C9b9A09f33669435E7Ef1BeAed" });
         await AssertRefusedAsync("zero address", order with { To = Hex.Checksummed(new byte[20]) });
         await AssertRefusedAsync("token contract", order with { To = Hex.Checksummed(peers.Chain.Options.Token.Address.Span) });
