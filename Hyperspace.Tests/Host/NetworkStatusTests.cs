@@ -30,6 +30,9 @@ public sealed class NetworkStatusTests(PeerProcessFixture other) : IClassFixture
         {
             await peer.CallAsync("node.connect", new() { ["multiaddr"] = outsider.ListenAddresses[0].ToString() });
             await peer.CallAsync("node.connect", new() { ["multiaddr"] = other.Address.ToString() });
+
+            // A nearby peer counts as a neighbor until Identify shows that it does not run Hyperspace.
+            await Eventually.TrueAsync(() => peer.Services.GetRequiredService<Libp2pSwitch>().Find(outsider.LocalPeer) is { Protocols.Count: > 0 });
             await Eventually.TrueAsync(async () => (await peer.CallAsync("node.neighbours"))["result"]!.AsArray().Count > 0);
             foreach (var method in (string[])["node.peers", "node.neighbours"])
             {
