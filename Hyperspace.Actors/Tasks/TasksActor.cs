@@ -48,7 +48,7 @@ internal sealed class TasksActor : HandlerActor, IWithTimers
             }
 
             planner
-                .PlanAsync(plan.Input)
+                .PlanAsync(plan.Input, plan.Audience)
                 .PipeTo(
                     Sender,
                     Self,

@@ -50,8 +50,14 @@ public sealed record RecursiveRun(
 /// start. Nothing is executed or paid. Review the plan, then pass it to recursive.run.
 /// </summary>
 /// <param name="Task">The task, as a string or structured data.</param>
+/// <param name="Audience">
+/// The peers that may receive the task if the planner is a mesh model: "private", a circle's name, or "public" for any permitted seller. Defaults to the
+/// default circle, or to "private" if there is none.
+/// </param>
+/// <param name="Folder">The absolute path of the caller's working directory, which selects the default circle.</param>
 [Method("recursive.plan"), Repeatable]
-public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task) : IRequest<TaskPlan>;
+public sealed record RecursivePlan([MaxLength(262_144)] JsonElement Task, [MaxLength(64)] string? Audience = null, [MaxLength(4096)] string? Folder = null)
+    : IRequest<TaskPlan>;
 
 /// <summary>Returns the current state of a task.</summary>
 /// <param name="TaskId">The task ID.</param>

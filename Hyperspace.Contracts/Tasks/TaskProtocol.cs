@@ -149,7 +149,8 @@ public static class TaskCommands
     /// <see cref="TaskPlanned"/> or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="Input">The task's input as JSON text.</param>
-    public sealed record Plan(string Input);
+    /// <param name="Audience">The task's audience. If the planner is a mesh model, only a seller in this audience receives the task.</param>
+    public sealed record Plan(string Input, Audience Audience);
 
     /// <summary>
     /// The prefix that marks a session's budget reservation as belonging to a task. Each reservation has a field that normally holds the key of a payment

@@ -1,10 +1,11 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Host.Common;
 using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Tests.Inference;
 
-/// <summary>Tests the peer's own uses of mesh models against real servers.</summary>
+/// <summary>Tests the peer's own uses of mesh models.</summary>
 public sealed class MeshModelUseTests
 {
     [ThoroughFact]
@@ -35,6 +36,41 @@ public sealed class MeshModelUseTests
             (double)(await market.Buyer.CallAsync("reputation.get", new { peerId = seller.Id }))["reputation"]!;
     }
 
+    [Fact]
+    public async Task Planner_sends_a_task_only_to_a_seller_in_its_audience()
+    {
+        await using var backend = await ScriptedModelServer.StartAsync("m");
+        await using var market = await ModelMarket.StartAsync(options => options with { Learning = new LearningOptions { Planner = new MeshModel("m") } });
+        await market.SellAsync(backend.Url);
+        backend.Override = "1 stop";
+        var (work, secret) = (Path.Combine(Path.GetTempPath(), "work"), Path.Combine(Path.GetTempPath(), "secret"));
+        await market.Buyer.CallAsync("circle.create", new { name = "work" });
+        await market.Buyer.CallAsync("circle.setDefault", new { name = TestCircles.Name });
+        await market.Buyer.CallAsync("circle.setDefault", new { name = "work", folder = work });
+        await market.Buyer.CallAsync("circle.setDefault", new { name = "private", folder = secret });
+
+        Assert.False(await ReachesSellerAsync(secret, null));
+        Assert.False(await ReachesSellerAsync(work, null));
+        Assert.False(await ReachesSellerAsync(null, "private"));
+        Assert.True(await ReachesSellerAsync(null, null));
+        Assert.True(await ReachesSellerAsync(secret, TestCircles.Name));
+
+        async Task<bool> ReachesSellerAsync(string? folder, string? audience)
+        {
+            var task = Guid.NewGuid().ToString("N");
+            var request = new
+            {
+                task,
+                folder,
+                audience,
+            };
+
+            // The scripted response is never a valid plan, so the call also fails if it reaches the seller.
+            await Assert.ThrowsAsync<CommandException>(() => market.Buyer.CallAsync("recursive.plan", request));
+            return backend.Requests.Any(received => received.ToJsonString().Contains(task, StringComparison.Ordinal));
+        }
+    }
+
     [ThoroughFact]
     public async Task Planner_reflector_and_embedder_use_a_member_and_send_it_only_text_of_its_audience()
     {
@@ -50,7 +86,7 @@ public sealed class MeshModelUseTests
         await using var market = await ModelMarket.StartAsync(options => options with { Learning = learning, LocalTools = null });
         var (buyer, seller) = (market.Buyer, market.Seller.Wiretap);
         var missing = await Assert.ThrowsAnyAsync<Exception>(() => buyer.CallAsync("recursive.plan", new { task = "hello" }));
-        Assert.Contains("no permitted peer sells", missing.Message, StringComparison.Ordinal);
+        Assert.Contains("no member sells", missing.Message, StringComparison.Ordinal);
         await market.SellAsync(chat.Url);
         await market.SellAsync(embedder.Url);
         await buyer.CallAsync("circle.create", new { name = "other" });

@@ -36,7 +36,8 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
 
     /// <summary>Plans a task. Returns a <see cref="TaskPlanned"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="input">The task's input as JSON text.</param>
-    public async Task<Reply<TaskPlanned>> PlanAsync(string input)
+    /// <param name="audience">The task's audience, which limits the sellers of a mesh model.</param>
+    public async Task<Reply<TaskPlanned>> PlanAsync(string input, Audience audience)
     {
         var discover = new ToolCommands.Discover(null, [WorkerTags.Agent], null, null, MaxWorkers, SearchTimeout) { MinScore = 0 };
         var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout * 3).ConfigureAwait(false);
@@ -47,13 +48,10 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
 
         // A stranger's description could instruct the model.
         var trusted = found.Value.Tools.Where(worker => services.Directory.IsTrusted(worker.PeerId)).ToList();
-        var audience = Audience.Public;
         if (model is MeshModelClient)
         {
-            // Another peer reads the prompt, so it may describe the workers of only one circle, and then only a member may read it.
-            var circle = services.Directory.GetDefaultAudience();
-            trusted.RemoveAll(worker => worker.Definition.Audience is { IsPublic: false } limited && (limited.IsPrivate || limited != circle));
-            audience = trusted.Exists(worker => !worker.Definition.Audience.IsPublic) ? circle : audience;
+            // Any seller in the audience may read the prompt, so it must not describe the workers of another audience.
+            trusted.RemoveAll(worker => worker.Definition.Audience is { IsPublic: false } limited && limited != audience);
         }
 
         var messages = new List<ChatMessage>

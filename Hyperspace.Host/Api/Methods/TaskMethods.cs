@@ -34,7 +34,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ApiMethod.Create(
                 async (Dto.RecursivePlan request, CancellationToken ct) =>
                 {
-                    var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(new TaskCommands.Plan(request.Task.GetRawText()), PlanTimeout, ct);
+                    var plan = new TaskCommands.Plan(request.Task.GetRawText(), CircleMethods.ResolveAudience(directory, request.Audience, request.Folder));
+                    var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(plan, PlanTimeout, ct);
                     return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
                 }
             ),

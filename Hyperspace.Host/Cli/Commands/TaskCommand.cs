@@ -98,14 +98,29 @@ internal static class TaskCommand
     private static Command Plan()
     {
         var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
+        var audience = new Option<string?>("--audience")
+        {
+            Description = "Use only the mesh model sellers of this audience: private, a circle's name, or public (default: the circle in use, or private).",
+        };
         return new Command(
             "plan",
             "Generate a plan without starting the task. Requires a peer started with --planner. Save the output and pass it to 'task run --plan'."
         )
         {
             task,
+            audience,
         }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("recursive.plan", new JsonObject { ["task"] = ParseJsonOrString(parsed.GetValue(task)!) }, ct),
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "recursive.plan",
+                    new JsonObject
+                    {
+                        ["task"] = ParseJsonOrString(parsed.GetValue(task)!),
+                        ["audience"] = parsed.GetValue(audience),
+                        ["folder"] = Environment.CurrentDirectory,
+                    },
+                    ct
+                ),
             plan => Print.Lines(plan!.ToJsonString(Indented))
         );
     }
