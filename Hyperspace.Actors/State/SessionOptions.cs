@@ -25,7 +25,7 @@ public sealed record SessionOptions
 
     /// <summary>
     /// How long a session waits for a direct payment (one that is not tied to a call) before polling for its outcome. The wait starts when the amount is
-    /// reserved. This setting applies only in a cluster. Normally the payment finishes in time, unless the process that makes it has failed.
+    /// reserved. This setting applies only in a cluster. Polling is needed only if the paying process has failed.
     /// </summary>
     public TimeSpan PaymentTimeout { get; init; } = TimeSpan.FromSeconds(75);
 }

@@ -125,7 +125,7 @@ internal enum CandidateOutcome
     /// <summary>The dial failed, or the peer did not complete Identify in time.</summary>
     Unreachable,
 
-    /// <summary>The peer reported the neighbor protocol.</summary>
+    /// <summary>The peer supports the neighbor protocol.</summary>
     Neighbor,
 
     /// <summary>The peer completed Identify without the neighbor protocol.</summary>

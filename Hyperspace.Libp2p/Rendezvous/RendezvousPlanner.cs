@@ -4,7 +4,7 @@ namespace Hyperspace.Libp2p.Rendezvous;
 
 /// <summary>A snapshot of the switch's state, used as input to the planner.</summary>
 /// <param name="Servers">The number of DHT servers with an outbound connection.</param>
-/// <param name="Neighbors">The connected peers that reported the neighbor protocol, including those on a limited relay connection.</param>
+/// <param name="Neighbors">The connected peers that support the neighbor protocol, including those on a limited relay connection.</param>
 /// <param name="DialedNeighbors">The number of neighbors outside the LAN with an outbound connection.</param>
 /// <param name="Addresses">The addresses to announce.</param>
 internal sealed record RendezvousView(int Servers, IReadOnlySet<PeerId> Neighbors, int DialedNeighbors, IReadOnlyList<Multiaddr> Addresses)

@@ -190,7 +190,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
 
         // The context is closed after the run is acknowledged.
         var again = (await Eventually.PollAsync(() => peer.CallAsync("selfImproving.recordTrajectory", run), reply => reply["error"] is not null))["error"]!;
-        Assert.Contains("already been credited with an outcome", again["message"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("already used for another run", again["message"]!.GetValue<string>(), StringComparison.Ordinal);
     }
 
     [Fact]

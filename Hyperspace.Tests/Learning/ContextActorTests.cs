@@ -40,7 +40,7 @@ public class ContextActorTests
         Assert.Equal(0UL, (await Insight(peer)).Helpful);
 
         var again = await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = context.ContextId });
-        Assert.Contains("already been credited", again.Message, StringComparison.Ordinal);
+        Assert.Contains("already used for another run", again.Message, StringComparison.Ordinal);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = "ctx_unknown" })).Code);
     }
 

@@ -22,7 +22,7 @@ public class ContextStateTests
 
         state = state.Apply(state.CreateRunEndedEvent(Runs.Stored(1, 1.0, "a"), CreateOrigin("ctx_1"))!);
         Assert.Equal([KeyValuePair.Create(Shown.Id, new ExemplarTally(1, 1))], state.Counters);
-        Assert.Contains("already been credited", state.ValidateContextId("ctx_1")!.Message, StringComparison.Ordinal);
+        Assert.Contains("already used for another run", state.ValidateContextId("ctx_1")!.Message, StringComparison.Ordinal);
 
         Assert.Null(state.CreateRunEndedEvent(Runs.Stored(1, 1.0, "b"), CreateOrigin("ctx_1")));
     }

@@ -132,7 +132,7 @@ public class LearningJournalTests
         var state = ContextState.FromSnapshot((ContextSnapshot)Frozen["contexts:1"].Record, Runs.TaskType, Runs.Author(1).PeerId.ToString());
         Assert.Equal((7L, 20L, 2, false), (state.IssuedCount, state.Versions.LocalExemplarCount, state.Versions.Version, state.GetUnsignedCredits().Any()));
         Assert.Null(state.ValidateContextId("ctx_1"));
-        Assert.Contains("already been credited", state.ValidateContextId("ctx_0")!.Message, StringComparison.Ordinal);
+        Assert.Contains("already used for another run", state.ValidateContextId("ctx_0")!.Message, StringComparison.Ordinal);
         Assert.Equal((new SegmentTally(4, 3), new SegmentTally(12, 11)), (state.Versions.StableTally, state.Versions.GrowingTally));
         Assert.Equal(Frozen["contexts:1"].Record, state.ToSnapshot());
     }

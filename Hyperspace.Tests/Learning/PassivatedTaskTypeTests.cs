@@ -57,7 +57,7 @@ public class PassivatedTaskTypeTests
         await peer.Ask<TrajectoryRecorded>(Record("a", 1.0, "yamux", "{}") with { ContextId = context.ContextId });
         await PassivateAsync(peer, "a", by: "b");
         var again = await peer.Ask<Refusal>(Record("a", 1.0, "yamux", "{}") with { ContextId = context.ContextId });
-        Assert.Contains("already been credited with an outcome", again.Message, StringComparison.Ordinal);
+        Assert.Contains("already used for another run", again.Message, StringComparison.Ordinal);
     }
 
     [Fact]

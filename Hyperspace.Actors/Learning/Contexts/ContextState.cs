@@ -59,7 +59,7 @@ internal sealed record ContextState
         : ClosedContextIds.Contains(contextId)
             ? new Refusal(
                 ErrorCodes.InvalidParams,
-                "This contextId has already been credited with an outcome, and each contextId can be used for only one run. "
+                "This contextId was already used for another run. "
                     + "Call learning.context to get a new context, or record the run without contextId."
             )
         : new Refusal(

@@ -140,7 +140,7 @@ public static partial class PlaybookRules
                     ErrorCodes.InvalidParams,
                     "Invalid bullet (lesson) in the playbook update. The section name may contain only a-z and '-', and the text must be a single "
                         + "line of visible characters. The helpful, harmful and neutral counts must not exceed their maximum. "
-                        + "Each source must be a trajectory id. The project, tools and replaced ids must be well-formed and within their limits."
+                        + "Each source must be a trajectory id. Also check the project name, the tool ids and the ids of the lessons that this one replaces."
                 )
             : !delta.Tombstones.All(IsValidTombstone)
                 ? new Refusal(

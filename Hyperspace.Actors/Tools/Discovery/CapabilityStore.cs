@@ -76,7 +76,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         }
     }
 
-    /// <summary>Stores a verified circle record in place of its author's earlier record in that circle.</summary>
+    /// <summary>Stores the verified list of tools that a peer offers to a circle, replacing the previous list.</summary>
     public void AddCircleRecord(PeerCapabilities record, Audience circle) => UpdateCircle(record.Peer, circle, entry => entry with { Record = record });
 
     /// <summary>Stores a verified digest of a circle record. The digest may arrive before its record.</summary>

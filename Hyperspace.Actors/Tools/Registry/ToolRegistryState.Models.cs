@@ -45,7 +45,7 @@ internal sealed partial record ToolRegistryState
         {
             return ToolDecision.Refused(
                 ErrorCodes.InvalidParams,
-                $"'{priced}' already has a price, but this command has none. Nothing was changed. Pass --price-in and --price-out. A price of 0 makes it free."
+                $"'{priced}' is currently sold, and you passed no price. Nothing was changed. Pass --price-in and --price-out, or 0 for both to make it free."
             );
         }
 

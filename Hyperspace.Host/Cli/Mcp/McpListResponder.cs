@@ -175,7 +175,7 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         }
     }
 
-    /// <summary>Polls the peer until its list is complete or differs from the list that the client has. Never starts a stopped peer.</summary>
+    /// <summary>Polls the peer for changes to a list that the client has received, until the list is final. Never starts a stopped peer.</summary>
     private async Task WatchAsync(JsonObject request, string method, string? revision, JsonArray sent, CancellationToken cancellationToken)
     {
         try

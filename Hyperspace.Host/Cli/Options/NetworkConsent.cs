@@ -74,9 +74,9 @@ internal sealed class NetworkConsent(string dataDirectory)
         {
             NetworkMode.Public =>
             [
-                "This peer joins the public network. Anyone can list its peer ID and relays in the IPFS DHT, for up to two days after it stops.",
-                "DHT servers, relays, callers and your LAN see your IP address. The index links the peer ID to your public tools, prices and wallet.",
-                $"To stay out, start with --network off or run 'hyperspace network off{_dataOption}'. With 'circles', only your circles are served.",
+                "This peer joins the public network. The IPFS DHT publishes your peer ID and relay addresses, until two days after you stop.",
+                "DHT servers, relays, callers and your LAN see your IP address. Anyone can look up your public tools, their prices and your wallet address.",
+                $"To stay out, start with --network off or run 'hyperspace network off{_dataOption}'. To accept calls only from your groups, use --network circles.",
             ],
             NetworkMode.Circles =>
             [

@@ -46,7 +46,7 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
         }
     }
 
-    /// <summary>Reads an event or a completed item. Items have capitalized types, and replace the equivalent events of older versions.</summary>
+    /// <summary>Reads an event from an older Codex version, or the equivalent completed item from a newer version.</summary>
     private void ReadEvent(JsonElement item, DateTimeOffset? at)
     {
         switch (item.FindString("type"))
