@@ -11,7 +11,7 @@ internal static class ReputationExplainer
     {
         var (record, weight) = (state.GetEvidence(peerId), state.GetAssignedWeight(peerId) ?? table.GetWeight(peerId));
         var earned = table.GetEarnedWeight(peerId);
-        var (calls, ratings, _) = TrustTable.GetProviderEvidence(record, earned, state.GetRatings(peerId, table.GetEarnedWeight, now), now);
+        var (calls, ratings, _) = ProviderReputation.GetEvidence(record, earned, state.GetRatings(peerId, table.GetEarnedWeight, now), now);
         List<ReputationReason> reasons = [];
         if (peerId == state.Self)
         {

@@ -6,10 +6,6 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>An immutable snapshot of the trust weight and reputation of every peer, computed from all evidence at one point in time.</summary>
 internal sealed class TrustTable
 {
-    private const double MaxCallEvidence = 32;
-    private const double MaxRatingEvidence = 8;
-    private const double MaxReplayEvidence = 4;
-
     private readonly string _self;
     private readonly FrozenDictionary<string, Row> _rows;
     private readonly double _strangerWeight;
@@ -71,7 +67,7 @@ internal sealed class TrustTable
                     earned > 0 || AuthorTrustRules.HasEvidence(p.Value, state.RequiredConfirmations) || AuthorTrustRules.IsDoubted(p.Value)
                         ? earned
                         : strangerWeight;
-                var (reputation, hasNegative) = ComputeReputation(state, p.Key, earned, state.GetRatings(p.Key, Earned, now), now);
+                var (reputation, hasNegative) = ProviderReputation.Compute(state, p.Key, earned, state.GetRatings(p.Key, Earned, now), now);
                 return new Row(earned, weight, reputation, verified.Contains(p.Key) ? earned : 0, hasNegative);
             },
             StringComparer.Ordinal
@@ -114,39 +110,4 @@ internal sealed class TrustTable
         && _unverifiedWitnessWeight == other._unverifiedWitnessWeight
         && _rows.Count == other._rows.Count
         && _rows.All(r => other._rows.TryGetValue(r.Key, out var row) && row == r.Value);
-
-    /// <summary>
-    /// Returns the three kinds of evidence that determine a provider's reputation. They are the results of calls to the provider, the ratings that it received,
-    /// and the honesty of its published outcomes. Old evidence counts less, and the influence of each kind is limited.
-    /// </summary>
-    public static (Tally Calls, Tally Ratings, Tally Replays) GetProviderEvidence(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now) =>
-        (
-            (record.Calls * AuthorTrustRules.GetDecayFactor(now - record.CallsUpdatedAt)).CappedAt(MaxCallEvidence),
-            ratings.CappedAt(MaxRatingEvidence),
-            record.LieDetectedAt is not null && earned == 0 ? new Tally(0, MaxReplayEvidence) : new Tally(earned * MaxReplayEvidence, 0)
-        );
-
-    private static (double Reputation, bool HasNegativeEvidence) ComputeReputation(
-        ReputationState state,
-        string peerId,
-        double earned,
-        Tally ratings,
-        DateTimeOffset now
-    )
-    {
-        var (calls, rated, replays) = GetProviderEvidence(state.GetEvidence(peerId), earned, ratings, now);
-
-        // A trusted peer is not a liar, even if its outcomes differ from this peer's.
-        var sum = calls + rated + (state.GetAssignedWeight(peerId) > 0 ? new Tally(replays.For, 0) : replays);
-        var reputation = (sum.For + 1) / (sum.Count + 2);
-
-        // A seller of the wrong model completes its calls, so no number of successes may lift it above an unknown peer.
-        if (state.GetEvidence(peerId).ModelChecks.Against > 0)
-        {
-            return (reputation * MinReputationFilter.Unknown, true);
-        }
-
-        // Exactly 0.5 is reserved for unknown peers.
-        return (sum.Count > 0 && reputation == MinReputationFilter.Unknown ? Math.BitDecrement(reputation) : reputation, sum.Against > 0);
-    }
 }
