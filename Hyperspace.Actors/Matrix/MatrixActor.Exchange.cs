@@ -8,7 +8,7 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// Publishes this peer's public success and failure counts (sums) to the index, and fetches other authors' sums for the capabilities in use. Both run in
+/// Exchanges sums, which count the successes and failures of tools. Publishes this peer's sums to the index, and fetches other peers' sums. Both run in
 /// the background and never delay a request.
 /// </summary>
 internal sealed partial class MatrixActor

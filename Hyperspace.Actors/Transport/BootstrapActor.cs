@@ -85,7 +85,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Returns whether a connected peer should be saved. Returns false for IPFS nodes, and for strangers in circles mode.</summary>
+    /// <summary>Returns whether a connected peer should be saved. IPFS nodes are not. With <c>--network circles</c>, neither are strangers.</summary>
     public static bool IsNeighbor(PeerRecord peer, PeerOptions options, IPeerDirectory directory) =>
         NeighborSwitch.RunsHyperspace(peer) && MayDial(peer.Peer, options, directory);
 

@@ -107,8 +107,8 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
     }
 
     /// <summary>
-    /// Counts an unanswered request as a failed dial-back until its result arrives. Has no effect while this peer is public, so that a slow server cannot
-    /// change that verdict.
+    /// Provisionally counts a slow request as a failed dial-back. Has no effect once this peer is known to be publicly reachable, so that one slow server
+    /// cannot change that status.
     /// </summary>
     public void RecordDelay(int round, string voter, DateTimeOffset now)
     {

@@ -127,7 +127,7 @@ public static class SwitchLimits
     public const int MaxRenewedPeers = 8;
 
     /// <summary>
-    /// The maximum number of circuit renewals that one message waits for. A message needs several renewals if other messages use up each new circuit first.
+    /// The maximum number of times that a message waits for a new relay circuit. Other messages can exhaust a new circuit's data limit first.
     /// </summary>
     public const int MaxRenewalsPerMessage = 16;
 

@@ -6,8 +6,8 @@ using Hyperspace.Actors.Reputation;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Limits the total disk space of strangers' success and failure counts (sums). Eviction starts with the stranger that uses the most space relative to its
-/// trust weight. This type is not thread-safe.
+/// Limits the total disk space of strangers' success and failure counts (sums). Data is evicted first from the stranger with the highest ratio of disk
+/// space to trust weight. This type is not thread-safe.
 /// </summary>
 internal sealed class StrangerSumsQuota
 {

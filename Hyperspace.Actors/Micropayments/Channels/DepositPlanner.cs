@@ -96,7 +96,7 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
             first ??= result.Refusal;
         }
 
-        return first ?? Refuse("The payee offers no escrow that this peer is configured for. Nothing was deposited. Compare the chains.json of both peers.");
+        return first ?? Refuse("This peer and the payee have no escrow in common. Nothing was deposited. Compare the chains.json of both peers.");
     }
 
     private Refusal? ValidateDelay(ChannelTerms terms) =>

@@ -233,7 +233,8 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
             ),
             QuotaKind.StrangerJournal => new Refusal(
                 ErrorCodes.StrangerQuotaExceeded,
-                $"The provider's daily storage quota for strangers' payment records ({limit} bytes) is exhausted. This request was not charged. "
+                $"The provider has reached its daily limit of {limit} bytes of payment records for untrusted peers, such as this one. "
+                    + "This request was not charged. "
                     + $"The quota {resets}. Run 'hyperspace wallet fund' to pay from a deposit, ask the provider to trust this peer, or use another provider."
             ),
             QuotaKind.RelayGas => new Refusal(

@@ -168,7 +168,7 @@ internal static class ToolsCommand
             Description = "The maximum number of rows. Shows the rows with the largest amounts, or the newest days with --by day.",
             DefaultValueFactory = _ => 100,
         };
-        return new Command("income", "Show paid, claimable and owed income, net of refunds.") { by, since, limit }.WithApiCall(
+        return new Command("income", "Show your earnings, and how much of them you have received.") { by, since, limit }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "ledger.income",

@@ -76,7 +76,7 @@ internal sealed class NetworkConsent(string dataDirectory)
             [
                 "This peer joins the public network. The IPFS DHT publishes your peer ID and relay addresses, until two days after you stop.",
                 "DHT servers, relays, callers and your LAN see your IP address. Anyone can look up your public tools, their prices and your wallet address.",
-                $"To stay out, start with --network off or run 'hyperspace network off{_dataOption}'. To accept calls only from your groups, use --network circles.",
+                $"To stay out, start with --network off or run 'hyperspace network off{_dataOption}'. --network circles admits only your team.",
             ],
             NetworkMode.Circles =>
             [

@@ -6,7 +6,7 @@ namespace Hyperspace.Host.Endpoints.Inference;
 /// <summary>Describes models with the fields of both OpenAI's and Anthropic's models APIs.</summary>
 internal static class ModelListFormat
 {
-    /// <summary>Returns one entry per model, which describes its preferred seller, followed by <c>auto</c>.</summary>
+    /// <summary>Returns one entry per model, based on the model's preferred seller. The list ends with the model <c>auto</c>.</summary>
     public static IEnumerable<JsonObject> CreateEntries(IEnumerable<ModelListing> listings) =>
         listings
             .DistinctBy(listing => listing.Model)

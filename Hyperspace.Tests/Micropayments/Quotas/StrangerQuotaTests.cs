@@ -98,7 +98,7 @@ public class StrangerQuotaTests
         await TradingPeers.ResultAsync(peers.Buyer, "micropayments.channel.close", new() { ["channelId"] = channel });
         Assert.Equal((0.005m, (0.005m, 0m), 0), (await peers.ChargedAsync(), await peers.BudgetAsync(), peers.Seller.Tool.Served));
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => peers.OpenAsync(1));
-        Assert.Contains("bytes of payment records a day", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("bytes of payment records for untrusted peers", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
