@@ -29,7 +29,7 @@ internal static class NetworkGuard
     [ModuleInitializer]
     internal static void Install()
     {
-        AppContext.SetSwitch(NetworkService.ForbidBuiltInBootstrapSwitch, true);
+        AppContext.SetSwitch(NetworkLifetime.ForbidBuiltInBootstrapSwitch, true);
         foreach (var (name, value) in Variables)
         {
             Environment.SetEnvironmentVariable(name, value);

@@ -19,7 +19,7 @@ internal sealed class TaskTypeChildren
     public TaskTypeChildren(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
     {
         Runs = context.Watch(context.ActorOf(ActorProps.Create(() => new TrajectoryActor(taskType, services.Trajectories, registry)), "runs"));
-        Reflector = context.Watch(context.ActorOf(ActorProps.Create(() => new ReflectorActor(services.RunReflector)), "reflector"));
+        Reflector = context.Watch(context.ActorOf(ActorProps.Create(() => new ReflectionQueueActor(services.RunReflector)), "reflector"));
         var (runs, reflector) = (Runs, Reflector);
         Playbook = context.Watch(context.ActorOf(ActorProps.Create(() => new PlaybookCuratorActor(taskType, services, reflector)), "playbook"));
         var playbook = Playbook;

@@ -88,7 +88,7 @@ public static class TransportExtensions
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Ping);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
         services.AddSingleton<ITrafficBudget, TrafficBudget>();
-        services.AddHostedService<NetworkService>();
+        services.AddHostedService<NetworkLifetime>();
         services.AddSingleton(s => new DhtIndexRouting(
             s.GetRequiredService<NetworkProtocols>().Routing,
             s.GetRequiredService<ISwitch>(),

@@ -99,7 +99,7 @@ public class PlaybookCuratorActorTests
             new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, null!, null!, null!, peer.Access),
             new LearningOptions(),
             new ContrastReflector(),
-            new ReflectorActorTests.FakeReflector(finished =>
+            new ReflectionQueueActorTests.FakeReflector(finished =>
                 new(
                     [.. finished.UsedBullets.Select(bullet => new BulletTag(bullet.Id, finished.Run.IsSuccess ? BulletEffect.Helpful : BulletEffect.Harmful))],
                     []
@@ -109,7 +109,7 @@ public class PlaybookCuratorActorTests
             null,
             null!
         );
-        var reflector = peer.Engine.System.ActorOf(Props.Create(() => new ReflectorActor(services.RunReflector)));
+        var reflector = peer.Engine.System.ActorOf(Props.Create(() => new ReflectionQueueActor(services.RunReflector)));
         var curator = parent.ChildActorOf(Props.Create(() => new PlaybookCuratorActor(Runs.TaskType, services, reflector)));
         curator.Tell(new TrajectoryMessages.WorkingSetChanged([], 0));
         return (curator, parent);

@@ -11,7 +11,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
 {
     private const string TaskType = "slow";
     private const string Sentence = "Use few words.";
-    private const int Runs = ReflectorActor.MaxQueueLength;
+    private const int Runs = ReflectionQueueActor.MaxQueueLength;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-reflector-");
     private readonly SemaphoreSlim _turns = new(0);
     private StubModel _model = null!;

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Transport;
 /// a constructor parameter so that dependency injection creates them before the network starts. Their handlers are thus registered before any remote peer
 /// connects.
 /// </summary>
-internal sealed class NetworkService(Libp2pSwitch network, NetworkProtocols protocols, PeerOptions options) : IHostedService
+internal sealed class NetworkLifetime(Libp2pSwitch network, NetworkProtocols protocols, PeerOptions options) : IHostedService
 {
     /// <summary>The <see cref="AppContext"/> switch with which a test suite rejects any peer that would contact the real public network.</summary>
     public const string ForbidBuiltInBootstrapSwitch = "Hyperspace.ForbidBuiltInBootstrap";

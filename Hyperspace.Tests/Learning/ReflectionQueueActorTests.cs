@@ -15,14 +15,14 @@ using Hyperspace.Tests.Learning.Trajectories;
 
 namespace Hyperspace.Tests.Learning;
 
-public class ReflectorActorTests : LongTimeoutTestKit
+public class ReflectionQueueActorTests : LongTimeoutTestKit
 {
     [Theory]
     [InlineData(1.0)]
     [InlineData(0.0)]
     public void Without_a_model_a_run_rates_no_lessons(double reward)
     {
-        var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(null)));
+        var reflector = Sys.ActorOf(Props.Create(() => new ReflectionQueueActor(null)));
         var finished = ChatReflectorTests.CreateFinishedRun(reward);
         reflector.Tell(finished, TestActor);
         var reflected = ExpectMsg<PlaybookMessages.ReflectionCompleted>();
@@ -34,7 +34,7 @@ public class ReflectorActorTests : LongTimeoutTestKit
     public void Model_failure_rates_no_lessons_and_the_warning_omits_the_exception_message()
     {
         var model = new FakeReflector(_ => throw new InvalidOperationException("sk-secret"));
-        var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(model)));
+        var reflector = Sys.ActorOf(Props.Create(() => new ReflectionQueueActor(model)));
         Sys.EventStream.Subscribe(TestActor, typeof(Warning));
         reflector.Tell(ChatReflectorTests.CreateFinishedRun(1.0), TestActor);
         var messages = new[] { ExpectMsg<object>(), ExpectMsg<object>() };
@@ -49,9 +49,9 @@ public class ReflectorActorTests : LongTimeoutTestKit
     {
         var answers = new BlockingCollection<Reflection>();
         var model = new FakeReflector(_ => answers.Take());
-        var reflector = Sys.ActorOf(Props.Create(() => new ReflectorActor(model)));
+        var reflector = Sys.ActorOf(Props.Create(() => new ReflectionQueueActor(model)));
         var runs = Enumerable
-            .Range(0, ReflectorActor.MaxQueueLength + 4)
+            .Range(0, ReflectionQueueActor.MaxQueueLength + 4)
             .Select(i => new FinishedRun(Runs.TaskType, Runs.Stored(1, 1.0, $"goal {i}", i), ChatReflectorTests.Bullets))
             .ToList();
         runs.ForEach(run => reflector.Tell(run, TestActor));
@@ -66,7 +66,7 @@ public class ReflectorActorTests : LongTimeoutTestKit
         // Stopping the actor completes the queued runs.
         Watch(reflector);
         reflector.Tell(StopEntity.Instance);
-        var rest = ReceiveN(ReflectorActor.MaxQueueLength).Cast<PlaybookMessages.ReflectionCompleted>().ToList();
+        var rest = ReceiveN(ReflectionQueueActor.MaxQueueLength).Cast<PlaybookMessages.ReflectionCompleted>().ToList();
         Assert.Equal(runs.Skip(4).Select(run => run.Run.Id), rest.Select(reflected => reflected.TrajectoryId));
         Assert.All(rest, reflected => Assert.Empty(reflected.Reflection.Tags));
         ExpectTerminated(reflector);

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// background task. A run goes unanalyzed if the analysis fails, if the actor stops, or if the run is dropped as the oldest in a full queue. Such a run rates
 /// no lessons: its outcome alone does not show which lesson helped.
 /// </summary>
-internal sealed class ReflectorActor : HandlerActor
+internal sealed class ReflectionQueueActor : HandlerActor
 {
     /// <summary>The maximum number of queued runs.</summary>
     public const int MaxQueueLength = 16;
@@ -24,7 +24,7 @@ internal sealed class ReflectorActor : HandlerActor
     private long _skippedCount;
 
     /// <param name="reflector">The model, or null if none is configured.</param>
-    public ReflectorActor(IRunReflector? reflector)
+    public ReflectionQueueActor(IRunReflector? reflector)
     {
         _reflector = reflector;
         Receive<FinishedRun>(OnRunFinished);
