@@ -66,7 +66,6 @@ internal static class CurvePart
                 control.Peers[0].Observe(run.Query.Text, control.GetToolId(run.Tool), run.Ok);
             }
 
-            await network.WaitForStableTrustAsync(cancellationToken);
             curves.Add(Gossiping, checkpoint, await network.GetMeanAccuracyAsync(EvaluatedPeers, cancellationToken));
             curves.Add(Centralized, checkpoint, await control.GetMeanAccuracyAsync(1, cancellationToken));
             costs.Add(ConvergenceTime, checkpoint, convergence.TotalSeconds);

@@ -135,7 +135,8 @@ internal sealed class Learner
     private IReadOnlyList<RankerScores> GetCandidates(string query)
     {
         var matches = _descriptions.Search(query);
-        return SearchResultRanker.Join(matches.Lexical, matches.Similar, [], _ranker.Rank(matches.Terms));
+        var joined = SearchResultRanker.Join(matches.Lexical, matches.Similar, [], _ranker.Rank(matches.Terms));
+        return [.. joined.Select(scores => scores with { Balance = _ranker.GetBalance(scores.Capability) })];
     }
 
     private void ApplyReplays(string source, IReadOnlyList<Replay> replays, DateTimeOffset now) =>

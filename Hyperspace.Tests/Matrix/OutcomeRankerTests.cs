@@ -35,6 +35,17 @@ public class OutcomeRankerTests
     }
 
     [Fact]
+    public void Only_failures_without_words_lower_a_capability_for_every_query()
+    {
+        var model = new MatrixModel();
+        var ranker = new OutcomeRanker(model, "me", _ => 1);
+        model.Record("dora", "emil/search", Rain, good: false);
+        model.Record("dora", "emil/broken", [], good: false);
+        Assert.Equal(0, ranker.GetBalance("emil/search"));
+        Assert.True(ranker.GetBalance("emil/broken") < 0);
+    }
+
+    [Fact]
     public void Thousand_votes_from_one_identity_do_not_outweigh_many_peers()
     {
         var model = new MatrixModel();

@@ -135,8 +135,8 @@ internal sealed class OutcomeRanker
     }
 
     /// <summary>
-    /// Returns how well a capability worked for other peers regardless of the query, from −1 (only failures) to 1 (only successes). This is all that can be
-    /// learned from counts that were published without words.
+    /// Returns how well a capability worked for other peers regardless of the query, from −1 (only failures) to 1 (only successes). Uses only the counts
+    /// that were published without words. A failure with words says nothing about other queries.
     /// </summary>
     public double GetBalance(string capability) => _cells.TryGetValue(capability, out var cell) ? cell.Balance : 0;
 
@@ -280,7 +280,7 @@ internal sealed class OutcomeRanker
         private readonly Dictionary<uint, (long Good, long Bad)> _localCounts = [];
         private (long Good, long Bad) _all;
         private (long Good, long Bad) _localTotals;
-        private (long Outcomes, long Good) _others;
+        private (long Outcomes, long Good) _withoutWords;
 
         // Excludes counts without words, so that they do not dilute the counts that have words.
         private long _outcomesOfOthers;
@@ -299,9 +299,15 @@ internal sealed class OutcomeRanker
         /// </summary>
         public double BadLength => Math.Sqrt(GetEffectiveCount(_all.Bad, _localTotals.Bad));
 
-        public double Balance => ((2.0 * _others.Good) - _others.Outcomes) / (_others.Outcomes + (NeutralPseudoCount * Unit));
+        // Fades as counts with words arrive. They are better evidence, and circle members publish the same outcomes in both forms.
+        public double Balance =>
+            _withoutWords.Outcomes <= _outcomesOfOthers
+                ? 0
+                : ((2.0 * _withoutWords.Good) - _withoutWords.Outcomes)
+                    / (_withoutWords.Outcomes + (NeutralPseudoCount * Unit))
+                    * (1 - ((double)_outcomesOfOthers / _withoutWords.Outcomes));
 
-        public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _others.Outcomes == 0;
+        public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _withoutWords.Outcomes == 0 && _outcomesOfOthers == 0;
 
         private double ShareOfOthers => _outcomesOfOthers > MaxFullWeightOutcomes * Unit ? MaxFullWeightOutcomes * (double)Unit / _outcomesOfOthers : 1;
 
@@ -317,8 +323,14 @@ internal sealed class OutcomeRanker
 
         public void AddOutcomesOfOthers(long outcomes, long good, bool hasTerms)
         {
-            _others = (_others.Outcomes + outcomes, _others.Good + good);
-            _outcomesOfOthers += hasTerms ? outcomes : 0;
+            if (hasTerms)
+            {
+                _outcomesOfOthers += outcomes;
+            }
+            else
+            {
+                _withoutWords = (_withoutWords.Outcomes + outcomes, _withoutWords.Good + good);
+            }
         }
 
         public void Add(uint term, long good, long bad, bool isSelf)
