@@ -1261,6 +1261,10 @@ export interface RecursiveListParams {
 export interface RecursivePlanParams {
   /** The task, as a string or structured data. */
   task: unknown
+  /** The peers that may receive the task if the planner is a mesh model: "private", a circle's name, or "public" for any permitted seller. Defaults to the default circle, or to "private" if there is none. */
+  audience?: string | null | undefined
+  /** The absolute path of the caller's working directory, which selects the default circle. */
+  folder?: string | null | undefined
 }
 
 /** The parameters of recursive.progress. */

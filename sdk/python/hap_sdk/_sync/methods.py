@@ -1338,13 +1338,16 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"sessionId": session_id, "before": before, "limit": limit}
         return self._caller.call("recursive.list", params, api.ListedTask)
 
-    def plan(self, task: Any) -> api.TaskPlan:
+    def plan(self, task: Any, *, audience: Optional[str] = None, folder: Optional[str] = None) -> api.TaskPlan:
         """Creates a plan that divides a task among the known workers. A language model writes the plan. Select that model with the
         --planner option of hyperspace start. Nothing is executed or paid. Review the plan, then pass it to recursive.run.
 
         task: The task, as a string or structured data.
+        audience: The peers that may receive the task if the planner is a mesh model: "private", a circle's name, or "public" for any
+            permitted seller. Defaults to the default circle, or to "private" if there is none.
+        folder: The absolute path of the caller's working directory, which selects the default circle.
         """
-        params = {"task": task}
+        params = {"task": task, "audience": audience, "folder": folder}
         return self._caller.call("recursive.plan", params, api.TaskPlan)
 
     def progress(self, task_id: str, progress: str) -> api.NotedTask:
