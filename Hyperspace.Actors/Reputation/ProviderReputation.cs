@@ -19,13 +19,7 @@ internal static class ProviderReputation
         );
 
     /// <summary>Computes a provider's reputation, from 0 to 1.</summary>
-    public static (double Reputation, bool HasNegativeEvidence) Compute(
-        ReputationState state,
-        string peerId,
-        double earned,
-        Tally ratings,
-        DateTimeOffset now
-    )
+    public static (double Reputation, bool HasNegativeEvidence) Compute(ReputationState state, string peerId, double earned, Tally ratings, DateTimeOffset now)
     {
         var (calls, rated, replays) = GetEvidence(state.GetEvidence(peerId), earned, ratings, now);
 

@@ -59,8 +59,7 @@ internal sealed record ContextState
         : ClosedContextIds.Contains(contextId)
             ? new Refusal(
                 ErrorCodes.InvalidParams,
-                "This contextId was already used for another run. "
-                    + "Call learning.context to get a new context, or record the run without contextId."
+                "This contextId was already used for another run. " + "Call learning.context to get a new context, or record the run without contextId."
             )
         : new Refusal(
             ErrorCodes.InvalidParams,
