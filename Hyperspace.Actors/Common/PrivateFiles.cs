@@ -40,20 +40,28 @@ public static class PrivateFiles
         }
     }
 
-    /// <summary>Writes a file atomically, so that readers see either the old or the new content.</summary>
+    /// <summary>Writes a file atomically, so that readers see either the old or the new content. If writers run concurrently, the last one wins.</summary>
     public static void Write(string path, ReadOnlySpan<byte> bytes)
     {
-        var temporaryPath = path + ".new";
-        using (var file = Open(temporaryPath, FileMode.Create))
+        // Some files are written without the data directory's lock, so each writer needs its own temporary file.
+        var temporaryPath = $"{path}.{Guid.NewGuid():N}.tmp";
+        var file = Open(temporaryPath, FileMode.CreateNew);
+        try
         {
-            file.Write(bytes);
+            using (file)
+            {
+                file.Write(bytes);
 
-            // Otherwise, a power failure after the rename can leave an empty file.
-            file.Flush(flushToDisk: true);
+                // Otherwise, a power failure after the rename can leave an empty file.
+                file.Flush(flushToDisk: true);
+            }
+
+            File.Move(temporaryPath, path, overwrite: true);
         }
-
-        RestrictToOwner(temporaryPath);
-        File.Move(temporaryPath, path, overwrite: true);
+        finally
+        {
+            File.Delete(temporaryPath);
+        }
     }
 
     private static FileStream Open(string path, FileMode mode)
