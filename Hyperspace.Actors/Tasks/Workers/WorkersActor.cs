@@ -76,7 +76,9 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     // Withdraw the tools of agents that do not reconnect after a restart.
-    protected override void PreStart() => Timers.StartSingleTimer(nameof(FindOrphanedTools), new FindOrphanedTools(), ReconnectTimeout);
+    protected override void PreStart() => ScheduleOrphanCheck();
+
+    private void ScheduleOrphanCheck() => Timers.StartSingleTimer(nameof(FindOrphanedTools), new FindOrphanedTools(), ReconnectTimeout);
 
     private void Serve(WorkerCommands.Serve serve)
     {
@@ -104,6 +106,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             IsPriceOmitted = serve.IsPriceOmitted,
             IsAudienceOmitted = serve.Audience is null,
         };
+        _state = _state with { Registering = _state.Registering.Add(serve.TaskType) };
         RegisterAsync(register).PipeTo(Self, success: reply => new Registered(agent, serve, reply));
     }
 
@@ -125,13 +128,17 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void OnRegistered(Registered registered)
     {
+        var serve = registered.Serve;
+        _state = _state with { Registering = _state.Registering.Remove(serve.TaskType) };
         if (registered.Reply.Value is not { } tool)
         {
             registered.Agent.Tell(registered.Reply.Refusal);
+
+            // This registration may have prevented the withdrawal of an earlier one.
+            ScheduleOrphanCheck();
             return;
         }
 
-        var serve = registered.Serve;
         Timers.Cancel(serve.TaskType);
         Context.Watch(registered.Agent);
         _state = _state.AddWorker(new Worker(registered.Agent, serve.TaskType, serve.MaxConcurrency));
@@ -358,19 +365,25 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private void WithdrawOrphanedTools(ToolList list)
     {
-        var served = _state.Workers.Select(w => WorkerSelector.GetToolName(w.TaskType)).ToHashSet();
-        foreach (
-            var name in list
-                .Tools.Select(t => t.Definition.Name)
-                .Where(n => n.StartsWith(WorkerSelector.NamePrefix, StringComparison.Ordinal) && !served.Contains(n))
-        )
+        var taskTypes = list
+            .Tools.Select(tool => tool.Definition.Name)
+            .Where(name => name.StartsWith(WorkerSelector.NamePrefix, StringComparison.Ordinal))
+            .Select(name => name[WorkerSelector.NamePrefix.Length..]);
+
+        // A running timer means that the type's agent still has time to reconnect.
+        foreach (var taskType in taskTypes.Where(type => !Timers.IsTimerActive(type)))
         {
-            WithdrawTaskType(name[WorkerSelector.NamePrefix.Length..]);
+            WithdrawTaskType(taskType);
         }
     }
 
     private void WithdrawTaskType(string taskType)
     {
+        if (!_state.IsOrphaned(taskType))
+        {
+            return;
+        }
+
         _log.Info("No agent is serving task type '{0}'; unregistering the tool that offers this task type to other peers.", taskType);
         foreach (var work in _state.WorkItems.Values.Where(w => w.Agent is null && w.Request.TaskType == taskType).ToList())
         {
@@ -398,7 +411,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     private sealed record SessionBegun(string WorkId, Reply<WorkSession> Reply);
 
-    private sealed record ReconnectTimedOut(string TaskType);
+    internal sealed record ReconnectTimedOut(string TaskType);
 
     private sealed record FindOrphanedTools;
 

@@ -26,6 +26,12 @@ internal sealed record WorkersState
     /// <summary>The agents that are currently serving.</summary>
     public ImmutableList<Worker> Workers { get; init; } = [];
 
+    /// <summary>The task types whose tools are being registered, with one entry for each registration in flight.</summary>
+    public ImmutableList<string> Registering { get; init; } = [];
+
+    /// <summary>Returns whether a task type's tool can be withdrawn, because no agent serves the type or is registering it.</summary>
+    public bool IsOrphaned(string taskType) => !Registering.Contains(taskType) && !Workers.Exists(w => w.TaskType == taskType);
+
     /// <summary>All unfinished work items, by id.</summary>
     public ImmutableDictionary<string, Work> WorkItems { get; init; } = ImmutableDictionary<string, Work>.Empty;
 
