@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster;
-using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -46,9 +45,7 @@ public static class EngineExtensions
             .WithCluster(options)
             .WithJournals(options)
             .WithKnownTypesOnly()
-            .WithActors(
-                (system, _) => system.ActorOf(ActorProps.Create(() => new JournalFailureActor(letter => TryRedeliverCall(system, letter))), "stopped-actors")
-            );
+            .WithActors((system, _) => system.ActorOf(ActorProps.Create(() => new JournalFailureActor()), "stopped-actors"));
 
     private static AkkaConfigurationBuilder WithJournals(this AkkaConfigurationBuilder builder, PeerOptions options) =>
         options.Database is { } database
@@ -75,16 +72,4 @@ public static class EngineExtensions
           actor.serialization-settings.allow-unregistered-types = off
         }
         """;
-
-    // An entity only forwards a call from another process. The call sees the journal failure when it sends the entity a command.
-    private static bool TryRedeliverCall(ActorSystem system, DeadLetter letter)
-    {
-        if (letter.Message is not ICallCommand call)
-        {
-            return false;
-        }
-
-        PeerCluster.For(system)!.Inbound.Receive(call, letter.Sender);
-        return true;
-    }
 }

@@ -20,9 +20,6 @@ namespace Hyperspace.Actors.Circles;
 /// <summary>Extension methods that add circles and trust settings to a peer.</summary>
 public static class CirclesExtensions
 {
-    private const string ReadCopyName = "directory";
-    private static readonly TimeSpan ReadCopyInterval = TimeSpan.FromMilliseconds(50);
-
     /// <summary>Registers <see cref="IPeerDirectory"/>. Every process of a peer needs this service.</summary>
     public static IServiceCollection AddPeerDirectory(this IServiceCollection services) =>
         services
@@ -51,11 +48,7 @@ public static class CirclesExtensions
                 async (system, registry, resolver) =>
                 {
                     var (services, directory) = (resolver.GetService<CircleServices>(), resolver.GetService<PeerDirectory>());
-                    if (PeerCluster.For(system) is not null)
-                    {
-                        var write = ReadCopies.CreatePublisher(system, ReadCopyName, ReadCopyInterval);
-                        directory.Changed += () => write(() => directory.Copy);
-                    }
+                    directory.Changed += PeerCluster.For(system)?.Circles.Publish(system, () => directory.Copy.ToEntries());
 
                     var props = Supervision.RestartAfterStop(ActorProps.Create(() => new CirclesActor(services)), "log", CirclesActor.JournalFailed);
                     registry.Register<ActorKeys.Circles>(system.ActorOf(props, "circles"));
@@ -79,7 +72,10 @@ public static class CirclesExtensions
 
     /// <summary>Keeps a cluster member's <see cref="IPeerDirectory"/> up to date with the leader's. Requires <see cref="AddPeerDirectory"/>.</summary>
     internal static AkkaConfigurationBuilder WithDirectoryCopy(this AkkaConfigurationBuilder builder) =>
-        builder.WithActors((system, _, resolver) => ReadCopies.Subscribe<DirectoryCopy>(system, ReadCopyName, resolver.GetService<PeerDirectory>().Update));
+        builder.WithActors(
+            (system, _, resolver) =>
+                PeerCluster.For(system)!.Circles.Subscribe(system, values => resolver.GetService<PeerDirectory>().Update(DirectoryCopy.From(values)))
+        );
 
     private static Task UpdateProfiles(CurrentCircles circles, IReadOnlyList<SignedEnvelope> records)
     {

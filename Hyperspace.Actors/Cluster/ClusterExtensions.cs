@@ -6,6 +6,7 @@ using Akka.Cluster.Tools.Singleton;
 using Akka.DistributedData;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Forwarding;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
@@ -28,15 +29,25 @@ internal static class ClusterExtensions
     {
         Directory.CreateDirectory(options.DataDirectory);
         var cluster = new PeerCluster(options.Gateway is { } address ? Address.Parse(address) : null, TimeProvider.System);
+        var leaderStatus = cluster.IsGateway ? options.Database?.Status : null;
+        var transport = new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, TimeProvider.System), (caller, closing) =>
+            ForwardedConnection.ServeAsync(caller, leaderStatus?.Api, closing)
+        );
         builder
             .AddSetup(cluster)
             .AddHocon(Settings, HoconAddMode.Prepend)
             .AddHocon(ClusterSharding.DefaultConfig(), HoconAddMode.Append)
             .AddHocon(ClusterSingleton.DefaultConfig(), HoconAddMode.Append)
             .AddHocon(DistributedData.DefaultConfig(), HoconAddMode.Append)
-            .AddSetup(new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, TimeProvider.System)))
+            .AddSetup(transport)
             .WithClustering(new ClusterOptions { LogInfo = false })
-            .WithActors((system, registry) => Start(system, registry, cluster));
+            .WithActors((system, registry) => Start(system, registry, cluster))
+            .WithActors(
+                (system, _) =>
+                {
+                    leaderStatus?.Address = $"{endpoint.Host}:{Akka.Cluster.Cluster.Get(system).SelfAddress.Port}";
+                }
+            );
         return cluster.IsGateway ? builder.AddStartup((system, _) => WaitUntilUpAsync(system)) : builder;
     }
 
@@ -78,7 +89,7 @@ internal static class ClusterExtensions
         var (akka, shutdown) = (Akka.Cluster.Cluster.Get(system), CoordinatedShutdown.Get(system));
         var members = system.ActorOf(ActorProps.Create(() => new ClusterMembershipActor(cluster)), ClusterMembershipActor.Name);
         cluster.Inbound.Log = Logging.GetLogger(system, typeof(InboundCalls));
-        cluster.Outbound.Start(system);
+        cluster.Outbound.Start(system, cluster.Inbound);
         if (!cluster.IsGateway)
         {
             cluster.Reporter = system.ActorOf(ActorProps.Create(() => new ReporterActor(cluster)), "reporter");
@@ -119,6 +130,7 @@ internal static class ClusterExtensions
         $$"""
             akka {
               remote {
+                use-dispatcher = "akka.actor.default-dispatcher"
                 log-remote-lifecycle-events = off
                 retry-gate-closed-for = 500ms
                 flush-wait-on-shutdown = 100ms
@@ -144,6 +156,8 @@ internal static class ClusterExtensions
                 retry-unsuccessful-join-after = 1s
                 distributed-data {
                   durable.keys = []
+                  # Deltas can lose entries: see findings/akka-orset-loses-what-nobody-removed.sh.
+                  delta-crdt.enabled = off
                   gossip-interval = 500ms
                   notify-subscribers-interval = 50ms
                 }

@@ -21,13 +21,9 @@ internal sealed class JournalFailureActor : HandlerActor, IWithTimers
     // The backoff resets after this long without a failure. The value must exceed the maximum backoff.
     private static readonly TimeSpan BackoffResetTimeout = TimeSpan.FromMinutes(2);
     private readonly Dictionary<ActorPath, (object Answer, int Times)> _stopped = [];
-    private readonly Func<DeadLetter, bool> _tryRedeliver;
 
-    /// <summary>Creates the actor.</summary>
-    /// <param name="tryRedeliver">Delivers a message that the stopped entity would only have forwarded. Returns false for any other message.</param>
-    public JournalFailureActor(Func<DeadLetter, bool> tryRedeliver)
+    public JournalFailureActor()
     {
-        _tryRedeliver = tryRedeliver;
         Receive<StoppedByJournal>(OnStopped);
         Receive<DeadLetter>(ReplyToDeadLetter);
         Receive<RestartEntity>(restart =>
@@ -92,11 +88,7 @@ internal sealed class JournalFailureActor : HandlerActor, IWithTimers
         {
             if (_stopped.TryGetValue(path, out var stopped))
             {
-                if (!_tryRedeliver(letter))
-                {
-                    letter.Sender.Tell(stopped.Answer, ActorRefs.NoSender);
-                }
-
+                letter.Sender.Tell(stopped.Answer, ActorRefs.NoSender);
                 return;
             }
         }

@@ -103,7 +103,9 @@ public static class MicropaymentsExtensions
                     };
                     return key => ActorProps.Create(() => new PayerChannelActor(ChannelKey.Parse(key), payer, registry));
                 },
-                EntityExtensions.CreateIdExtractor<IPayerChannelMessage>(message => message.ChannelKey.ToString())
+                EntityExtensions.CreateIdExtractor<IPayerChannelMessage>(message => message.ChannelKey.ToString()),
+                // Moving a payer's channel would end the streams that it pays for.
+                rebalances: false
             )
             .WithShardedEntities<ActorKeys.PayeeChannels>(
                 "payee-channels",
@@ -119,7 +121,6 @@ public static class MicropaymentsExtensions
                     );
                     return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
                 },
-                message =>
-                    message is ICallCommand call && ChannelIds.IsValidId(call.EntityId) ? call.EntityId : (message as IPayeeChannelMessage)?.ChannelId.Value
+                EntityExtensions.CreateIdExtractor<IPayeeChannelMessage>(message => message.ChannelId.Value)
             );
 }

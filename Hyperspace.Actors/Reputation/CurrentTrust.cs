@@ -14,8 +14,8 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
     /// <inheritdoc/>
     public long Version => _current.Version + (directory?.Version ?? 0);
 
-    /// <summary>A callback that is invoked with each new table. Set it before the first update.</summary>
-    public Action<TrustTable>? Changed { get; set; }
+    /// <summary>A callback that is invoked after each change. Set it before the first update.</summary>
+    public Action? Changed { get; set; }
 
     /// <summary>A callback that fetches the ratings of some strangers. Null in a process that has no network.</summary>
     public Action<IReadOnlyList<string>>? PrefetchRequested { get; set; }
@@ -66,7 +66,7 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
         if (!table.HasSameValuesAs(_current.Table))
         {
             _current = new Entry(table, _current.Version + 1);
-            Changed?.Invoke(table);
+            Changed?.Invoke();
         }
     }
 

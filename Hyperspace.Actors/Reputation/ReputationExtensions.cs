@@ -17,8 +17,6 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>Extension methods that add reputation tracking to a peer.</summary>
 public static class ReputationExtensions
 {
-    private const string ReadCopyName = "trust";
-    private static readonly TimeSpan ReadCopyInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(4);
 
     /// <summary>Registers <see cref="ITrust"/> as a service that any component can read.</summary>
@@ -39,11 +37,8 @@ public static class ReputationExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
-                    if (PeerCluster.For(system) is not null)
-                    {
-                        var write = ReadCopies.CreatePublisher(system, ReadCopyName, ReadCopyInterval);
-                        resolver.GetService<CurrentTrust>().Changed = table => write(table.ToCopy);
-                    }
+                    var trust = resolver.GetService<CurrentTrust>();
+                    trust.Changed = PeerCluster.For(system)?.Reputation.Publish(system, () => trust.Table.ToEntries());
 
                     // Earlier versions stored all gossiped ratings in this file.
                     SqliteFile.Delete(Path.Combine(resolver.GetService<PeerOptions>().DataDirectory, "ratings.db"));
@@ -84,6 +79,6 @@ public static class ReputationExtensions
     internal static AkkaConfigurationBuilder WithTrustCopy(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, _, resolver) =>
-                ReadCopies.Subscribe<TrustTable.Copy>(system, ReadCopyName, copy => resolver.GetService<CurrentTrust>().Update(TrustTable.From(copy)))
+                PeerCluster.For(system)!.Reputation.Subscribe(system, values => resolver.GetService<CurrentTrust>().Update(TrustTable.From(values)))
         );
 }

@@ -22,20 +22,25 @@ internal sealed class TrustTable
     /// <summary>The trust values of one peer.</summary>
     internal readonly record struct Row(double Earned, double Weight, double Reputation, double Verified, bool HasNegativeEvidence) : IInternalMessage;
 
-    /// <summary>The serializable form of a trust table that is sent to other processes, with one row per peer.</summary>
-    internal sealed record Copy(string Self, string[] Peers, Row[] Rows, double OfStrangers, double OfOtherWitnesses) : IInternalMessage;
+    /// <summary>The replicated entry of one peer.</summary>
+    internal sealed record PeerEntry(string Peer, Row Row) : IInternalMessage;
 
-    /// <summary>Creates a table from its serializable form.</summary>
-    public static TrustTable From(Copy copy) =>
-        new(
-            copy.Self,
-            copy.Peers.Zip(copy.Rows).ToFrozenDictionary(r => r.First, r => r.Second, StringComparer.Ordinal),
-            copy.OfStrangers,
-            copy.OfOtherWitnesses
-        );
+    /// <summary>The replicated entry with the weights of peers that have no row.</summary>
+    internal sealed record DefaultsEntry(string Self, double StrangerWeight, double UnverifiedWitnessWeight) : IInternalMessage;
 
-    /// <summary>Converts the table to the serializable form that is sent to other processes.</summary>
-    public Copy ToCopy() => new(_self, [.. _rows.Keys], [.. _rows.Values], _strangerWeight, _unverifiedWitnessWeight);
+    /// <summary>Creates a table from the values of <see cref="ToEntries"/>.</summary>
+    public static TrustTable From(IReadOnlyList<object> values)
+    {
+        var (self, stranger, witness) = values.OfType<DefaultsEntry>().Single();
+        return new(self, values.OfType<PeerEntry>().ToFrozenDictionary(entry => entry.Peer, entry => entry.Row, StringComparer.Ordinal), stranger, witness);
+    }
+
+    /// <summary>Returns the entries that are replicated to cluster members.</summary>
+    public IEnumerable<(string, object)> ToEntries() =>
+        [
+            ("defaults", new DefaultsEntry(_self, _strangerWeight, _unverifiedWitnessWeight)),
+            .. _rows.Select(row => ($"peer/{row.Key}", new PeerEntry(row.Key, row.Value))),
+        ];
 
     /// <summary>Computes the table from <paramref name="state"/> as of <paramref name="now"/>.</summary>
     public static TrustTable From(ReputationState state, DateTimeOffset now)

@@ -10,10 +10,10 @@ namespace Hyperspace.Actors.Tools;
 /// and the search index. It also includes the record that advertises this peer's tools to other peers.
 /// </summary>
 /// <param name="catalog">The registry state exposed to other threads.</param>
-/// <param name="updateReadCopies">Copies the catalog to the cluster members, or null if there is no cluster.</param>
+/// <param name="replicate">Copies the catalog to the cluster members, or null if there is no cluster.</param>
 /// <param name="feed">Feeds this peer's capabilities to the matrix.</param>
 /// <param name="publisher">The actor that publishes the capability record, or null on a light peer, which offers no tools.</param>
-internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateReadCopies, SearchIndexFeed feed, IActorRef? publisher)
+internal sealed class RegistryProjections(ToolCatalog catalog, Action? replicate, SearchIndexFeed feed, IActorRef? publisher)
 {
     /// <summary>Whether other peers can discover and call this peer's tools.</summary>
     public bool CanPublish => publisher is not null;
@@ -70,7 +70,7 @@ internal sealed class RegistryProjections(ToolCatalog catalog, Action? updateRea
     private void UpdateProjections(ToolRegistryState state)
     {
         catalog.State = state;
-        updateReadCopies?.Invoke();
+        replicate?.Invoke();
         feed.Own(state, catalog.Local);
     }
 }

@@ -7,7 +7,6 @@ using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
-using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -29,7 +28,6 @@ using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
-using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Registry;
@@ -62,7 +60,6 @@ public static class ToolsExtensions
     public static AkkaConfigurationBuilder WithTools(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-tools", SerializerIds.Tools, ToolsJournal.Format)
-            .WithCallers()
             .WithActors(
                 (system, registry, resolver) =>
                 {
@@ -81,30 +78,6 @@ public static class ToolsExtensions
                 }
             )
             .WaitForRecovery<ActorKeys.Tools>(new ToolCommands.List(), "this peer has no tools");
-
-    /// <summary>
-    /// Starts listening for connections from this peer's follower processes, which can run tools on behalf of this process. If the listen address is
-    /// unavailable, the peer still starts, and all tools run in this process.
-    /// </summary>
-    private static StandbyListener? Listen(ActorSystem system, PeerServices peer, StandbyProcesses processes, ProcessStatus status)
-    {
-        if (peer.Options.Database?.Listen is not { } listen)
-        {
-            return null;
-        }
-
-        var log = Logging.GetLogger(system, typeof(StandbyListener));
-        try
-        {
-            var certificate = ClusterCertificate.LoadOrCreate(peer.Options.DataDirectory, peer.Time);
-            return StandbyListener.Open(listen, certificate, processes, status, peer.Time, log);
-        }
-        catch (IOException e)
-        {
-            log.Warning("All tools will run in this process until the following problem is fixed: {0}", e.Message);
-            return null;
-        }
-    }
 
     private static bool IsPublic(ToolId id, ToolCatalog catalog, CapabilityStore store) =>
         ToolDefinitionValidation.ParseId(id) is var (provider, name)
@@ -163,9 +136,9 @@ public static class ToolsExtensions
         {
             Logins = new McpLoginStore(peer.Options.DataDirectory, warning => log.Warning("{0}", warning)),
         };
-        var status = peer.Options.Database?.Status ?? new ProcessStatus();
-        var processes = new StandbyProcesses(status);
-        var standby = Listen(system, peer, processes, status);
+        var (cluster, status) = (PeerCluster.For(system), peer.Options.Database?.Status);
+        var balancer = cluster is null ? null : new CallBalancer(cluster.Outbound);
+        var mcp = new McpRunner(servers, peer.Directory, status);
         var local = peer.Options.LocalTools;
         var files = new ToolFolders(local?.Folders ?? [], peer.Options.DataDirectory);
         var folders = new DocumentIndexCache(files, beginWork);
@@ -181,7 +154,7 @@ public static class ToolsExtensions
         var runners = new ToolRunners([
             builtin,
             http,
-            new McpRunner(servers, processes, peer.Directory),
+            cluster is null ? mcp : new BalancedMcpRunner(mcp, servers, cluster, balancer!),
             new A2aRunner(agents, peer.Time),
             new AgentRunner(registry),
         ]);
@@ -200,7 +173,6 @@ public static class ToolsExtensions
         store.Removed += follower.OnInvalidated;
         var followers = new FollowerTable();
         var localRecord = new OwnRecord(peer, () => catalog.State, () => peer.Switch.ListenAddresses.VisibleFrom(peer.Switch.NetworkScope));
-        var cluster = PeerCluster.For(system);
         var gossip = registry.Get<ActorKeys.Gossip>();
         var pricesLog = Logging.GetLogger(system, typeof(PriceQuotes));
         var prices = PriceQuotes.Open(
@@ -222,7 +194,7 @@ public static class ToolsExtensions
         var providers = new ProviderSearch(peer, store, fetcher, follower.IsCurrent, traffic, BitConverter.ToUInt32(RandomNumberGenerator.GetBytes(4)));
         var search = new ToolDiscovery(peer, catalog, store, follower, providers, matrix);
         var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices, gossip)), "tool-discovery");
-        var projections = new RegistryProjections(catalog, cluster is null ? null : ToolRegistryReadCopy.CreateWriter(system, catalog), feed, publisher);
+        var projections = new RegistryProjections(catalog, cluster?.Tools.Publish(system, () => ReplicatedTools.ToEntries(catalog.State)), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new AgentCardReader(agents))),
             "tools",
@@ -234,14 +206,9 @@ public static class ToolsExtensions
 
         var responseBudget = new UnsentResponseLimiter();
         var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());
-        var handler = ToolInvokeHandler.Create(calls, registry, outcomes, responseBudget, peer.Time, log);
-        if (cluster is not null)
-        {
-            InvocationRouter.Serve(cluster, handler, readCopy: null, status, peer.Time);
-            GatewayRunner.Serve(cluster, catalog, peer.Time);
-        }
-
-        peer.Rpc.Handle(RpcMethods.ToolInvoke, cluster is null ? handler.InvokeAsync : new InvocationRouter(cluster, calls, catalog, registry).InvokeAsync);
+        var handler = ToolInvokeHandler.Create(calls, registry, outcomes, responseBudget, peer.Time, log, PeerCluster.GetProcessId(system));
+        var router = cluster is null ? null : new InvocationRouter(cluster, balancer!, handler, calls, catalog, responseBudget, status);
+        peer.Rpc.Handle(RpcMethods.ToolInvoke, router is null ? handler.InvokeAsync : router.InvokeAsync);
         var streams = new ToolStreamHandler(calls, PaidStreams.For(system), registry, peer.Time);
         peer.Rpc.Handle(RpcMethods.ToolStream, streams.StreamAsync);
         peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => streams.PayAsync(call));
@@ -281,7 +248,6 @@ public static class ToolsExtensions
             .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-tools", async () =>
             {
                 await calls.StopAsync().ConfigureAwait(false);
-                await (standby?.DisposeAsync() ?? default).ConfigureAwait(false);
                 await servers.DisposeAsync().AsTask().WaitAsync(StopTimeout).ConfigureAwait(false);
                 pages.Dispose();
                 http.Dispose();

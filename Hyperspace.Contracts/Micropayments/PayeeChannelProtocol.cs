@@ -67,6 +67,9 @@ public static class PayeeChannelCommands
         /// </summary>
         public bool IsForToolRun { get; init; }
 
+        /// <summary>The process that will run the tool and its deadline, or null if the peer is not a cluster.</summary>
+        public CallLease? Run { get; init; }
+
         /// <summary>The tool that the voucher pays for, or null if the payment is not for a tool.</summary>
         public string? Tool { get; init; }
     }
@@ -232,11 +235,20 @@ public enum ChannelPhase
 public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amount Accepted, Amount Spent, bool IsDuplicate, bool WasDelivered) : IVoucherReply
 {
     /// <summary>
-    /// Whether the request was paid before the channel's actor last restarted. The tool may already have run for such a request before a crash, so it must not
-    /// be started again. If the tool is still running, it can continue.
+    /// Whether the request was paid before the channel's actor last restarted, or through another process. The tool may already have run, so it must not be
+    /// started again. If the tool is still running, it can continue.
     /// </summary>
     public bool WasPaidBeforeRecovery { get; init; }
+
+    /// <summary>Whether another process of the cluster is still running the request.</summary>
+    public bool IsRunningElsewhere { get; init; }
 }
+
+/// <summary>A cluster process's claim to run a paid call. The claim is persisted with the voucher, so the channel can move while the call runs.</summary>
+/// <param name="Process">The ID of the process that runs the call. The call is lost if that process leaves the cluster.</param>
+/// <param name="Deadline">The time after which the call is lost if no outcome has been reported.</param>
+/// <param name="ChannelHost">The ID of the process that hosted the channel when the call was paid. The channel sets this value.</param>
+public sealed record CallLease(long Process, DateTimeOffset Deadline, long ChannelHost = 0);
 
 /// <summary>Confirms that the price of a failed request was refunded.</summary>
 /// <param name="ChannelId">The channel ID.</param>

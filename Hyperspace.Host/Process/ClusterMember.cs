@@ -64,13 +64,13 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             return null;
         }
 
-        if (ValidateEndpoint(GetAkkaEndpoint(listen)) is { } problem)
+        if (ValidateEndpoint(listen) is { } problem)
         {
             warn($"{problem} Until this is fixed, this process does all the work and shares none of it with follower processes.");
             return null;
         }
 
-        return GetAkkaEndpoint(listen);
+        return listen;
     }
 
     /// <summary>Publishes a started peer's Akka cluster address, if it has one, so that followers can join.</summary>
@@ -89,11 +89,6 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     }
 
     /// <summary>
-    /// Returns the endpoint for Akka remoting. Its port is one higher than the port given by <c>--cluster-listen</c>. If that port is 0, any free port is used.
-    /// </summary>
-    private static ClusterEndpoint GetAkkaEndpoint(ClusterEndpoint listen) => listen.Port == 0 ? listen : listen with { Port = listen.Port + 1 };
-
-    /// <summary>
     /// Returns an error message if the endpoint cannot be bound, or null if it can. Without this check, a bind failure in Akka would abort the whole startup.
     /// </summary>
     private static string? ValidateEndpoint(ClusterEndpoint endpoint)
@@ -105,8 +100,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
         catch (SocketException e)
         {
-            return $"Cannot listen for cluster processes on {endpoint.Host}:{endpoint.Port} ({e.Message}). Pass another address with --cluster-listen. "
-                + $"The port that you specify and the port after it must both be free.";
+            return $"Cannot listen for cluster processes on {endpoint.Host}:{endpoint.Port} ({e.Message}). Pass another address with --cluster-listen.";
         }
     }
 
@@ -163,7 +157,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
                 + "failed calls. Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
             ? "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen."
-        : ValidateEndpoint(GetAkkaEndpoint(options.Database.Listen));
+        : ValidateEndpoint(options.Database.Listen);
 
     private static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
@@ -230,7 +224,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         builder.Services.AddHyperspaceMember(
             options with
             {
-                Cluster = GetAkkaEndpoint(options.Database!.Listen!),
+                Cluster = options.Database!.Listen!,
                 Gateway = gateway.Address,
                 Database = options.Database with { Term = gateway.Term },
             }

@@ -1,17 +1,15 @@
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Host.Common.Logging;
 
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// The background work that a process does while it is a follower in a cluster. It warms up the JIT, runs MCP servers for the leader and joins the leader's
+/// The background work that a process does while it is a follower in a cluster. It warms up the JIT and joins the leader's
 /// Akka cluster.
 /// </summary>
 internal sealed class FollowerServices : IAsyncDisposable
 {
     private readonly JitWarmUp _warmUp;
-    private readonly StandbyWorker? _worker;
     private readonly ClusterMember? _member;
 
     public FollowerServices(PeerOptions options, LogSettings log, Action<string> warn)
@@ -19,7 +17,6 @@ internal sealed class FollowerServices : IAsyncDisposable
         _warmUp = new JitWarmUp(options.Database?.Status);
         if (options.Database is { Cluster: not null } shared)
         {
-            _worker = new StandbyWorker(shared.Status, options.DataDirectory, TimeProvider.System, warn);
             _member = shared.Listen is null ? null : new ClusterMember(options, log, warn);
         }
     }
@@ -28,19 +25,16 @@ internal sealed class FollowerServices : IAsyncDisposable
     public void Start()
     {
         _warmUp.Start();
-        _worker?.Begin();
         _member?.Start();
     }
 
     /// <summary>Cancels the follower's work because this process has become the leader. Slower cleanup is deferred to <see cref="DisposeAsync"/>.</summary>
-    public Task CancelAsync() =>
-        Task.WhenAll(_warmUp.CancelAsync(), _worker?.CancelAsync() ?? Task.CompletedTask, _member?.StopAsync(hasTermEnded: true) ?? Task.CompletedTask);
+    public Task CancelAsync() => Task.WhenAll(_warmUp.CancelAsync(), _member?.StopAsync(hasTermEnded: true) ?? Task.CompletedTask);
 
     /// <summary>Waits until all of the follower's background work has stopped.</summary>
     public async ValueTask DisposeAsync()
     {
         await (_member?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _warmUp.DisposeAsync();
-        await (_worker?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 }

@@ -6,7 +6,6 @@ using Hyperspace.Actors.Cluster.Forwarding;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -21,14 +20,13 @@ public sealed class ApiRequestForwarderTests : IAsyncLifetime
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("hyperspace-forwarder-");
     private readonly ProcessStatus _active = new();
     private readonly ProcessStatus _standby = new();
-    private readonly StandbyListener _listener;
+    private readonly ClusterListener _listener;
 
     public ApiRequestForwarderTests() =>
-        _listener = StandbyListener.Open(
+        _listener = new ClusterListener(
             new ClusterEndpoint("127.0.0.1", 0),
-            ClusterCertificate.LoadOrCreate(_data.FullName, TimeProvider.System),
-            new StandbyProcesses(_active),
-            _active,
+            ClusterCertificate.CreateServerOptions(ClusterCertificate.LoadOrCreate(_data.FullName, TimeProvider.System)),
+            (caller, _, closing) => ForwardedConnection.ServeAsync(caller, _active.Api, closing),
             TimeProvider.System,
             NoLogger.Instance
         );
@@ -46,7 +44,7 @@ public sealed class ApiRequestForwarderTests : IAsyncLifetime
     {
         using var api = new TcpListener(IPAddress.Loopback, 0);
         api.Start();
-        (_active.Api, _standby.LeaderAddress) = ((IPEndPoint)api.LocalEndpoint, _active.Address);
+        (_active.Api, _standby.LeaderAddress) = ((IPEndPoint)api.LocalEndpoint, $"127.0.0.1:{_listener.Port}");
         var port = Bind();
         await using var forwarder = new ApiRequestForwarder(port, _standby, _data.FullName, TimeProvider.System);
         using var caller = new TcpClient();

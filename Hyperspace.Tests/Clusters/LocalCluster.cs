@@ -82,7 +82,16 @@ internal sealed class LocalCluster : IAsyncDisposable
             );
         }
 
+        await Eventually.TrueAsync(() => PeerCluster.For(Gateway.System)!.Outbound.Members.Exists(worker => worker.Path.Address == address));
+        await WaitForReplicationAsync(member);
         return member;
+    }
+
+    /// <summary>Waits until a member has the gateway's tools and circles. Until then, the gateway serves all calls.</summary>
+    public Task WaitForReplicationAsync(Member member)
+    {
+        var (original, copy) = (PeerCluster.For(Gateway.System)!, PeerCluster.For(member.System)!);
+        return Eventually.TrueAsync(() => (copy.Tools.Version, copy.Circles.Version) == (original.Tools.Version, original.Circles.Version));
     }
 
     /// <summary>Starts another peer that is connected to the gateway.</summary>

@@ -7,7 +7,6 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
-using Hyperspace.Actors.Tools.Mcp.Standby;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -131,10 +130,10 @@ internal sealed class McpBridge : IAsyncDisposable
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("hyperspace-bridge-");
     private readonly McpRunner _runner;
 
-    public McpBridge(TimeProvider? time = null, StandbyProcesses? processes = null, McpLoginStore? logins = null)
+    public McpBridge(TimeProvider? time = null, McpLoginStore? logins = null)
     {
         Servers = new McpServerPool(time ?? TimeProvider.System, new McpSandbox(_data.FullName)) { Logins = logins };
-        _runner = new McpRunner(Servers, processes ?? new StandbyProcesses(new ProcessStatus()));
+        _runner = new McpRunner(Servers);
     }
 
     public McpServerPool Servers { get; }

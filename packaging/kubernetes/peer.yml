@@ -58,7 +58,7 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: { fieldPath: status.podIP }
-            # Lets the pods share work and both serve the API. Any NetworkPolicy must allow traffic between them on ports 7423 and 7424.
+            # Lets the pods share work and both serve the API. Any NetworkPolicy must allow traffic between them on port 7423.
             - { name: HYPERSPACE_CLUSTER_LISTEN, value: "$(POD_IP):7423" }
             - name: HYPERSPACE_DATABASE
               valueFrom:

@@ -8,7 +8,25 @@ namespace Hyperspace.Actors.Circles.Membership;
 /// <summary>The content of a <see cref="PeerDirectory"/>, in a form that can be sent to the peer's other processes. It contains no keys.</summary>
 /// <param name="Circles">The circles of which this peer is a member, and the trusted and blocked peers.</param>
 /// <param name="PrivateFolders">The project folders in which text stays private by default.</param>
-internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<string> PrivateFolders) : IInternalMessage;
+internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<string> PrivateFolders)
+{
+    /// <summary>Rebuilds the content in a cluster member, which does not need the private folders.</summary>
+    public static DirectoryCopy From(IReadOnlyList<object> values)
+    {
+        var peers = values.OfType<ListedPeer>().ToLookup(peer => peer.IsBlocked, peer => peer.Id);
+        return new(new CircleList([.. values.OfType<CircleView>()], [.. peers[false]], [.. peers[true]]), []);
+    }
+
+    /// <summary>Returns one replicated entry for each circle, and for each trusted or blocked peer.</summary>
+    public IEnumerable<(string, object)> ToEntries() =>
+        [
+            .. Circles.Circles.Select(circle => (circle.Id, circle)),
+            .. Circles.Trusted.Select(peer => ($"trusted/{peer}", new ListedPeer(peer, IsBlocked: false))),
+            .. Circles.Blocked.Select(peer => ($"blocked/{peer}", new ListedPeer(peer, IsBlocked: true))),
+        ];
+
+    internal sealed record ListedPeer(string Id, bool IsBlocked) : IInternalMessage;
+}
 
 /// <summary>The <see cref="IPeerDirectory"/> of a process. The circles actor updates it.</summary>
 /// <param name="self">This peer's ID.</param>

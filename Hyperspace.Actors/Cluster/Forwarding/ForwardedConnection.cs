@@ -12,9 +12,6 @@ namespace Hyperspace.Actors.Cluster.Forwarding;
 /// </summary>
 internal static class ForwardedConnection
 {
-    /// <summary>The ALPN protocol id for forwarded API connections.</summary>
-    public static readonly SslApplicationProtocol Protocol = new("hyperspace-api/1");
-
     private static readonly byte[] ReadyMarker = [1];
 
     /// <summary>Connects to the leader's API. Returns after the API has accepted the connection.</summary>
@@ -24,14 +21,9 @@ internal static class ForwardedConnection
     /// <inheritdoc cref="ClusterConnection.OpenAsync" path="/exception"/>
     public static async Task<SslStream> OpenAsync(string address, X509Certificate2 certificate, CancellationToken cancellationToken)
     {
-        var tls = await ClusterConnection.OpenAsync(address, certificate, Protocol, cancellationToken).ConfigureAwait(false);
+        var tls = await ClusterConnection.OpenAsync(address, certificate, ClusterConnection.ApiProtocol, cancellationToken).ConfigureAwait(false);
         try
         {
-            if (tls.NegotiatedApplicationProtocol != Protocol)
-            {
-                throw new IOException("The cluster's leader process runs an older version, which does not accept forwarded API connections.");
-            }
-
             await tls.ReadExactlyAsync(new byte[ReadyMarker.Length], cancellationToken).ConfigureAwait(false);
             return tls;
         }

@@ -28,6 +28,9 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 
     // Tracked here because Akka's member state is updated with a delay.
     private readonly HashSet<Address> _downed = [];
+
+    // The members whose worker actor is being looked up.
+    private readonly HashSet<Address> _resolving = [];
     private bool _isShuttingDown;
 
     public ClusterMembershipActor(PeerCluster cluster)
@@ -36,6 +39,8 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         Receive<ClusterEvent.UnreachableMember>(unreachable => OnProcessLost(unreachable.Member.Address, "is not responding"));
         Receive<DisassociatedEvent>(broken => OnDisconnected(broken.RemoteAddress));
         Receive<ClusterEvent.MemberUp>(up => OnUp(up.Member.Address));
+        Receive<ActorIdentity>(OnWorkerFound);
+        Receive<ClusterEvent.MemberDowned>(downed => RemoveWorker(downed.Member.Address));
         Receive<ClusterEvent.MemberRemoved>(OnRemoved);
 
         // The member's regions have stopped by now, so a last message sent to them may have been lost.
@@ -110,11 +115,27 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         if (_cluster.IsGateway && process != _akka.SelfAddress)
         {
             _log.Info("Cluster member {0} joined", process.HostPort());
+            _resolving.Add(process);
+            Context.ActorSelection(new RootActorPath(process) / "user" / OutboundCalls.WorkerName).Tell(new Identify(null));
         }
         else if (!_cluster.IsGateway && process == _akka.SelfAddress)
         {
             _log.Info("This process joined the cluster as member {0}", process.HostPort());
         }
+    }
+
+    private void OnWorkerFound(ActorIdentity identity)
+    {
+        if (identity.Subject is { } worker && _resolving.Remove(worker.Path.Address))
+        {
+            _cluster.Outbound.AddMember(worker);
+        }
+    }
+
+    private void RemoveWorker(Address process)
+    {
+        _resolving.Remove(process);
+        _cluster.Outbound.RemoveMember(process);
     }
 
     private void OnRemoved(ClusterEvent.MemberRemoved removed)
@@ -125,6 +146,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         }
 
         _downed.Remove(removed.Member.Address);
+        RemoveWorker(removed.Member.Address);
         _cluster.Inbound.CancelCallsFrom(removed.Member.Address);
         Timers.StartSingleTimer(removed.Member.UniqueAddress, new RemovalPropagated(), RemovalPropagationDelay);
     }

@@ -17,10 +17,10 @@ internal sealed class DroppedMessagesActor : HandlerActor
         Receive<DeadLetter>(letter => Resend(letter.Message as Dropped));
         Receive<Dropped>(Resend);
 
-        // Do not resend messages that were dropped because a buffer was full.
+        // A message that was dropped because a buffer was full has a recipient, and is not resent.
         void Resend(Dropped? dropped)
         {
-            if (dropped is not null && dropped.Reason.Contains("handoff", StringComparison.OrdinalIgnoreCase) && getEntityId(dropped.Message) is not null)
+            if (dropped is not null && dropped.Recipient.IsNobody() && getEntityId(dropped.Message) is not null)
             {
                 region.Tell(dropped.Message, dropped.Sender);
             }

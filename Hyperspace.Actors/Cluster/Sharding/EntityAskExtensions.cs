@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
@@ -12,8 +11,7 @@ public static class EntityAskExtensions
 {
     /// <summary>
     /// Sends a command to a local actor or shard region and waits for the reply. In a cluster, the command may be lost when a member is removed. An idempotent
-    /// command is therefore resent after each removal, but other commands are not. If a non-idempotent command goes to an outgoing payment channel, that
-    /// channel cannot move to another process until the reply arrives.
+    /// command is therefore resent after each removal, but other commands are not.
     /// </summary>
     /// <typeparam name="T">The type of a successful reply. A reply of another type is returned as an INTERNAL refusal.</typeparam>
     /// <param name="actor">The actor or region.</param>
@@ -39,10 +37,6 @@ public static class EntityAskExtensions
                 return await AskWithRetryAsync<T>(cluster, actor, command, timeout, cancellationToken).ConfigureAwait(false);
             }
 
-            using var pin =
-                cluster is not null && command is IPayerChannelMessage paying and not MeteringCommands.Raise
-                    ? await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(paying.ChannelKey.ToString(), cancellationToken).ConfigureAwait(false)
-                    : null;
             return Reply<T>.FromMessageOrRefuse(await actor.Ask<object>(command, timeout, cancellationToken).ConfigureAwait(false));
         }
         catch (AskTimeoutException) when (onTimeout is not null)
@@ -55,6 +49,9 @@ public static class EntityAskExtensions
         command
             is ISessionMessage
                 or PayeeChannelCommands.Get
+                or PayeeChannelCommands.Open
+                or PayeeChannelCommands.Accept { Run: not null }
+                or PayeeChannelCommands.Refund
                 or PayerChannelCommands.Get
                 or PayerChannelCommands.GetHistory
                 or PayerChannelCommands.Pay

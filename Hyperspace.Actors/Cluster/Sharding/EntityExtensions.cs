@@ -37,13 +37,14 @@ internal static class EntityExtensions
     /// <summary>
     /// Registers a shard region, as <see cref="WithEntities"/> does, but spreads the entities across all processes in a cluster. An entity must depend only on
     /// its journal and the messages that it receives. All commands and replies must be listed in <see cref="KnownTypes"/>. Each message must belong to at most
-    /// one region.
+    /// one region. If <paramref name="rebalances"/> is false, an entity moves only when its process leaves.
     /// </summary>
     public static AkkaConfigurationBuilder WithShardedEntities<TKey>(
         this AkkaConfigurationBuilder builder,
         string name,
         Func<ActorSystem, IActorRegistry, IDependencyResolver, Func<string, Props>> createProps,
-        Func<object, string?> getEntityId
+        Func<object, string?> getEntityId,
+        bool rebalances = true
     ) =>
         builder.WithActors(
             (system, registry, resolver) =>
@@ -51,7 +52,7 @@ internal static class EntityExtensions
                 var entityProps = createProps(system, registry, resolver);
                 registry.Register<TKey>(
                     PeerCluster.For(system) is { } cluster
-                        ? StartSharded(system, name, entityProps, getEntityId, cluster.GetShardUsage<TKey>())
+                        ? StartSharded(system, name, entityProps, getEntityId, cluster.Placements[typeof(TKey)] = new ShardPlacement(rebalances))
                         : StartLocal(system, name, entityProps, getEntityId)
                 );
             }
@@ -97,13 +98,13 @@ internal static class EntityExtensions
         string name,
         Func<string, Props> entityProps,
         Func<object, string?> getEntityId,
-        ShardUsageTracker usage
+        ShardPlacement placement
     )
     {
         var sharding = ClusterSharding.Get(system);
         var settings = ClusterShardingSettings.Create(system);
         var extractor = HashCodeMessageExtractor.Create(ClusterLimits.ShardCount, getEntityId, message => message);
-        var region = sharding.Start(name, entityProps, settings, extractor, new IdleShardAllocationStrategy(usage), StopEntity.Instance);
+        var region = sharding.Start(name, entityProps, settings, extractor, placement, StopEntity.Instance);
         system.ActorOf(ActorProps.Create(() => new DroppedMessagesActor(region, getEntityId)), $"dropped-{name}");
         return region;
     }

@@ -9,10 +9,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
-/// <summary>
-/// Runs the calls that the peer's other processes make through <see cref="OutboundCalls"/>. A call may be addressed to a sharded entity, but only to determine
-/// which process runs it. The entity does nothing except forward the call to this class. This type is thread-safe.
-/// </summary>
+/// <summary>Runs the calls that the peer's other processes make through <see cref="OutboundCalls"/>. This type is thread-safe.</summary>
 internal sealed class InboundCalls(TimeProvider time)
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
@@ -43,7 +40,7 @@ internal sealed class InboundCalls(TimeProvider time)
         }
     }
 
-    /// <summary>Handles a command that starts, cancels or checks a call. Does not wait for the call to complete.</summary>
+    /// <summary>Handles a command that starts or cancels a call. A process that is stopping declines new calls with an empty response.</summary>
     public void Receive(ICallCommand command, IActorRef caller)
     {
         switch (command)
@@ -53,13 +50,13 @@ internal sealed class InboundCalls(TimeProvider time)
                 _ = Task.Run(() => ServeAsync(begin, caller, inFlight, stop.Token));
                 break;
             case CallCommands.Begin begin:
-                caller.Tell(new CallEvents.Declined(begin.CallId), ActorRefs.NoSender);
+                caller.Tell(new CallEvents.Completed(begin.CallId), ActorRefs.NoSender);
                 break;
             case CallCommands.Cancel cancel when _running.TryGetValue((caller, cancel.CallId), out var cancellation):
                 _ = cancellation.CancelAsync();
                 break;
-            case CallCommands.Check check when !_running.ContainsKey((caller, check.CallId)):
-                caller.Tell(CallEvents.Failed.Lost(check.CallId), ActorRefs.NoSender);
+            case CallCommands.Cancel unknown:
+                caller.Tell(CallEvents.Failed.Lost(unknown.CallId), ActorRefs.NoSender);
                 break;
         }
     }
@@ -91,12 +88,16 @@ internal sealed class InboundCalls(TimeProvider time)
             await foreach (var part in _handlers[begin.Request.GetType()](begin.Request, stop).ConfigureAwait(false))
             {
                 stop.ThrowIfCancellationRequested();
-                if (part is ILargePart { IsLarge: true })
+                if (part is IResponsePart { IsLarge: true })
                 {
                     // A caller that does not acknowledge within this timeout is about to be removed from the cluster.
                     await ((Task)caller.Ask(new CallEvents.PartSent(begin.CallId, part), ClusterLimits.HeartbeatTimeout)).ConfigureAwait(
                         ConfigureAwaitOptions.SuppressThrowing
                     );
+                }
+                else if (part is IResponsePart { IsLast: true })
+                {
+                    last = new CallEvents.Completed(begin.CallId, part);
                 }
                 else
                 {
@@ -118,7 +119,7 @@ internal sealed class InboundCalls(TimeProvider time)
             last = new CallEvents.Failed(begin.CallId, (int)RpcStatus.Internal, "The call failed because of an internal error in the peer.");
         }
 
-        // Send the final event before removing the call, so that a concurrent check cannot report it as lost first.
+        // Send the final event before removing the call, so that a concurrent cancellation cannot report it as lost first.
         caller.Tell(last, ActorRefs.NoSender);
         _running.TryRemove((caller, begin.CallId), out _);
         inFlight.Dispose();

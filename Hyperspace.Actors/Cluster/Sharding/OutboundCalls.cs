@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Akka.Actor;
@@ -10,71 +11,87 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// Makes calls to another process of this peer. The target is either the leader or the process that hosts a given entity. A call may run for a long time and
-/// can be canceled. It fails if the target process stops. A response consists of at most a few messages, called parts. This type is thread-safe.
+/// Makes calls from the leader to a member, or from a member to the leader. A call can be canceled, and fails if the target process stops. A response consists
+/// of a few messages, called parts. This type is thread-safe.
 /// </summary>
-internal sealed class OutboundCalls(TimeProvider time)
+internal sealed class OutboundCalls
 {
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan DeclinedRetryDelay = TimeSpan.FromMilliseconds(50);
-    private readonly ConcurrentDictionary<long, PendingCall> _pending = new();
-    private IActorRef _replies = ActorRefs.Nobody;
+    /// <summary>The name, under <c>/user</c>, of the actor that receives a process's calls and responses.</summary>
+    public const string WorkerName = "worker";
+
+    private readonly ConcurrentDictionary<long, (IActorRef Target, ChannelWriter<ICallEvent> Events)> _pending = new();
+    private ImmutableList<IActorRef> _members = [];
     private long _lastCallId;
     private volatile bool _isStopped;
 
-    /// <summary>Starts the actor that receives the responses.</summary>
-    public void Start(ActorSystem system) => _replies = system.ActorOf(ActorProps.Create(() => new RepliesActor(this)), "outbound-calls");
+    /// <summary>The worker actor of this process.</summary>
+    public IActorRef Self { get; private set; } = ActorRefs.Nobody;
 
-    /// <summary>Makes a call and yields the parts of the response.</summary>
-    /// <param name="target">A shard region or the gateway actor.</param>
-    /// <param name="entityId">The id of the entity in the region, or an empty string for the gateway.</param>
+    /// <summary>The worker actors of the cluster's members. Only the leader tracks them.</summary>
+    public ImmutableList<IActorRef> Members => Volatile.Read(ref _members);
+
+    /// <summary>Starts this process's worker actor.</summary>
+    public void Start(ActorSystem system, InboundCalls inbound) => Self = system.ActorOf(ActorProps.Create(() => new WorkerActor(this, inbound)), WorkerName);
+
+    /// <summary>Adds the worker actor of a member that has joined.</summary>
+    public void AddMember(IActorRef worker) => ImmutableInterlocked.Update(ref _members, members => members.Add(worker));
+
+    /// <summary>Removes a member and fails the calls that it was serving.</summary>
+    public void RemoveMember(Address process)
+    {
+        ImmutableInterlocked.Update(ref _members, members => members.RemoveAll(worker => worker.Path.Address == process));
+        Fail(target => target.Path.Address == process);
+    }
+
+    /// <summary>Makes a call and yields the parts of the response. The response is empty if the target is a member that is leaving or has left.</summary>
+    /// <param name="target">One of <see cref="Members"/>, or the gateway actor.</param>
     /// <param name="request">The request. Its type must be registered with <see cref="InboundCalls.Handle"/> in the target process.</param>
     /// <param name="cancellationToken">Cancels the call in the target process too. The method throws only after the call has stopped there.</param>
     /// <exception cref="RpcException">The call failed in the target process, or that process stopped.</exception>
-    public async IAsyncEnumerable<object> CallAsync(
-        IActorRef target,
-        string entityId,
-        IInternalMessage request,
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
+    public async IAsyncEnumerable<object> CallAsync(IActorRef target, IInternalMessage request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        while (true)
+        var (id, events) = (Interlocked.Increment(ref _lastCallId), Channel.CreateUnbounded<ICallEvent>(new() { SingleReader = true }));
+        ICallEvent? last = null;
+        _pending[id] = (target, events.Writer);
+
+        // Checked after the call is listed, so that a concurrent removal either prevents the call or fails it.
+        if (target.Path.Name == WorkerName && !Members.Contains(target))
         {
-            var (id, call) = (Interlocked.Increment(ref _lastCallId), new PendingCall(target, entityId));
-            ICallEvent? last = null;
-            _pending[id] = call;
-            try
-            {
-                target.Tell(new CallCommands.Begin(entityId, id, request, TraceContext.Current), _replies);
-                call.IsSent = true;
-                while ((last = await NextAsync(id, call, cancellationToken).ConfigureAwait(false)) is CallEvents.PartSent partSent)
-                {
-                    yield return partSent.Part;
-                }
-            }
-            finally
-            {
-                // Wait until the call has stopped remotely, so that concurrency limits keep counting it. Otherwise a caller could pile up work for free by
-                // canceling calls.
-                if (last is null or CallEvents.PartSent)
-                {
-                    target.Tell(new CallCommands.Cancel(entityId, id), _replies);
-                    while (await NextAsync(id, call, CancellationToken.None).ConfigureAwait(false) is CallEvents.PartSent) { }
-                }
-
-                _pending.TryRemove(id, out _);
-            }
-
-            switch (last)
-            {
-                case CallEvents.Failed failed:
-                    throw new RpcException((RpcStatus)failed.Status, failed.Message);
-                case CallEvents.Completed:
-                    yield break;
-            }
-
-            await Task.Delay(DeclinedRetryDelay, time, cancellationToken).ConfigureAwait(false);
+            _pending.TryRemove(id, out _);
+            yield break;
         }
+
+        try
+        {
+            target.Tell(new CallCommands.Begin(id, request, TraceContext.Current), Self);
+            while ((last = await NextAsync(cancellationToken).ConfigureAwait(false)) is CallEvents.PartSent sent)
+            {
+                yield return sent.Part;
+            }
+        }
+        finally
+        {
+            // Concurrency limits must count the call until it has stopped remotely. Otherwise a caller could pile up work by canceling calls.
+            if (last is null or CallEvents.PartSent)
+            {
+                target.Tell(new CallCommands.Cancel(id), Self);
+                while (await NextAsync(CancellationToken.None).ConfigureAwait(false) is CallEvents.PartSent) { }
+            }
+
+            _pending.TryRemove(id, out _);
+        }
+
+        if (last is CallEvents.Failed failed)
+        {
+            throw new RpcException((RpcStatus)failed.Status, failed.Message);
+        }
+
+        if (last is CallEvents.Completed { Part: { } part })
+        {
+            yield return part;
+        }
+
+        ValueTask<ICallEvent> NextAsync(CancellationToken stop) => _isStopped ? new(CallEvents.Failed.Lost(id)) : events.Reader.ReadAsync(stop);
     }
 
     /// <summary>Calls the leader process and returns its single response message, or null if there is none.</summary>
@@ -83,7 +100,7 @@ internal sealed class OutboundCalls(TimeProvider time)
         where TResponse : class
     {
         object? response = null;
-        await foreach (var part in CallAsync(gateway, "", request, cancellationToken).ConfigureAwait(false))
+        await foreach (var part in CallAsync(gateway, request, cancellationToken).ConfigureAwait(false))
         {
             response = part;
         }
@@ -91,84 +108,36 @@ internal sealed class OutboundCalls(TimeProvider time)
         return (TResponse?)response;
     }
 
-    private ValueTask<ICallEvent> NextAsync(long id, PendingCall call, CancellationToken cancellationToken) =>
-        _isStopped ? new(CallEvents.Failed.Lost(id)) : call.Events.Reader.ReadAsync(cancellationToken);
-
-    private void Stop()
+    private void Fail(Func<IActorRef, bool> isLost)
     {
-        _isStopped = true;
-        foreach (var (id, call) in _pending)
+        foreach (var (id, call) in _pending.Where(call => isLost(call.Value.Target)))
         {
-            call.Events.Writer.TryWrite(CallEvents.Failed.Lost(id));
+            call.Events.TryWrite(CallEvents.Failed.Lost(id));
         }
     }
 
-    private sealed class PendingCall(IActorRef target, string entityId)
+    private sealed class WorkerActor : HandlerActor
     {
-        private volatile bool _isSent;
+        private readonly OutboundCalls _outbound;
 
-        public IActorRef Target => target;
-
-        public string EntityId => entityId;
-
-        public Channel<ICallEvent> Events { get; } = Channel.CreateUnbounded<ICallEvent>(new() { SingleReader = true, SingleWriter = true });
-
-        /// <summary>
-        /// Whether the call has been sent to the target process. The call's status is not polled before then, because the target would not recognize the call
-        /// and would report it as lost.
-        /// </summary>
-        public bool IsSent
+        public WorkerActor(OutboundCalls outbound, InboundCalls inbound)
         {
-            get => _isSent;
-            set => _isSent = value;
-        }
-
-        /// <summary>
-        /// Whether the call has been pending for a full polling interval, so that its status should now be polled. Most calls complete sooner and are never
-        /// polled.
-        /// </summary>
-        public bool IsCheckDue { get; set; }
-    }
-
-    /// <summary>
-    /// Routes each response to the call that is waiting for it. Also polls the status of long-running calls, because no notification arrives if the target
-    /// process stops.
-    /// </summary>
-    private sealed class RepliesActor : HandlerActor, IWithTimers
-    {
-        private readonly OutboundCalls _calls;
-
-        public RepliesActor(OutboundCalls calls)
-        {
-            _calls = calls;
+            _outbound = outbound;
+            Receive<ICallCommand>(command => inbound.Receive(command, Sender));
             Receive<ICallEvent>(evt =>
             {
-                calls._pending.GetValueOrDefault(evt.CallId)?.Events.Writer.TryWrite(evt);
-                if (evt is CallEvents.PartSent { Part: ILargePart { IsLarge: true } })
+                outbound._pending.GetValueOrDefault(evt.CallId).Events?.TryWrite(evt);
+                if (evt is CallEvents.PartSent { Part: IResponsePart { IsLarge: true } })
                 {
                     Sender.Tell(new CallEvents.PartReceived());
                 }
             });
-            Receive<CheckCalls>(_ =>
-            {
-                foreach (var (id, call) in calls._pending)
-                {
-                    if (call.IsCheckDue)
-                    {
-                        call.Target.Tell(new CallCommands.Check(call.EntityId, id), Self);
-                    }
-
-                    call.IsCheckDue = call.IsSent;
-                }
-            });
         }
 
-        public ITimerScheduler Timers { get; set; } = null!;
-
-        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(CheckCalls), new CheckCalls(), CheckInterval);
-
-        protected override void PostStop() => _calls.Stop();
-
-        private sealed record CheckCalls;
+        protected override void PostStop()
+        {
+            _outbound._isStopped = true;
+            _outbound.Fail(_ => true);
+        }
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.Cluster;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
@@ -12,7 +13,6 @@ namespace Hyperspace.Actors.Cluster.Sharding;
 /// <param name="time">The time provider.</param>
 internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
 {
-    private readonly ConcurrentDictionary<string, ShardUsageTracker> _regions = new(StringComparer.Ordinal);
     private TaskCompletionSource _removal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Whether this process is the gateway.</summary>
@@ -29,8 +29,20 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>The actor that forwards a cluster member's metrics and dashboard events to the leader. See <see cref="ClusterMetricsReporter"/>.</summary>
     public IActorRef Reporter { get; set; } = ActorRefs.Nobody;
 
+    /// <summary>The placement of each region's shards, by the region's registry key. Only the leader knows the shards' hosts.</summary>
+    public ConcurrentDictionary<Type, ShardPlacement> Placements { get; } = new();
+
+    /// <summary>The tools and MCP servers that members can run.</summary>
+    public ReplicatedMap Tools { get; } = new("tools", TimeSpan.FromMilliseconds(20));
+
+    /// <summary>The circles, and the trusted and blocked peers.</summary>
+    public ReplicatedMap Circles { get; } = new("circles", TimeSpan.FromMilliseconds(20));
+
+    /// <summary>The trust weight and reputation of each known peer.</summary>
+    public ReplicatedMap Reputation { get; } = new("reputation", TimeSpan.FromSeconds(1));
+
     /// <summary>The calls that this process makes to other processes.</summary>
-    public OutboundCalls Outbound { get; } = new(time);
+    public OutboundCalls Outbound { get; } = new();
 
     /// <summary>The calls that this process serves for other processes.</summary>
     public InboundCalls Inbound { get; } = new(time);
@@ -55,8 +67,14 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     /// <summary>Returns the cluster of an actor system, or null if the process is not part of a cluster.</summary>
     public static PeerCluster? For(ActorSystem system) => system.Settings.HasCluster ? system.Settings.Setup.Get<PeerCluster>().Value : null;
 
-    /// <summary>Returns the object that counts the in-flight calls in each shard of a region. Used only in the leader process.</summary>
-    public ShardUsageTracker GetShardUsage<TKey>() => _regions.GetOrAdd(typeof(TKey).Name, _ => new ShardUsageTracker(time));
+    /// <summary>Returns the ID of this process in its cluster, or null if there is no cluster. A process gets a new ID each time it joins.</summary>
+    public static long? GetProcessId(ActorSystem system) => system.Settings.HasCluster ? Akka.Cluster.Cluster.Get(system).SelfUniqueAddress.Uid : null;
+
+    /// <summary>Returns whether a process belongs to the cluster and is not leaving it.</summary>
+    public static bool IsAlive(ActorSystem system, long processId) =>
+        Akka
+            .Cluster.Cluster.Get(system)
+            .State.Members.Any(member => member.UniqueAddress.Uid == processId && member.Status is MemberStatus.Joining or MemberStatus.Up);
 
     /// <summary>Completes the <see cref="NextRemoval"/> task and creates a new one for the next removal.</summary>
     public void NotifyMemberRemoved() => Interlocked.Exchange(ref _removal, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();

@@ -29,12 +29,10 @@ internal static class ClusterCertificate
     }
 
     /// <summary>Creates the server-side options for mutual TLS, in which both sides must present the cluster certificate.</summary>
-    /// <param name="certificate">The peer's cluster certificate.</param>
-    /// <param name="protocols">The ALPN protocols to accept. Older versions negotiate no protocol and are also accepted.</param>
-    public static SslServerAuthenticationOptions CreateServerOptions(X509Certificate2 certificate, params IEnumerable<SslApplicationProtocol> protocols) =>
+    public static SslServerAuthenticationOptions CreateServerOptions(X509Certificate2 certificate) =>
         new()
         {
-            ApplicationProtocols = [.. protocols],
+            ApplicationProtocols = [ClusterConnection.ApiProtocol],
             ServerCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
             ClientCertificateRequired = true,
             RemoteCertificateValidationCallback = (_, presented, _, _) => IsSame(presented, certificate),

@@ -8,6 +8,9 @@ namespace Hyperspace.Actors.Cluster.Transport;
 /// <summary>Opens connections between the processes of a peer. Both sides authenticate with the peer's <see cref="ClusterCertificate"/>.</summary>
 internal static class ClusterConnection
 {
+    /// <summary>The ALPN protocol id for forwarded API connections.</summary>
+    public static readonly SslApplicationProtocol ApiProtocol = new("hyperspace-api/1");
+
     private const int KeepAliveIdleSeconds = 10;
     private const int KeepAliveIntervalSeconds = 5;
     private const int KeepAliveRetryCount = 3;
@@ -15,7 +18,7 @@ internal static class ClusterConnection
     /// <summary>Opens a TLS connection to another process of this peer.</summary>
     /// <param name="address">The address of the process, as HOST:PORT.</param>
     /// <param name="certificate">The peer's cluster certificate.</param>
-    /// <param name="protocol">The ALPN protocol to request, or null for tool calls. Older versions do not negotiate a protocol.</param>
+    /// <param name="protocol">The ALPN protocol to request, or null for Akka.Remote.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
     /// <exception cref="SocketException">No process is listening at the address.</exception>
     /// <exception cref="IOException">The connection was lost.</exception>

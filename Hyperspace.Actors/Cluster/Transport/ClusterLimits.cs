@@ -7,7 +7,7 @@ internal static class ClusterLimits
     public const int ShardCount = 30;
 
     /// <summary>
-    /// The maximum number of unauthenticated connections on each cluster port. Each connection has five seconds to authenticate. Connections beyond the limit
+    /// The maximum number of unauthenticated connections on the cluster port. Each connection has five seconds to authenticate. Connections beyond the limit
     /// wait.
     /// </summary>
     public const int MaxPendingHandshakes = 16;
@@ -23,12 +23,9 @@ internal static class ClusterLimits
     /// </summary>
     public static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// The maximum time to wait for a shard's in-flight calls to complete before the shard is moved. New calls are blocked during the wait. If the time runs
-    /// out, the shard is not moved.
-    /// </summary>
-    public static readonly TimeSpan ShardDrainTimeout = TimeSpan.FromMilliseconds(500);
+    /// <summary>The number of members from which the leader passes on all work that a member can do.</summary>
+    public const int MembersForDedicatedLeader = 2;
 
-    /// <summary>The maximum time that a cluster member waits for its copy of the tool registry to catch up with the leader's registry.</summary>
-    public static readonly TimeSpan ReadCopyTimeout = TimeSpan.FromSeconds(5);
+    /// <summary>The minimum number of recent tool calls whose process the leader remembers, so that a retry reaches the same process.</summary>
+    public const int RememberedCalls = 16384;
 }

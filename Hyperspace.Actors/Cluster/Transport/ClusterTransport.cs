@@ -13,8 +13,11 @@ using Hyperspace.Actors.Configuration;
 namespace Hyperspace.Actors.Cluster.Transport;
 
 /// <summary>The endpoint and certificate of a <see cref="ClusterTransport"/>.</summary>
-internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certificate2 certificate) : Setup
+internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certificate2 certificate, Func<SslStream, CancellationToken, Task> serveApi) : Setup
 {
+    /// <summary>Serves a connection that requested <see cref="ClusterConnection.ApiProtocol"/>.</summary>
+    public Func<SslStream, CancellationToken, Task> ServeApi => serveApi;
+
     public ClusterEndpoint Endpoint => endpoint;
 
     public X509Certificate2 Certificate => certificate;
@@ -80,6 +83,12 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 
     private async Task ServeAsync(SslStream tls, IPEndPoint from, CancellationToken closing)
     {
+        if (tls.NegotiatedApplicationProtocol == ClusterConnection.ApiProtocol)
+        {
+            await _setup.ServeApi(tls, closing).ConfigureAwait(false);
+            return;
+        }
+
         var akka = await _akka.Task.WaitAsync(closing).ConfigureAwait(false);
         var association = new ClusterAssociation(_self!, new Address(SchemeIdentifier, System.Name, from.Address.ToString(), from.Port), tls);
         akka.Notify(new InboundAssociation(association));

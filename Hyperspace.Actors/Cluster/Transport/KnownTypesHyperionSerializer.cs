@@ -25,7 +25,7 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
     private static readonly Lazy<Serializer> Shared = new(() =>
         new(
             SerializerOptions
-                .Default.WithVersionTolerance(true)
+                .Default.WithVersionTolerance(false)
                 .WithPreserveObjectReferences(false)
                 .WithDisallowUnsafeType(true)
                 .WithTypeFilter(KnownTypes.Filter)
@@ -51,7 +51,13 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
 
     public override bool IncludeManifest => false;
 
-    public override byte[] ToBinary(object obj)
+    public override byte[] ToBinary(object obj) => Serialize(obj);
+
+    public override object FromBinary(byte[] bytes, Type type) => Deserialize(bytes);
+
+    /// <summary>Serializes a value of a known type.</summary>
+    /// <exception cref="SerializationException">The type is not known.</exception>
+    public static byte[] Serialize(object obj)
     {
         if (!KnownTypes.All.Contains(obj.GetType()))
             throw new SerializationException(
@@ -62,7 +68,9 @@ internal sealed class KnownTypesHyperionSerializer(ExtendedActorSystem system) :
         return stream.ToArray();
     }
 
-    public override object FromBinary(byte[] bytes, Type type)
+    /// <summary>Deserializes a value of a known type.</summary>
+    /// <exception cref="SerializationException">The bytes are malformed or contain an unknown type.</exception>
+    public static object Deserialize(byte[] bytes)
     {
         using var stream = new MemoryStream(bytes, writable: false);
         object? message;

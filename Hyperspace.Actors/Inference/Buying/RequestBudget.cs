@@ -23,7 +23,6 @@ internal sealed class RequestBudget(ToolComponents tools, IKeyBudgets keys, Infe
 
     private readonly SessionId? _session = options.SessionId is { } id ? new SessionId(id) : null;
     private readonly DateTimeOffset _startedAt = tools.Services.Peer.Time.GetUtcNow();
-    private IDisposable? _channelPin;
 
     /// <summary>The ID of the attempt, of its reservations and of its payment.</summary>
     public string RequestId { get; } = ToolCall.NewRequestId();
@@ -48,9 +47,6 @@ internal sealed class RequestBudget(ToolComponents tools, IKeyBudgets keys, Infe
         if (Services.Cluster is { } cluster)
         {
             cluster.RunningCalls[RequestId] = true;
-            _channelPin = channel is null
-                ? null
-                : await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(channel.ToString()!, default).ConfigureAwait(false);
         }
 
         var refusal = await ApproveAsync(first).ConfigureAwait(false);
@@ -120,7 +116,6 @@ internal sealed class RequestBudget(ToolComponents tools, IKeyBudgets keys, Infe
     private void Release(Amount cost)
     {
         Services.Cluster?.RunningCalls.TryRemove(RequestId, out _);
-        _channelPin?.Dispose();
         if (options.KeyId is { } key)
         {
             keys.Commit(key, RequestId, cost);

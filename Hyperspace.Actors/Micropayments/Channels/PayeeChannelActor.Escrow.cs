@@ -40,9 +40,9 @@ internal sealed partial class PayeeChannelActor
         Resume(new StalePayment(payment), _staleRead = _staleRead is { IsCompleted: false } ? _staleRead : StartRead(State.Terms));
 
     private void Resume(object command, Task<EscrowReading> reading) =>
-        reading.PipeTo(
-            Self,
-            Sender,
+        Suspend(
+            (command as StalePayment)?.Command ?? command,
+            reading,
             success: result => new EscrowRead(command, result),
             failure: e => new EscrowRead(command, new EscrowReading(0, 0, null, new Refusal(ErrorCodes.PeerUnreachable, e.Message)))
         );
@@ -108,7 +108,7 @@ internal sealed partial class PayeeChannelActor
                 EndCloseAttempt();
                 break;
             case StalePayment stale:
-                Self.Tell(stale.Command, Sender);
+                ReceiveCommand(stale.Command);
                 break;
             case PayeeChannelCommands.TopUp topUp:
                 PersistAndReply(State.Decide(topUp));

@@ -133,7 +133,7 @@ internal sealed partial class PayeeChannelActor
             new Admitted(command, escrow)
         );
         var admitting = !credit.IsZero && _payee.Quotas.IsStranger(payer.Value) ? AdmitStrangerAsync(admit, admitted) : AdmitAsync(admit, admitted);
-        admitting.PipeTo(Self, Sender, success: reply => reply.ToMessage());
+        Suspend(command, admitting, reply => reply.ToMessage());
     }
 
     private async Task<Reply<Admitted>> AdmitAsync(object admit, Admitted admitted)

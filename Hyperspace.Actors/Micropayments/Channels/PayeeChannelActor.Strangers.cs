@@ -74,14 +74,14 @@ internal sealed partial class PayeeChannelActor
     private void AddToBalance(PayeeChannelCommands.AddToBalance add) => Charge(add, State.Decide(add), add.FirstChargeMicro);
 
     private void RetryAfterRefill(object command, DailyQuota quota, ulong units) =>
-        quota.RefillAsync(units).PipeTo(Self, Sender, success: refusal => refusal is null ? command : new CreditRefused(refusal));
+        Suspend(command, quota.RefillAsync(units), refusal => refusal is null ? command : new CreditRefused(refusal));
 
     private void Resolve(PayeeChannelCommands.Resolve resolve)
     {
         var (decision, journal, bytes) = (State.Decide(resolve), _payee.Quotas.StrangerJournal, EstimateBytes(1, resolve.RequestId));
         if (decision.Event is PayeeChannelEvents.Voided && UsesStrangerCredit && !journal.TryTake(bytes))
         {
-            journal.RefillAsync(bytes).PipeTo(Self, Sender, success: refusal => refusal is null ? resolve : new VoidInMemory(resolve));
+            Suspend(resolve, journal.RefillAsync(bytes), refusal => refusal is null ? resolve : new VoidInMemory(resolve));
         }
         else
         {

@@ -43,6 +43,10 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     private static readonly TimeSpan UnknownChannelTimeout = TimeSpan.FromSeconds(10);
     private readonly IReadOnlyActorRegistry _registry;
     private readonly PayeeContext _payee;
+
+    // The commands that are waiting for a quota, the channel list or the chain.
+    private readonly Dictionary<long, (object Command, IActorRef Sender)> _suspended = [];
+    private long _lastSuspension;
     private BalanceWaiters? _waiters;
     private ulong _reportedLostMicro;
 
@@ -57,7 +61,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     {
         (_payee, _registry) = (payee, registry);
         Command<PayeeChannelCommands.Accept>(Accept);
-        Command<ICallCommand>(command => Cluster!.Inbound.Receive(command, Sender));
+        Command<Resumed>(OnResumed);
         Command<PayeeChannelCommands.AddToBalance>(AddToBalance);
         Command<PayeeChannelCommands.Spend>(spend => Charge(spend, State.Decide(spend)));
         Command<MeteringCommands.Meter>(meter => Charge(meter, State.Decide(meter)));
@@ -93,7 +97,11 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     // Any peer can query a nonexistent channel, so such an entity is passivated quickly.
     protected override void OnRecovered()
     {
-        UpdateTransientState(state => state with { IsRecovered = true });
+        var system = Context.System;
+        var host = PeerCluster.GetProcessId(system) is { } process
+            ? new ChannelHost(process, run => _payee.Time.GetUtcNow() < run.Deadline && PeerCluster.IsAlive(system, run.Process))
+            : null;
+        UpdateTransientState(state => state with { IsRecovered = true, Host = host });
         Context.SetReceiveTimeout(State.Terms is null ? UnknownChannelTimeout : IdleTimeout);
         _reportedLostMicro = State.Escrow.LostMicro;
         ReleaseCredit();
@@ -113,6 +121,27 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         }
 
         _waiters?.ForwardTo(channels);
+        foreach (var (id, (command, sender)) in _suspended.Where(entry => entry.Value.Command is IPayeeChannelMessage).ToList())
+        {
+            _suspended.Remove(id);
+            channels.Tell(command, sender);
+        }
+    }
+
+    /// <summary>Handles the message that a task produces. If the channel moves first, the command starts over in the new process.</summary>
+    private void Suspend<T>(object command, Task<T> task, Func<T, object> success, Func<Exception, object>? failure = null)
+    {
+        var id = ++_lastSuspension;
+        _suspended[id] = (command, Sender);
+        task.PipeTo(Self, Sender, result => new Resumed(id, success(result)), e => new Resumed(id, failure?.Invoke(e) ?? new Status.Failure(e)));
+    }
+
+    private void OnResumed(Resumed resumed)
+    {
+        if (_suspended.Remove(resumed.Id) && !ReceiveCommand(resumed.Message))
+        {
+            Unhandled(resumed.Message);
+        }
     }
 
     protected override void OnEventPersisted(object evt)
@@ -171,14 +200,6 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     private void Accept(PayeeChannelCommands.Accept accept)
     {
-        // The channel moved to this process after the call arrived. Accepting would record the call as running here, where a repeated call would execute a
-        // second time.
-        if (accept.IsForToolRun && Sender.Path.Address.HasGlobalScope)
-        {
-            Sender.Tell(new Refusal(ErrorCodes.PeerUnreachable, "The channel was just moved to another process of this peer. Retry the call."));
-            return;
-        }
-
         var decision = State.Decide(accept);
         ChannelFaults.Hit(ChannelFaults.PayeeAccepting);
         Charge(accept, decision);
@@ -243,8 +264,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         }
         else
         {
-            AdmitAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value), new Admitted(refund, null))
-                .PipeTo(Self, Sender, success: reply => reply.ToMessage());
+            Suspend(refund, AdmitAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value), new Admitted(refund, null)), reply => reply.ToMessage());
         }
     }
 
@@ -268,4 +288,6 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
             (_waiters ??= new BalanceWaiters(Timers)).Add(wait, Sender);
         }
     }
+
+    private sealed record Resumed(long Id, object Message);
 }

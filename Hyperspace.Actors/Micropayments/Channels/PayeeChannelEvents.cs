@@ -33,6 +33,9 @@ internal static class PayeeChannelEvents
         /// <summary>Whether the voucher paid for a single tool call.</summary>
         public bool ForRun { get; init; }
 
+        /// <inheritdoc cref="PayeeChannelCommands.Accept.Run"/>
+        public CallLease? Run { get; init; }
+
         /// <summary>The tool that was paid for, or null if the payment was not for a tool or the tool is unknown.</summary>
         public string? Tool { get; init; }
     }
@@ -131,13 +134,16 @@ internal static class PayeeChannelEvents
 /// <param name="PriceMicro">The price of the request, in micro-units.</param>
 /// <param name="CumulativeMicro">The cumulative amount that was accepted with the request, in micro-units.</param>
 /// <param name="IsDelivered">Whether the request was served.</param>
-/// <param name="IsPaidSinceRecovery">Whether the request was paid after the actor last recovered, which means that its handler is still running.</param>
+/// <param name="IsPaidSinceRecovery">Whether the request was paid after the actor last recovered.</param>
 internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, bool IsDelivered, bool IsPaidSinceRecovery = false)
 {
     public static PayeeRequest Voided { get; } = new(0, 0, false);
 
     /// <summary>Whether the payment was for a single tool call.</summary>
     public bool ForRun { get; init; }
+
+    /// <inheritdoc cref="PayeeChannelCommands.Accept.Run"/>
+    public CallLease? Run { get; init; }
 
     /// <summary>Whether the called tool was an agent that serves a task type.</summary>
     public bool IsAgentWork { get; init; }

@@ -35,12 +35,14 @@ internal static class PayeeChannelJournal
                         Signature = e.Signature,
                         Memo = e.Memo ?? "",
                         ForRun = e.ForRun,
+                        Run = ToMessage(e.Run),
                         Tool = e.Tool ?? "",
                     },
                 m =>
                     new(m.RequestId, m.PriceMicro, m.CumulativeMicro, m.Signature, ChannelJournal.NullIfEmpty(m.Memo))
                     {
                         ForRun = m.ForRun,
+                        Run = ToRecord(m.Run),
                         Tool = ChannelJournal.NullIfEmpty(m.Tool),
                     }
             )
@@ -228,12 +230,26 @@ internal static class PayeeChannelJournal
                     Refunded = r.Value.Refund is not null,
                     Refund = r.Value.Refund ?? ByteString.Empty,
                     ForRun = r.Value.ForRun,
+                    Run = ToMessage(r.Value.Run),
                     AgentWork = r.Value.IsAgentWork,
                     Metering = r.Value.IsMetering,
                 }),
             },
         };
     }
+
+    private static Journal.CallLease? ToMessage(CallLease? run) =>
+        run is null
+            ? null
+            : new()
+            {
+                Process = run.Process,
+                DeadlineTicks = run.Deadline.UtcTicks,
+                ChannelHost = run.ChannelHost,
+            };
+
+    private static CallLease? ToRecord(Journal.CallLease? m) =>
+        m is null ? null : new(m.Process, new DateTimeOffset(m.DeadlineTicks, TimeSpan.Zero), m.ChannelHost);
 
     private static PayeeChannelSnapshot ToRecord(Journal.PayeeSnapshot m) => ToRecord(m, m.Terms.IsEmpty ? null : ChannelTerms.Parser.ParseFrom(m.Terms));
 
@@ -267,6 +283,7 @@ internal static class PayeeChannelJournal
                         {
                             Refund = r.Refunded ? r.Refund : null,
                             ForRun = r.ForRun,
+                            Run = ToRecord(r.Run),
                             IsAgentWork = r.AgentWork,
                             IsMetering = r.Metering,
                         }

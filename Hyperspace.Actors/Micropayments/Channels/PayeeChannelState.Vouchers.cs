@@ -24,13 +24,18 @@ internal sealed partial record PayeeChannelState
         var cumulative = accept.Voucher.CumulativeMicro;
         if (Requests.TryGet(accept.RequestId, out var before))
         {
+            // A command is resent with the same lease if its reply may have been lost. Its sender has not started the tool yet.
+            var isSameProcess = before.Run?.Process == accept.Run?.Process;
+            var isResent = accept.Run is { } run && run.Deadline == before.Run?.Deadline;
+
             // A payment at one price cannot be reused for a more expensive call.
             return !before.IsVoided && before.CumulativeMicro == cumulative && accept.Price.MicroUnits <= before.PriceMicro
                 ? new PayeeDecision(
                     null,
                     CreateAcceptedReply(accept.RequestId, repeated: true, before.IsDelivered) with
                     {
-                        WasPaidBeforeRecovery = !before.IsPaidSinceRecovery,
+                        WasPaidBeforeRecovery = !(isSameProcess && (before.IsPaidSinceRecovery || isResent)),
+                        IsRunningElsewhere = !isSameProcess && IsRunning(before),
                     }
                 )
                 : RefuseVoucher(
@@ -88,6 +93,7 @@ internal sealed partial record PayeeChannelState
         )
         {
             ForRun = accept.IsForToolRun,
+            Run = accept.Run is null || Host is null ? null : accept.Run with { ChannelHost = Host.Process },
             Tool = accept.Tool,
         };
         return new PayeeDecision(taken, Apply(taken).CreateAcceptedReply(accept.RequestId, repeated: false, wasDelivered: false));

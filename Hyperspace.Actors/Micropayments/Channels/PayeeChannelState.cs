@@ -89,6 +89,9 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
     /// <summary>Whether journal recovery has completed. This value is not persisted.</summary>
     public bool IsRecovered { get; init; }
 
+    /// <summary>The cluster as this channel's process sees it, or null if there is no cluster. This value is not persisted.</summary>
+    public ChannelHost? Host { get; init; }
+
     private Currency Currency => Terms is null ? Currency.Usdc : Currency.Parse(Terms.Currency);
 
     public PayeeDecision Decide(PayeeChannelCommands.Get get) => Terms is null ? NotFound() : new PayeeDecision(null, ToView(get.RequestId));
@@ -129,6 +132,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
                             new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered)
                             {
                                 ForRun = e.ForRun,
+                                Run = e.Run,
                                 IsAgentWork = e.Tool?.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) == true,
                             }
                         ),
@@ -154,7 +158,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
                 ? this with
                 {
                     ServedMicro = ServedMicro + request.PriceMicro,
-                    Requests = Requests.With(e.RequestId, request with { IsDelivered = true }),
+                    Requests = Requests.With(e.RequestId, request with { IsDelivered = true, Run = null }),
                 }
                 : this,
             PayeeChannelEvents.Refunded e => this with
@@ -204,12 +208,22 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
             _ => throw new ArgumentException($"Unexpected event {evt.GetType().Name} for a payee channel.", nameof(evt)),
         };
 
-    /// <summary>Whether any calls paid over this channel are still running. Running calls are tracked only while the actor is in memory.</summary>
-    public bool HasRunningCalls => Requests.OldestFirst.Any(r => r.Value is { ForRun: true, IsPaidSinceRecovery: true, IsDelivered: false });
+    /// <summary>Whether any calls paid over this channel are still running.</summary>
+    public bool HasRunningCalls => Requests.OldestFirst.Any(r => IsRunning(r.Value));
+
+    // A channel that restarted without moving had a failed write, so a call that it finds in its journal may never have started.
+    private bool IsRunning(PayeeRequest? request) =>
+        request switch
+        {
+            not { ForRun: true, IsDelivered: false } => false,
+            { Run: { } run } when Host is not null => (request.IsPaidSinceRecovery || run.ChannelHost != Host.Process) && Host.IsValid(run),
+            _ => request.IsPaidSinceRecovery,
+        };
 
     public PayeeChannelView ToView(string? requestId = null)
     {
         var paid = requestId is not null && Requests.TryGet(requestId, out var request) && !request.IsVoided ? request : null;
+        var isRunning = IsRunning(paid);
         return new PayeeChannelView(
             ChannelId,
             PayerPeerId,
@@ -232,8 +246,8 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
             TransactionHash = Escrow.TransactionHash,
             CallRefunds = ToAmount(CallRefundsMicro),
             RequestRefund = paid?.Refund?.ToByteArray(),
-            RequestRunning = paid is { ForRun: true, IsPaidSinceRecovery: true, IsDelivered: false },
-            RequestLost = paid is { ForRun: true, IsPaidSinceRecovery: false, IsDelivered: false },
+            RequestRunning = isRunning,
+            RequestLost = paid is { ForRun: true, IsDelivered: false } && !isRunning,
         };
     }
 
@@ -250,3 +264,8 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
 
     private Amount ToAmount(ulong micro) => new(micro, Currency);
 }
+
+/// <summary>The cluster process that hosts a channel.</summary>
+/// <param name="Process">The process's ID.</param>
+/// <param name="IsValid">Returns whether a lease's process is alive and its deadline has not passed.</param>
+internal sealed record ChannelHost(long Process, Func<CallLease, bool> IsValid);

@@ -98,24 +98,4 @@ internal static class ToolLimits
 
     /// <summary>The maximum length of a progress report's message, in characters.</summary>
     public const int MaxProgressMessageLength = 200;
-
-    /// <summary>The maximum number of this peer's follower processes that can run tools for the leader process.</summary>
-    public const int StandbyProcesses = 32;
-
-    /// <summary>The maximum number of concurrent tool calls on one follower process. Additional calls run in the leader process.</summary>
-    public const int StandbyCalls = 64;
-
-    /// <summary>
-    /// The maximum size of a message between the leader process and a follower process, in bytes. A message contains either a tool call or a tool result. A
-    /// call also includes the environment variables of the tool's MCP server. If a call exceeds this size, it runs in the leader process instead.
-    /// </summary>
-    public const int StandbyFrameBytes = 8 * 1024 * 1024;
-
-    /// <summary>
-    /// How long the connection between a leader process and a follower process can be silent before it is closed. Each side sends a heartbeat every 2 seconds.
-    /// </summary>
-    public static readonly TimeSpan StandbySilence = TimeSpan.FromSeconds(10);
-
-    /// <summary>How long an unused MCP server keeps running in a follower process.</summary>
-    public static readonly TimeSpan StandbyServerIdle = TimeSpan.FromMinutes(10);
 }

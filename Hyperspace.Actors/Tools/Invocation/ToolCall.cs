@@ -28,7 +28,6 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
     private readonly TaskCompletionSource _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // In a cluster, pins the paying channel to its current process.
-    private IDisposable? _channelPin;
     private string? _reservationId;
 
     /// <summary>Receives the tool's progress reports, or null if the caller wants none.</summary>
@@ -110,7 +109,6 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         finally
         {
             services.Cluster?.RunningCalls.TryRemove(_reservationId ?? "", out _);
-            _channelPin?.Dispose();
             activity?.Dispose();
         }
 
@@ -146,9 +144,6 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         {
             cluster.RunningCalls.TryRemove(_reservationId ?? "", out _);
             cluster.RunningCalls[_reservationId = RequestId] = true;
-            _channelPin ??= channelKey is null
-                ? null
-                : await cluster.GetShardUsage<ActorKeys.PayerChannels>().PinAsync(channelKey, default).ConfigureAwait(false);
         }
 
         var reply = await services

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Akka.Actor;
 using Google.Protobuf;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -44,9 +45,7 @@ internal sealed partial class ToolInvokeHandler
         var get = new PayeeChannelCommands.Get(ChannelIds.ToId(request.Voucher.ChannelId.Span), request.RequestId);
         try
         {
-            return Reply<PayeeChannelView>.FromMessageOrRefuse(
-                await registry.Get<ActorKeys.PayeeChannels>().Ask<object>(get, ChannelLimits.AskTimeout).ConfigureAwait(false)
-            );
+            return await registry.Get<ActorKeys.PayeeChannels>().AskEntityAsync<PayeeChannelView>(get, ChannelLimits.AskTimeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException e)
         {
@@ -59,11 +58,12 @@ internal sealed partial class ToolInvokeHandler
     /// then returns a failed outcome that includes the refund. The same outcome is returned if the call was already refunded. Returns null if the call was
     /// served or no refund is issued.
     /// </summary>
-    private async Task<ToolOutcome?> RefundLostCallAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt)
+    private async Task<ToolOutcome?> RefundLostCallAsync(PeerId caller, ToolInvocation request, SignedEnvelope receipt, VoucherAccepted? accepted)
     {
+        // After an accepted retry, a lease that is still valid can only belong to this process, which is not running the call.
         if (
             await AskChannelAsync(request).ConfigureAwait(false) is not { Value: { RequestCost: var paid } view }
-            || view is { RequestLost: false, RequestRefund: null }
+            || (view is { RequestLost: false, RequestRefund: null } && !(view.RequestRunning && accepted is not null))
         )
         {
             return null;
@@ -143,7 +143,8 @@ internal sealed partial class ToolInvokeHandler
         };
         try
         {
-            switch (await registry.Get<ActorKeys.PayeeChannels>().Ask<object>(refund, ChannelLimits.AskTimeout).ConfigureAwait(false))
+            var reply = await registry.Get<ActorKeys.PayeeChannels>().AskEntityAsync<CallRefunded>(refund, ChannelLimits.AskTimeout).ConfigureAwait(false);
+            switch (reply.ToMessage())
             {
                 case CallRefunded refunded:
                     failed.Refund = ByteString.CopyFrom(refunded.Record);

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -28,29 +29,38 @@ internal sealed partial class ToolInvokeHandler(
     ToolResultCache results,
     InFlightToolRuns paidRuns,
     InFlightToolRuns freeRuns,
-    UnsentResponseLimiter responseBudget
+    UnsentResponseLimiter responseBudget,
+    TimeProvider time,
+    long? processId
 )
 {
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(10);
 
+    // Allows for the time to report an outcome, and for differences between the processes' clocks.
+    private static readonly TimeSpan LeaseMargin = TimeSpan.FromMinutes(5);
+
     /// <summary>The paid tool calls that are currently running, including calls paid for over HTTP.</summary>
     public InFlightToolRuns PaidRuns => paidRuns;
 
-    /// <summary>Creates the handler for this process.</summary>
+    /// <summary>Returns whether this process is running a call or has cached its result.</summary>
+    public bool HasCall(CallKey key) => paidRuns.IsRunning(key) || freeRuns.IsRunning(key) || results.Find(key, fingerprint: "").IsConflict;
+
+    /// <summary>Creates the handler for this process. <paramref name="processId"/> is the process's ID in its cluster, if it has one.</summary>
     public static ToolInvokeHandler Create(
         InboundToolCalls calls,
         IReadOnlyActorRegistry registry,
         ToolResultCache results,
         UnsentResponseLimiter responseBudget,
         TimeProvider time,
-        ILoggingAdapter log
+        ILoggingAdapter log,
+        long? processId = null
     )
     {
         var (paid, free) = (
             new InFlightToolRuns(results, time, LogUnhandledException),
             new InFlightToolRuns(results, time, LogUnhandledException, ToolLimits.MaxFreeRuns, arePaid: false)
         );
-        return new ToolInvokeHandler(calls, registry, results, paid, free, responseBudget);
+        return new ToolInvokeHandler(calls, registry, results, paid, free, responseBudget, time, processId);
 
         void LogUnhandledException(Exception exception) => log.Error(exception, "Unhandled exception in a tool while serving an external call");
     }
@@ -138,7 +148,8 @@ internal sealed partial class ToolInvokeHandler(
         if (!price.IsZero)
         {
             // A stored outcome was already paid for, regardless of the current price.
-            var reply = await AcceptVoucherAsync(call, request, result is null ? price : Contracts.Money.Amount.Zero(price.Currency)).ConfigureAwait(false);
+            var reply = await AcceptVoucherAsync(call, request, tool, result is null ? price : Contracts.Money.Amount.Zero(price.Currency))
+                .ConfigureAwait(false);
             if (reply.Value is not VoucherAccepted accepted)
             {
                 yield return reply.Value is VoucherRefused refused ? Refused(refused) : Refused(reply.Refusal!);
@@ -182,7 +193,7 @@ internal sealed partial class ToolInvokeHandler(
                 receipt ??= calls.SealReceipt(call.Caller, request.RequestId, tool.Definition, earlierPayment!.Value);
 
                 // The run may have finished since the last lookup.
-                result = results.Find(key, fingerprint).Outcome ?? await RefundLostCallAsync(call.Caller, request, receipt!).ConfigureAwait(false);
+                result = results.Find(key, fingerprint).Outcome ?? await RefundLostCallAsync(call.Caller, request, receipt!, paid).ConfigureAwait(false);
                 if (result is null)
                 {
                     yield return Refused(
@@ -302,7 +313,7 @@ internal sealed partial class ToolInvokeHandler(
         );
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be awaited.
-    private async Task<Reply<IVoucherReply>> AcceptVoucherAsync(RpcCall call, ToolInvocation request, Contracts.Money.Amount price)
+    private async Task<Reply<IVoucherReply>> AcceptVoucherAsync(RpcCall call, ToolInvocation request, RegisteredTool tool, Contracts.Money.Amount price)
     {
         if (!registry.TryGet<ActorKeys.PayeeChannels>(out var channels))
         {
@@ -319,16 +330,20 @@ internal sealed partial class ToolInvokeHandler(
             if (ChannelRpc.ToFirstOpen(request.Opening, request.Voucher.ChannelId, new(call.Caller.ToString())) is { } open)
             {
                 // If the opening is rejected, the voucher fails with CHANNEL_NOT_FOUND, and the payer learns the reason from channel.terms.
-                await channels.Ask<object>(open, AcceptTimeout).ConfigureAwait(false);
+                await channels.AskEntityAsync<object>(open, AcceptTimeout).ConfigureAwait(false);
             }
 
             var channelId = ChannelIds.ToId(request.Voucher.ChannelId.Span);
             var accept = new PayeeChannelCommands.Accept(channelId, new(call.Caller.ToString()), request.RequestId, request.Voucher, price)
             {
                 IsForToolRun = true,
+                Run = processId is { } process ? new CallLease(process, time.GetUtcNow() + calls.GetMaxRunDuration(tool) + LeaseMargin) : null,
                 Tool = request.Tool,
             };
-            return Reply<IVoucherReply>.FromMessage(await channels.Ask<object>(accept, AcceptTimeout).ConfigureAwait(false));
+            var reply = await channels.AskEntityAsync<IVoucherReply>(accept, AcceptTimeout).ConfigureAwait(false);
+            return reply.Value is VoucherAccepted { IsRunningElsewhere: true }
+                ? throw new RpcException(RpcStatus.Unavailable, "Another process of the provider is still running this call. Retry with the same request id.")
+                : reply;
         }
         catch (AskTimeoutException e)
         {

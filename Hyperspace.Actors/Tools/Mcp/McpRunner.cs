@@ -4,15 +4,13 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
-using Hyperspace.Actors.Tools.Mcp.Standby;
-using Hyperspace.Actors.Tools.Mcp.Standby.Wire;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Libp2p;
 using ModelContextProtocol;
 
 namespace Hyperspace.Actors.Tools.Mcp;
@@ -36,13 +34,11 @@ internal sealed record McpToolConfiguration(string Server, string Tool, string P
     public override string ToString() => JsonSerializer.Serialize(this, JsonSerializerOptions.Web);
 }
 
-/// <summary>
-/// The runner for provider type "mcp". Calls a tool of a registered MCP server, either in this process or in one of this peer's follower processes.
-/// </summary>
+/// <summary>The runner for provider type "mcp". Calls a tool of a registered MCP server.</summary>
 /// <param name="servers">The MCP servers that run in this process.</param>
-/// <param name="processes">Selects the process that runs each call.</param>
 /// <param name="directory">Classifies callers as the owner, trusted peers and strangers.</param>
-internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processes, IPeerDirectory? directory = null) : IToolRunner
+/// <param name="status">Counts the calls that are running in this process.</param>
+internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory = null, ProcessStatus? status = null) : IToolRunner
 {
     public const string TypeName = "mcp";
 
@@ -96,31 +92,25 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
             ? progress => report(progress with { Message = progress.Message is { } text ? server.Redact(text) : null })
             : (Action<ToolProgress>?)null;
         var request = new Request(definition, config, parameters, GetBuyer(call?.Key.Caller), onProgress);
-        return (await RouteAsync(server, request, cancellationToken).ConfigureAwait(false)).Mask(server.CreateMask());
+        status?.AddInFlightCalls(1);
+        try
+        {
+            return (await RouteAsync(server, request, cancellationToken).ConfigureAwait(false)).Mask(server.CreateMask());
+        }
+        finally
+        {
+            status?.AddInFlightCalls(-1);
+        }
     }
 
     // Without a directory, every caller is a stranger.
     private McpBuyer? GetBuyer(string? caller) =>
         caller is null || directory?.GetRelation(caller) == PeerRelation.Self ? null : new McpBuyer(caller, directory?.IsTrusted(caller) == true);
 
-    // Selects the instance that runs a call: a follower's, the owner's or the buyer's own.
+    // Selects the instance that runs a call: the owner's or the buyer's own.
     private async Task<ToolRunResult> RouteAsync(McpServer server, Request request, CancellationToken cancellationToken)
     {
         var config = request.Config;
-        using var place = processes.Take(config.IsStateless && server.Spec.Command is not null ? config.Server : null);
-        if (place.Process is { } other)
-        {
-            if (
-                await other.RunAsync(config.Server, CreateStandbyCall(server.Spec, config, request.Parameters), cancellationToken).ConfigureAwait(false) is
-                { } run
-            )
-            {
-                return run;
-            }
-
-            place.ComeBack();
-        }
-
         if (config.IsStateless || request.Buyer is null)
         {
             return await CallAsync(server, request, cancellationToken).ConfigureAwait(false);
@@ -266,20 +256,6 @@ internal sealed class McpRunner(McpServerPool servers, StandbyProcesses processe
                 )
             );
     }
-
-    private static StandbyCall CreateStandbyCall(McpServerSpec spec, McpToolConfiguration config, string parameters) =>
-        new()
-        {
-            Url = spec.Url,
-            Args = { spec.Args },
-            Env = { spec.Env.ToDictionary() },
-            Sandbox = spec.Sandbox.ToEntry(),
-            WorkingDirectory = spec.WorkingDirectory ?? "",
-            Tool = config.Tool,
-            Pin = config.Pin,
-            Parameters = parameters,
-            Traceparent = TraceContext.Current ?? "",
-        };
 
     private static string GetErrorMessage(McpProtocolException e)
     {

@@ -8,13 +8,12 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Tools.Schemas;
@@ -26,51 +25,53 @@ namespace Hyperspace.Actors.Tools.Members;
 internal static class MemberToolsExtensions
 {
     /// <summary>
-    /// Adds the shard region that assigns each calling peer to a cluster process. That process serves all of the caller's tool calls that have no voucher.
-    /// </summary>
-    public static AkkaConfigurationBuilder WithCallers(this AkkaConfigurationBuilder builder) =>
-        builder.WithShardedEntities<CallerActor>(
-            "callers",
-            (system, _, _) => _ => ActorProps.Create(() => new CallerActor(PeerCluster.For(system)!)),
-            message => message is ICallCommand call && !ChannelIds.IsValidId(call.EntityId) ? call.EntityId : null
-        );
-
-    /// <summary>
     /// Configures a cluster member to serve the calls that the gateway routes to it. Requires the services <see cref="PeerIdentity"/>,
     /// <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/> and <see cref="IPeerDirectory"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemberTools(this AkkaConfigurationBuilder builder) =>
-        builder
-            .WithActors(
-                (system, registry, resolver) =>
-                {
-                    var peer = new ProviderServices(
-                        resolver.GetService<PeerIdentity>(),
-                        resolver.GetService<PeerOptions>(),
-                        resolver.GetService<HybridClock>(),
-                        resolver.GetService<TimeProvider>(),
-                        resolver.GetService<IPeerDirectory>()
-                    );
-                    var cluster = PeerCluster.For(system)!;
-                    var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time));
-                    system.CloseAfterTermination(http.Dispose);
+        builder.WithActors(
+            (system, registry, resolver) =>
+            {
+                var peer = new ProviderServices(
+                    resolver.GetService<PeerIdentity>(),
+                    resolver.GetService<PeerOptions>(),
+                    resolver.GetService<HybridClock>(),
+                    resolver.GetService<TimeProvider>(),
+                    resolver.GetService<IPeerDirectory>()
+                );
+                var cluster = PeerCluster.For(system)!;
+                var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time));
+                system.CloseAfterTermination(http.Dispose);
 
-                    // A loopback URL refers to the gateway's machine, where the tool was registered.
-                    var isOnGatewayHost = cluster.GatewayAddress!.Host == Akka.Cluster.Cluster.Get(system).SelfAddress.Host;
-                    var runners = new ToolRunners([
-                        new GatewayRunner(cluster, http.Type, http, configuration => isOnGatewayHost || !HttpRunner.HasMachineLocalUrl(configuration)),
-                        new GatewayRunner(cluster, AgentRunner.TypeName, new AgentRunner(registry)),
-                        new GatewayRunner(cluster, BuiltinRunner.TypeName),
-                        new GatewayRunner(cluster, McpRunner.TypeName),
-                        new GatewayRunner(cluster, A2aRunner.TypeName),
-                    ]);
-                    var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
-                    var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-                    var (log, outcomes) = (Logging.GetLogger(system, typeof(ToolInvokeHandler)), new ToolResultCache(PaidOutcomes.For(system)));
-                    var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());
-                    var handler = ToolInvokeHandler.Create(calls, registry, outcomes, new UnsentResponseLimiter(), peer.Time, log);
-                    InvocationRouter.Serve(cluster, handler, new ToolRegistryReadCopy(system, catalog), peer.Options.Database?.Status, peer.Time);
-                }
-            )
-            .WithCallers();
+                var log = Logging.GetLogger(system, typeof(MemberToolServer));
+                var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning));
+                var runners = new ToolRunners([http, new McpRunner(servers, peer.Directory, peer.Options.Database?.Status)]);
+                var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
+                var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
+                var outcomes = new ToolResultCache(PaidOutcomes.For(system));
+                var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());
+                var handler = ToolInvokeHandler.Create(
+                    calls,
+                    registry,
+                    outcomes,
+                    new UnsentResponseLimiter(),
+                    peer.Time,
+                    log,
+                    PeerCluster.GetProcessId(system)
+                );
+                var server = new MemberToolServer(cluster, catalog, servers, handler, peer);
+                cluster.Tools.Subscribe(system, values => server.Update(ReplicatedTools.From(values)));
+                cluster.Inbound.Handle<ServeInvocation>(server.ServeAsync);
+                cluster.Inbound.Handle<RunTool>(server.RunAsync);
+                CoordinatedShutdown
+                    .Get(system)
+                    .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-mcp-servers", async () =>
+                    {
+                        // A failover must not wait for the servers to exit.
+                        var stopped = servers.DisposeAsync().AsTask();
+                        await (PeerCluster.IsAlive(system, PeerCluster.GetProcessId(system)!.Value) ? stopped : Task.CompletedTask).ConfigureAwait(false);
+                        return Akka.Done.Instance;
+                    });
+            }
+        );
 }

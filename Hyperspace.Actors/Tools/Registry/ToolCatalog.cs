@@ -15,7 +15,6 @@ namespace Hyperspace.Actors.Tools.Registry;
 internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache schemas)
 {
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private long _version;
     private volatile ToolRegistryState _state = ToolRegistryState.Empty;
 
     /// <summary>The id of the peer that provides the tools.</summary>
@@ -56,9 +55,6 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
             ? refusal
             : null;
 
-    /// <summary>The number of times that <see cref="State"/> has been set.</summary>
-    public long Version => Interlocked.Read(ref _version);
-
     /// <summary>The registered tools of all audiences.</summary>
     public ToolRegistryState State
     {
@@ -66,7 +62,6 @@ internal sealed class ToolCatalog(PeerId self, ToolRunners runners, SchemaCache 
         set
         {
             _state = value;
-            Interlocked.Increment(ref _version);
             _loaded.TrySetResult();
         }
     }

@@ -36,7 +36,9 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
         Timeout = Timeout.InfiniteTimeSpan,
     };
 
-    public string Type => "http";
+    public const string TypeName = "http";
+
+    public string Type => TypeName;
 
     /// <summary>
     /// Returns whether a tool's URL points to the local machine, as <c>localhost</c> does. Such a URL reaches a different server on each machine.

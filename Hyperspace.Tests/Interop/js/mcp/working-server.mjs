@@ -7,6 +7,7 @@ const object = { type: "object" };
 const send = (message) => process.stdout.write(JSON.stringify({ jsonrpc: "2.0", ...message }) + "\n");
 const answer = (id, value) => send({ id, result: { content: [{ type: "text", text: `${value}` }] } });
 const cancelled = new Set();
+let count = 0;
 
 const tools = {
   // Returns the IDs of this process and its parent.
@@ -23,6 +24,8 @@ const tools = {
   },
   // Returns the number of cancelled calls.
   "cancelled": (id) => answer(id, cancelled.size),
+  // Returns the number of calls to this tool.
+  "count": (id) => answer(id, ++count),
   "compute": (id, { rounds }) => {
     let hash = Buffer.alloc(32);
     for (let i = 0; i < rounds; i++) hash = createHash("sha256").update(hash).digest();

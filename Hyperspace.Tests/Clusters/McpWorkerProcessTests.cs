@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests a peer with two real processes on PostgreSQL that sells a tool of an MCP server. Both processes run the server.</summary>
 [Collection(PostgresCollection.Name)]
-public class StandbyProcessesTests(PostgresServer server, McpServersFixture partner) : IClassFixture<McpServersFixture>
+public class McpWorkerProcessTests(PostgresServer server, McpServersFixture partner) : IClassFixture<McpServersFixture>
 {
     private const string Secret = "do-not-tell-anybody";
 
@@ -48,7 +48,7 @@ public class StandbyProcessesTests(PostgresServer server, McpServersFixture part
                 }
             );
             var tools = registered!["toolIds"]!.AsArray().Select(id => id!.GetValue<string>()).ToList();
-            var session = await pair.BeginAsync(1);
+            var session = await pair.BeginAsync(5);
             var released = Path.Combine(Path.GetDirectoryName(pair.PayeeData)!, "released");
 
             Task<JsonNode?> CallAsync(string tool) =>
@@ -65,25 +65,30 @@ public class StandbyProcessesTests(PostgresServer server, McpServersFixture part
 
             Task<IReadOnlyList<ProcessInfo>> MembersAsync() => ProcessInfo.ListAsync(PostgresServer.Parse(url), default);
 
-            await Eventually.PollAsync(MembersAsync, members => members.Count == 2);
-            var other = (await MembersAsync()).Single(member => !member.IsLeader).ProcessId;
-            var here = CallAsync("wait");
-            await Eventually.PollAsync(MembersAsync, members => members[0].InFlightCallCount == 1);
+            var other = (await Eventually.PollAsync(MembersAsync, members => members.Any(member => member.IsMember), 180))[1].ProcessId;
             await pair.UntilAsync("a call runs on the follower", async () =>
-                (await CallAsync("where"))!["content"]!.GetValue<string>().EndsWith($" {other}", StringComparison.Ordinal)
+                (await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => CallAsync("where")))).Any(result =>
+                    result!["content"]!.GetValue<string>().EndsWith($" {other}", StringComparison.Ordinal)
+                )
             );
 
-            // Both calls are paid. One of them fails when its process is killed.
-            var there = CallAsync("wait");
-            await Eventually.PollAsync(MembersAsync, members => members.All(member => member.InFlightCallCount == 1));
+            // Four calls on one channel occupy both processes, whichever hosts the channel.
+            var spent = (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent;
+            var calls = Enumerable.Range(0, 4).Select(_ => CallAsync("wait")).ToList();
+            await pair.UntilAsync("all calls are paid", async () => (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent == spent + (4 * PaidPair.Price));
+            await Eventually.PollAsync(MembersAsync, members => members.Sum(member => member.InFlightCallCount) == 4);
             var status = await Cli.RunAsync(shared, "cluster", "status", "--json", "--data", pair.PayeeData);
-            Assert.All(JsonNode.Parse(status.Output)!.AsArray(), row => Assert.Equal(1, row!["calls"]!.GetValue<int>()));
+            var onLeader = JsonNode.Parse(status.Output)![0]!["calls"]!.GetValue<int>();
+            Assert.InRange(onLeader, 1, 3);
+
             await PostgresServer.RunAsync("kill", "-KILL", $"{other}");
-            var failed = (await there)!;
-            Assert.Contains("BRIDGE_FAILED", failed["error"]!.GetValue<string>(), StringComparison.Ordinal);
-            Assert.Equal(PaidPair.Price, failed["refunded"]!.GetValue<decimal>());
+            await pair.UntilAsync("the lost calls are refunded", async () =>
+                (await PaidPair.ChannelAsync(pair.Payee, "payee")).Spent == spent + (onLeader * PaidPair.Price)
+            );
             await File.WriteAllTextAsync(released, "");
-            Assert.True((await here)!["ok"]!.GetValue<bool>());
+            await ((Task)Task.WhenAll(calls)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            var results = await Task.WhenAll(calls.Where(call => call.IsCompletedSuccessfully));
+            Assert.Equal(onLeader, results.Count(result => result!["ok"]!.GetValue<bool>()));
             Assert.EndsWith($" {pair.Payee.ProcessId}", (await CallAsync("where"))!["content"]!.GetValue<string>(), StringComparison.Ordinal);
             foreach (var log in (string[])[pair.Payee.LogFile, data + ".log"])
             {

@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Clusters;
 
 /// <summary>Tests calls from other peers that are served by cluster members.</summary>
 [Collection(PostgresCollection.Name)]
-public class GatewayRpcProxyTests(PostgresServer server)
+public class MemberToolCallTests(PostgresServer server)
 {
     [ThoroughFact]
     public async Task Member_serves_and_refunds_paid_calls_and_the_gateway_ledger_agrees()
@@ -39,11 +39,12 @@ public class GatewayRpcProxyTests(PostgresServer server)
         );
         Assert.Contains("thirty", (await buyer.BuyAsync(gateway, 1, tool: "docs"))["content"]!.GetValue<string>(), StringComparison.Ordinal);
 
+        await cluster.WaitForReplicationAsync(member);
         cluster.Tool.Padding = 3_000_000;
         Assert.InRange((await buyer.BuyAsync(gateway, 2))["content"]!.GetValue<string>().Length, 3_000_000, 3_000_020);
         Assert.Equal(LocalCluster.Price, (await buyer.BuyAsync(gateway, 3, fail: "broken"))["refunded"]!.GetValue<decimal>());
 
-        Assert.Equal(served + 3, member.Status.ServedCallCount);
+        Assert.Equal(served + 2, member.Status.ServedCallCount);
         Assert.Equal(earned + (2 * LocalCluster.Price), await gateway.SumAsync("payee", "spent"));
         await Eventually.TrueAsync(() => reported.Any(call => call.Tool == "docs") && reported.Any(call => !call.Ok));
         Assert.True((await gateway.CallAsync("ledger.audit"))["ok"]!.GetValue<bool>());
@@ -84,11 +85,10 @@ public class GatewayRpcProxyTests(PostgresServer server)
         var invitation = await gateway.CallAsync("circle.invite", new JsonObject { ["name"] = "guild" });
         await buyer.CallAsync("circle.join", new JsonObject { ["ticket"] = invitation["ticket"]!.GetValue<string>() });
         var served = member.Status.ServedCallCount;
-        await Eventually.PollAsync(TryBuyAsync, code => code is null);
-        Assert.True(member.Status.ServedCallCount > served);
+        await Eventually.PollAsync(TryBuyAsync, code => code is null && member.Status.ServedCallCount > served);
 
         await gateway.CallAsync("circle.remove", new JsonObject { ["name"] = "guild", ["peerId"] = buyer.Process.PeerId });
-        await Eventually.PollAsync(TryBuyAsync, code => code == ErrorCodes.ToolNotFound);
+        Assert.Equal(ErrorCodes.ToolNotFound, await TryBuyAsync());
 
         async Task<string?> TryBuyAsync() =>
             await Record.ExceptionAsync(() => buyer.BuyAsync(gateway, ++number, tool: "inner")) is { } error
@@ -97,16 +97,13 @@ public class GatewayRpcProxyTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Free_calls_are_served_by_the_process_that_owns_the_callers_shard()
+    public async Task Free_call_is_served_by_an_idle_member()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
         var member = await cluster.JoinAsync();
         await cluster.Gateway.OfferAsync("free", new JsonObject { ["type"] = "http", ["url"] = cluster.Tool.Url.ToString() }, price: 0);
-        for (var i = 0; i < 8 && member.Status.ServedCallCount == 0; i++)
-        {
-            Assert.True((await (await cluster.StartOtherAsync()).BuyAsync(cluster.Gateway, i, tool: "free"))["ok"]!.GetValue<bool>());
-        }
-
+        await cluster.WaitForReplicationAsync(member);
+        Assert.True((await (await cluster.StartOtherAsync()).BuyAsync(cluster.Gateway, 1, tool: "free"))["ok"]!.GetValue<bool>());
         Assert.Equal(1, member.Status.ServedCallCount);
     }
 
@@ -194,37 +191,24 @@ public class GatewayRpcProxyTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Channels_move_to_a_new_member_only_after_their_calls_finish_and_no_call_fails()
+    public async Task Channel_moves_off_the_leader_while_its_calls_run_and_each_call_is_charged_or_refunded_once()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
-        var buyers = new List<LocalCluster.Peer>();
-        for (var i = 0; i < 4; i++)
-        {
-            buyers.Add(await cluster.StartOtherAsync());
-        }
+        var (gateway, buyer) = (cluster.Gateway, await cluster.StartOtherAsync());
+        using var gate = cluster.Tool.Close();
+        var (succeeding, failing) = (buyer.BuyAsync(gateway, 1, timeoutMs: 300_000), buyer.BuyAsync(gateway, 2, fail: "broken", timeoutMs: 300_000));
+        await Eventually.TrueAsync(async () => await gateway.SumAsync("payee", "spent") == 2 * LocalCluster.Price);
 
-        var gate = cluster.Tool.Close();
-        var calls = buyers.Select((buyer, i) => buyer.BuyAsync(cluster.Gateway, i)).ToList();
-        await Eventually.TrueAsync(async () => await cluster.Gateway.SumAsync("payee", "spent") == buyers.Count * LocalCluster.Price);
-
-        // Sessions are rebalanced on the same timer, and no in-flight call delays them.
-        var sessions = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => cluster.Gateway.BeginAsync()));
-        var member = await cluster.JoinAsync();
+        LocalCluster.Member[] members = [await cluster.JoinAsync(), await cluster.JoinAsync()];
         await Eventually.TrueAsync(async () =>
-        {
-            await Task.WhenAll(sessions.Select(id => cluster.Gateway.CallAsync("state.get", new JsonObject { ["sessionId"] = id })));
-            return (await Task.WhenAll(sessions.Select(member.HasSessionAsync))).Contains(true);
-        });
-        Assert.Equal(0, member.ChannelsOf("payee-channels"));
+            await gateway.SumAsync("payee", "spent") == 2 * LocalCluster.Price && members.Any(member => member.ChannelsOf("payee-channels") > 0)
+        );
 
         gate.Open();
-        Assert.All(await Task.WhenAll(calls), answer => Assert.True(answer["ok"]!.GetValue<bool>(), answer.ToJsonString()));
-        var number = buyers.Count;
-        await Eventually.TrueAsync(async () =>
-        {
-            var answers = await Task.WhenAll(buyers.Select(buyer => buyer.BuyAsync(cluster.Gateway, number++)));
-            Assert.All(answers, answer => Assert.True(answer["ok"]!.GetValue<bool>(), answer.ToJsonString()));
-            return member.Status.ServedCallCount > 0;
-        });
+        Assert.True((await succeeding)["ok"]!.GetValue<bool>());
+        Assert.Equal(LocalCluster.Price, (await failing)["refunded"]!.GetValue<decimal>());
+        Assert.True((await buyer.BuyAsync(gateway, 3))["ok"]!.GetValue<bool>());
+        Assert.Equal(1, members.Single(member => member.ChannelsOf("payee-channels") > 0).Status.ServedCallCount);
+        Assert.Equal((2 * LocalCluster.Price, 0), (await gateway.SumAsync("payee", "spent"), cluster.Tool.DuplicatesServed));
     }
 }

@@ -1,0 +1,135 @@
+using System.Runtime.InteropServices;
+using Akka.Actor;
+using Akka.DistributedData;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Bucket = Akka.DistributedData.LWWDictionary<string, byte[]>;
+
+namespace Hyperspace.Actors.Cluster.Sharding;
+
+/// <summary>
+/// A map that the leader writes and every member reads locally. The entries are hashed into last-writer-wins maps in Akka.DistributedData, and a change sends
+/// only the affected buckets. A header lists each bucket's version, so a member knows when it has received a whole change.
+/// </summary>
+/// <param name="name">The prefix of the map's DistributedData keys.</param>
+/// <param name="batchDelay">How long the leader collects changes before it sends them.</param>
+internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
+{
+    private const int BucketCount = 32;
+    private const int Header = BucketCount;
+    private const string VersionKey = "";
+    private long _version;
+
+    /// <summary>In the leader, the number of changes so far. In a member, the number of those changes that have been applied.</summary>
+    public long Version => Volatile.Read(ref _version);
+
+    /// <summary>Starts replication in the leader. Returns the action to call after each change, and before the change is acknowledged.</summary>
+    /// <param name="system">The leader's actor system.</param>
+    /// <param name="getEntries">Returns the current entries. Must be thread-safe. Keys must be unique and not empty, and values must be known types.</param>
+    public Action Publish(ActorSystem system, Func<IEnumerable<(string Key, object Value)>> getEntries)
+    {
+        var writer = system.ActorOf(ActorProps.Create(() => new WriterActor(this, batchDelay, getEntries)), $"replicated-{name}");
+        return () => writer.Tell(new Modified(Interlocked.Increment(ref _version)), ActorRefs.NoSender);
+    }
+
+    /// <summary>Starts replication in a member. <paramref name="apply"/> receives all values after each change, and is never called concurrently.</summary>
+    public void Subscribe(ActorSystem system, Action<IReadOnlyList<object>> apply) =>
+        system.ActorOf(ActorProps.Create(() => new ReaderActor(this, apply)), $"replicated-{name}");
+
+    private LWWDictionaryKey<string, byte[]>[] CreateKeys() =>
+        [.. Enumerable.Range(0, Header + 1).Select(i => new LWWDictionaryKey<string, byte[]>($"{name}-{i}"))];
+
+    private sealed record Modified(long Version);
+
+    private sealed record Flush;
+
+    private sealed class WriterActor : HandlerActor, IWithTimers
+    {
+        private static readonly WriteAll Consistency = new(TimeSpan.FromSeconds(1));
+        private readonly LWWDictionaryKey<string, byte[]>[] _keys;
+        private readonly long[] _versions = new long[Header + 1];
+        private Dictionary<string, byte[]> _written = [];
+
+        public WriterActor(ReplicatedMap map, TimeSpan batchDelay, Func<IEnumerable<(string Key, object Value)>> getEntries)
+        {
+            _keys = map.CreateKeys();
+            Receive<Modified>(modified =>
+            {
+                _versions[Header] = Math.Max(_versions[Header], modified.Version);
+                if (!Timers.IsTimerActive(nameof(Flush)))
+                {
+                    Timers.StartSingleTimer(nameof(Flush), new Flush(), batchDelay);
+                }
+            });
+            Receive<Flush>(_ => Write(getEntries().ToDictionary(entry => entry.Key, entry => KnownTypesHyperionSerializer.Serialize(entry.Value))));
+
+            // A member that did not acknowledge in time receives the update through gossip.
+            Receive<IUpdateResponse>(_ => { });
+        }
+
+        public ITimerScheduler Timers { get; set; } = null!;
+
+        private void Write(Dictionary<string, byte[]> entries)
+        {
+            var changed = entries
+                .Keys.Union(_written.Keys)
+                .Where(key => !entries.GetValueOrDefault(key).AsSpan().SequenceEqual(_written.GetValueOrDefault(key)));
+            foreach (var bucket in changed.GroupBy(key => (int)(Fnv1a.Hash(key) % BucketCount)))
+            {
+                var version = BitConverter.GetBytes(_versions[bucket.Key] = _versions[Header]);
+                Update(bucket.Key, [(VersionKey, version), .. bucket.Select(key => (key, entries.GetValueOrDefault(key)))]);
+            }
+
+            Update(Header, [(VersionKey, MemoryMarshal.AsBytes(_versions.AsSpan()).ToArray())]);
+            _written = entries;
+        }
+
+        private void Update(int index, (string Key, byte[]? Value)[] changes)
+        {
+            var self = Akka.Cluster.Cluster.Get(Context.System).SelfUniqueAddress;
+            DistributedData
+                .Get(Context.System)
+                .Replicator.Tell(Dsl.Update(_keys[index], Bucket.Empty, Consistency, bucket => changes.Aggregate(bucket, Apply)));
+
+            Bucket Apply(Bucket bucket, (string Key, byte[]? Value) change) =>
+                (change.Value is null ? bucket.Remove(self, change.Key) : bucket.SetItem(self, change.Key, change.Value)).ResetDelta();
+        }
+    }
+
+    private sealed class ReaderActor : HandlerActor
+    {
+        private readonly LWWDictionaryKey<string, byte[]>[] _keys;
+        private readonly (long Version, object[]? Values)[] _buckets = new (long, object[]?)[BucketCount];
+        private long[] _header = new long[Header + 1];
+
+        public ReaderActor(ReplicatedMap map, Action<IReadOnlyList<object>> apply)
+        {
+            _keys = map.CreateKeys();
+            Receive<Changed>(changed =>
+            {
+                var index = Array.FindIndex(_keys, key => key.Id == changed.Key.Id);
+                Read(index, changed.Get(_keys[index]));
+                if (_header[Header] > map.Version && _buckets.Index().All(bucket => bucket.Item.Version >= _header[bucket.Index]))
+                {
+                    apply([.. _buckets.SelectMany(bucket => bucket.Values ?? [])]);
+                    Volatile.Write(ref map._version, _header[Header]);
+                }
+            });
+        }
+
+        protected override void PreStart() => Array.ForEach(_keys, key => DistributedData.Get(Context.System).Replicator.Tell(Dsl.Subscribe(key, Self)));
+
+        private void Read(int index, Bucket bucket)
+        {
+            if (index == Header)
+            {
+                _header = MemoryMarshal.Cast<byte, long>(bucket[VersionKey].AsSpan()).ToArray();
+                return;
+            }
+
+            var values = bucket.Where(entry => entry.Key != VersionKey).Select(entry => KnownTypesHyperionSerializer.Deserialize(entry.Value));
+            _buckets[index] = (BitConverter.ToInt64(bucket[VersionKey]), [.. values]);
+        }
+    }
+}

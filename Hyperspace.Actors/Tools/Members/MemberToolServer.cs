@@ -1,0 +1,101 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Members;
+
+/// <summary>
+/// Serves the tool calls that the leader sends to a member. The member declines a call if its replicated state is outdated or the tool is not ready here. The
+/// leader then serves the call, so a caller never waits for replication or for a server's download.
+/// </summary>
+internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog, McpServerPool servers, ToolInvokeHandler handler, ProviderServices peer)
+{
+    /// <summary>Applies a change of the replicated registry.</summary>
+    public void Update(ToolRegistryState state)
+    {
+        foreach (var server in state.Servers.Values)
+        {
+            servers.Add(server.Spec);
+        }
+
+        catalog.State = state;
+        foreach (var removed in servers.Keys.Except(state.Servers.Keys))
+        {
+            _ = servers.RemoveAsync(removed);
+        }
+    }
+
+    /// <summary>Validates, charges and runs another peer's call.</summary>
+    public async IAsyncEnumerable<object> ServeAsync(ServeInvocation call, [EnumeratorCancellation] CancellationToken stop)
+    {
+        if (!handler.HasCall(call.Header.GetKey()) && await FindReadyToolAsync(call.Header, stop).ConfigureAwait(false) is null)
+        {
+            yield break;
+        }
+
+        peer.Options.Database?.Status.IncrementServedCalls();
+        var rpcCall = new RpcCall(PeerId.Parse(call.Header.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
+        await foreach (var frame in handler.InvokeAsync(rpcCall, stop).ConfigureAwait(false))
+        {
+            yield return InvocationFrame.From(frame.ToArray());
+        }
+    }
+
+    /// <summary>Runs a tool for a call that the leader has validated and charged.</summary>
+    public IAsyncEnumerable<object> RunAsync(RunTool run, CancellationToken cancellationToken)
+    {
+        return ProgressReports.InterleaveAsync<object>(RespondAsync, progress => progress, peer.Time, cancellationToken);
+
+        async IAsyncEnumerable<object> RespondAsync(Action<ToolProgress> report, [EnumeratorCancellation] CancellationToken stop)
+        {
+            if (await FindReadyToolAsync(run.Header, stop).ConfigureAwait(false) is { } tool && tool.Provider.Configuration == run.Configuration)
+            {
+                var (started, call) = (Stopwatch.GetTimestamp(), new PricedCall(run.Header.GetKey(), ToolPrice.From(tool.Definition)) { OnProgress = report });
+                var result = await catalog
+                    .Runners.GetRunner(tool.Provider)
+                    .RunAsync(tool.Definition, run.Configuration, run.Parameters, call, stop)
+                    .ConfigureAwait(false);
+                yield return new ToolRan(result.ToOutcome(Stopwatch.GetElapsedTime(started)));
+            }
+        }
+    }
+
+    private async ValueTask<RegisteredTool?> FindReadyToolAsync(WorkHeader call, CancellationToken stop)
+    {
+        if (
+            cluster.Tools.Version < call.ToolsVersion
+            || cluster.Circles.Version < call.CirclesVersion
+            || !catalog.State.Tools.TryGetValue(call.Tool, out var tool)
+        )
+        {
+            return null;
+        }
+
+        var configuration = tool.Provider.Configuration;
+        if (tool.Provider.Type == HttpRunner.TypeName)
+        {
+            // A loopback URL refers to the leader's machine.
+            return cluster.GatewayAddress!.Host == peer.Options.Cluster!.Host || !HttpRunner.HasMachineLocalUrl(configuration) ? tool : null;
+        }
+
+        var server = servers.Find(McpToolConfiguration.Parse(configuration).Server);
+        if (server is not { IsConnected: true })
+        {
+            _ = server?.ConnectAsync(TimeSpan.Zero, ignoreBackoff: false, CancellationToken.None);
+            return null;
+        }
+
+        return await catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, configuration, stop).ConfigureAwait(false) is null ? tool : null;
+    }
+}
