@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Demo;
@@ -92,6 +93,16 @@ internal sealed class ClusterProcesses : IAsyncDisposable
             all => all.Count(process => process is { IsMember: true, IsUnresponsive: false }) == _followers.Count,
             JoinTimeoutSeconds
         );
+
+    /// <summary>Returns the total CPU time of the current members, in milliseconds.</summary>
+    public async Task<double> GetMemberCpuMsAsync() =>
+        (await ReadProcessesAsync())
+            .Where(member => member.IsMember)
+            .Sum(member =>
+            {
+                using var process = Process.GetProcessById(member.ProcessId);
+                return process.TotalProcessorTime.TotalMilliseconds;
+            });
 
     /// <summary>Waits until a member is serving buyers, and returns its process ID.</summary>
     public async Task<int> FindBusyMemberAsync()

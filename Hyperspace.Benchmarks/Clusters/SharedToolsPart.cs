@@ -33,7 +33,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
         {
             var (first, second) = (Path.Combine(directory.FullName, "1"), directory.CreateSubdirectory("2").FullName);
             await using var peer = await ChildPeer.StartAsync(new ChildPeerOptions("first", first) { Environment = environment }, cancellationToken);
-            var tools = await RegisterAsync(peer, cancellationToken);
+            var tools = await RegisterAsync(peer, price: 0, cancellationToken);
             await Task.Delay(WarmUpDelay, cancellationToken);
             var alone = await MeasureThroughputAsync(peer, tools, cancellationToken);
             ClusterKeys.Read(first).WriteTo(second);
@@ -41,7 +41,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
                 new ChildPeerOptions("second", second) { Environment = environment, StartTimeout = Timeout.InfiniteTimeSpan },
                 end.Token
             );
-            await Eventually.PollAsync(() => ProcessInfo.ListAsync(LocalPostgres.Parse(database), default), members => members.Count == 2);
+            await Eventually.PollAsync(() => ProcessInfo.ListAsync(LocalPostgres.Parse(database), default), members => members.Any(member => member.IsMember));
             await Task.Delay(WarmUpDelay, cancellationToken);
             await MeasureThroughputAsync(peer, tools, cancellationToken);
             var both = await MeasureThroughputAsync(peer, tools, cancellationToken);
@@ -57,7 +57,8 @@ internal sealed class SharedToolsPart(LocalPostgres server)
         }
     }
 
-    private static async Task<string> RegisterAsync(ChildPeer peer, CancellationToken cancellationToken)
+    /// <summary>Registers a stateless MCP server, and returns the id of its tool.</summary>
+    public static async Task<string> RegisterAsync(ChildPeer peer, decimal price, CancellationToken cancellationToken)
     {
         var registration = new JsonObject
         {
@@ -65,6 +66,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
             ["args"] = new JsonArray(Path.Combine(NpmFolder.PathOf("mcp"), "working-server.mjs")),
             ["tools"] = new JsonArray("compute"),
             ["stateless"] = true,
+            ["price"] = price,
         };
         return (await peer.Api.CallAsync("bridge.registerMCPServer", registration, cancellationToken))!["toolIds"]![0]!.GetValue<string>();
     }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Loop;
@@ -6,7 +7,7 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// Measures paid calls per second from buyers on three other peers to a seller on SQLite, and to sellers with one, two and three processes on PostgreSQL. All
+/// Measures paid MCP calls from buyers on three other peers to a seller on SQLite, and to sellers with one, two and three processes on PostgreSQL. All
 /// sellers run from the start and are measured in alternation, because the same seller's result can vary by up to 40% within a minute.
 /// </summary>
 internal sealed class ThroughputPart(LocalPostgres server, Action<string> progress)
@@ -21,6 +22,8 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
     // The runtime recompiles the hot code during this time.
     private static readonly TimeSpan WarmUpDuration = TimeSpan.FromSeconds(15);
 
+    private readonly Dictionary<PaidPair, ClusterProcesses> _clusters = [];
+
     /// <summary>Runs the benchmark and reports the median of each seller's rounds.</summary>
     public async Task<FigureReport> RunAsync(CancellationToken cancellationToken)
     {
@@ -34,11 +37,12 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                 var settings = database is null ? new() { ["HYPERSPACE_MAX_CREDIT"] = "1000" } : ClusterProcesses.CreateEnvironment(database);
                 sellers.Add(await PaidPair.StartAsync(side => side == "payee" ? settings : new Dictionary<string, string>()));
                 started.Push(sellers[^1]);
+                await SharedToolsPart.RegisterAsync(sellers[^1].Payee, PaidPair.Price, cancellationToken);
                 await sellers[^1].AddPayersAsync(Payers - 1);
                 if (database is not null)
                 {
                     var processes = await ClusterProcesses.StartAsync(sellers[^1], database, followerCount: count - 1);
-                    started.Push(processes);
+                    started.Push(_clusters[sellers[^1]] = processes);
                     await processes.WaitForMembersAsync();
                 }
             }
@@ -61,9 +65,12 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                         $"leader CPU time per call, process count {count} on PostgreSQL",
                         medians[count].GatewayMs,
                         "ms",
-                        medians[0].GatewayMs,
-                        BaselineName
+                        medians[1].GatewayMs,
+                        "one process on PostgreSQL",
+                        RatioAtMost: count == Processes ? 0.5 : null
                     )),
+                new Figure("CPU time per call, one process on SQLite", medians[0].GatewayMs, "ms"),
+                new Figure($"member CPU time per call, process count {Processes} on PostgreSQL", medians[Processes].MembersMs, "ms"),
             ]);
         }
         finally
@@ -87,13 +94,18 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
             }
         }
 
-        return rates.ConvertAll(turns => new Rate(Median(turns.Select(turn => turn.PerSecond)), Median(turns.Select(turn => turn.GatewayMs))));
+        return rates.ConvertAll(turns => new Rate(
+            Median(turns.Select(turn => turn.PerSecond)),
+            Median(turns.Select(turn => turn.GatewayMs)),
+            Median(turns.Select(turn => turn.MembersMs))
+        ));
 
         static double Median(IEnumerable<double> turns) => turns.Skip(1).Order().ElementAt(Rounds / 2);
     }
 
-    private static async Task<Rate> CallAsync(PaidPair pair, TimeSpan duration, CancellationToken cancellationToken)
+    private async Task<Rate> CallAsync(PaidPair pair, TimeSpan duration, CancellationToken cancellationToken)
     {
+        var membersBefore = await GetMemberCpuMsAsync();
         var (clock, completed, before) = (Stopwatch.StartNew(), 0, LoopScenario.GetCpuMs(pair.Payee));
         await Task.WhenAll(
             Enumerable
@@ -106,7 +118,14 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                     while (clock.Elapsed < duration)
                     {
                         cancellationToken.ThrowIfCancellationRequested();
-                        var result = (await pair.InvokeAsync(session, buyer, payer: payer))!;
+                        var call = new JsonObject
+                        {
+                            ["toolId"] = $"{pair.Payee.PeerId}/working.compute",
+                            ["params"] = new JsonObject { ["rounds"] = 1 },
+                            ["sessionId"] = session,
+                            ["maxPrice"] = PaidPair.Price,
+                        };
+                        var result = (await payer.Api.CallAsync("tool.invoke", call, cancellationToken))!;
                         if (!result["ok"]!.GetValue<bool>())
                         {
                             throw new InvalidOperationException(result.ToJsonString());
@@ -116,8 +135,14 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                     }
                 })
         );
-        return new Rate(completed / clock.Elapsed.TotalSeconds, (LoopScenario.GetCpuMs(pair.Payee) - before) / completed);
+        return new Rate(
+            completed / clock.Elapsed.TotalSeconds,
+            (LoopScenario.GetCpuMs(pair.Payee) - before) / completed,
+            (await GetMemberCpuMsAsync() - membersBefore) / completed
+        );
+
+        Task<double> GetMemberCpuMsAsync() => _clusters.GetValueOrDefault(pair)?.GetMemberCpuMsAsync() ?? Task.FromResult(0.0);
     }
 
-    private sealed record Rate(double PerSecond, double GatewayMs);
+    private sealed record Rate(double PerSecond, double GatewayMs, double MembersMs);
 }
