@@ -94,6 +94,7 @@ public static class ClusterMemberExtensions
         );
         services.AddPeerDirectory();
         services.AddSingleton<DailyQuotas>();
+        services.AddSingleton<MemberToolSales>();
         services.AddTrust();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder

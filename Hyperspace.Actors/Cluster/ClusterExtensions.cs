@@ -31,7 +31,11 @@ internal static class ClusterExtensions
         var cluster = new PeerCluster(options.Gateway is { } address ? Address.Parse(address) : null, TimeProvider.System);
         var leaderStatus = cluster.IsGateway ? options.Database?.Status : null;
         var transport = new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, TimeProvider.System), (caller, closing) =>
-            ForwardedConnection.ServeAsync(caller, leaderStatus?.Api, closing)
+            ForwardedConnection.ServeAsync(
+                caller,
+                caller.NegotiatedApplicationProtocol == ClusterConnection.PayProtocol ? leaderStatus?.Pay : leaderStatus?.Api,
+                closing
+            )
         );
         builder
             .AddSetup(cluster)

@@ -81,6 +81,9 @@ public sealed class ProcessStatus
         set => _api = value;
     }
 
+    /// <summary>The loopback endpoint for the HTTP 402 requests that members forward. The leader sets it before members can join.</summary>
+    public IPEndPoint? Pay { get; set; }
+
     /// <summary>Adds a positive or negative change to <see cref="InFlightCallCount"/>.</summary>
     internal void AddInFlightCalls(int change) => Interlocked.Add(ref _calls, change);
 

@@ -5,7 +5,6 @@ using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -13,10 +12,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Actors.Micropayments.Charge;
-using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.Quotas;
-using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Telemetry;
@@ -216,31 +212,10 @@ public static class ToolsExtensions
         peer.Rpc.Handle(RpcMethods.CapabilitiesChanged, (call, _) => follower.ServeChangedAsync(call));
         peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);
         resolver.GetService<ToolsRuntime>().Set(new ToolComponents(system, services, calls, search, fetcher, follower));
-        if (peer.Options.Pay is { } pay)
+        var batch = peer.Options.Pay is { } pay ? resolver.GetService<ToolSales>().Start(pay, resolver, calls, catalog, handler, log) : null;
+        if (cluster is not null)
         {
-            var key = ChallengeKey.LoadOrCreate(peer.Options.DataDirectory);
-            var chains = resolver.GetService<IChains>();
-            var upto = new UptoOffers(chains, resolver.GetService<IEvmNodes>(), peer.Identity.Wallet.Address, log, peer.Time);
-            var chargeVerifier = new ChargeVerifier(pay, chains, peer.Identity.Wallet.Address, key, peer.Time, RandomNumberGenerator.GetBytes);
-            var sessionVerifier = new MppSessionVerifier(pay, peer.Options.Chains, peer.Identity.Wallet.Address, key, RandomNumberGenerator.GetBytes);
-            var funds = new PayerBalanceCache(chains, peer.Time);
-            var batch = new HttpBatchSeller(
-                calls,
-                Escrows.Get(resolver),
-                peer.Identity.Wallet.Address,
-                pay,
-                funds,
-                registry,
-                outcomes,
-                handler.PaidRuns,
-                responseBudget,
-                log,
-                peer.Time
-            );
-            var (charges, sessions) = (new HttpCharges(chargeVerifier, upto, funds, registry, peer.Time), new HttpSessions(sessionVerifier, registry));
-            var (sales, streamSeller) = (resolver.GetService<ToolSales>(), new HttpStreamSeller(calls, sessions, registry, peer.Time));
-            sales.Payments = new HttpPayments(charges, sessions);
-            sales.SetSeller(new HttpToolSeller(calls, catalog, charges, streamSeller, batch, outcomes, handler.PaidRuns, responseBudget, peer.Time));
+            MemberToolSales.ServeInLeader(system, cluster, peer.Options.Pay, batch, resolver.GetService<IHttpTrafficLog>());
         }
 
         CoordinatedShutdown

@@ -24,6 +24,7 @@ internal static class ClusterCommand
         {
             Description = "Measure only paid calls per second with one, two and three processes, compared with one process that stores its journals in SQLite.",
         };
+        var http = new Option<bool>("--http") { Description = "Measure only the CPU time per HTTP 402 sale, with one process and with three." };
         var command = new Command(
             "cluster",
             "Run paid calls, sessions, runs and notes against a three-process peer on PostgreSQL while killing and stopping its processes and "
@@ -34,6 +35,7 @@ internal static class ClusterCommand
             baseline,
             tools,
             throughput,
+            http,
         };
         command.SetAction(
             async (parsed, cancellationToken) =>
@@ -57,6 +59,7 @@ internal static class ClusterCommand
                     Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
                     var report =
                         parsed.GetValue(tools) ? await new SharedToolsPart(server).RunAsync(cancellationToken)
+                        : parsed.GetValue(http) ? await new HttpSalesPart(server).RunAsync(cancellationToken)
                         : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress).RunAsync(cancellationToken)
                         : await new ClusterScenario(server, progress, baselineProgram).RunAsync(
                             TimeSpan.FromMinutes(parsed.GetValue(minutes)),

@@ -25,6 +25,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
     private readonly string? _baselineProgram;
     private readonly CancellationTokenSource _shutdown = new();
     private readonly Dictionary<Task<ChildPeer>, ProcessSlot> _followers = [];
+    private Func<Dictionary<string, string>>? _createEnvironment;
     private ProcessSlot _leader;
 
     private ClusterProcesses(PaidPair pair, string database, string? baselineProgram) =>
@@ -52,9 +53,16 @@ internal sealed class ClusterProcesses : IAsyncDisposable
     /// <param name="database">The payee's database.</param>
     /// <param name="followerCount">The number of followers to start.</param>
     /// <param name="baselineProgram">The payee's program if the payee runs an older build, or null otherwise.</param>
-    public static async Task<ClusterProcesses> StartAsync(PaidPair pair, string database, int followerCount, string? baselineProgram = null)
+    /// <param name="createEnvironment">Returns the environment of each follower (default: <see cref="CreateEnvironment"/>).</param>
+    public static async Task<ClusterProcesses> StartAsync(
+        PaidPair pair,
+        string database,
+        int followerCount,
+        string? baselineProgram = null,
+        Func<Dictionary<string, string>>? createEnvironment = null
+    )
     {
-        var processes = new ClusterProcesses(pair, database, baselineProgram);
+        var processes = new ClusterProcesses(pair, database, baselineProgram) { _createEnvironment = createEnvironment };
         for (var i = 0; i < followerCount; i++)
         {
             await processes.AddFollowerAsync();
@@ -150,7 +158,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
         )
         {
             Program = slot.IsBaseline ? _baselineProgram : null,
-            Environment = CreateEnvironment(_database),
+            Environment = _createEnvironment?.Invoke() ?? CreateEnvironment(_database),
             StartTimeout = Timeout.InfiniteTimeSpan,
         };
         _followers.Add(ChildPeer.StartAsync(options, _shutdown.Token), slot);

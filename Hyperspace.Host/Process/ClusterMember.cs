@@ -5,10 +5,14 @@ using Akka.Cluster;
 using Hyperspace.Actors;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Tools.Members;
+using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Common.Telemetry;
+using Hyperspace.Host.Endpoints.Pay;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Process;
 
@@ -22,6 +26,7 @@ namespace Hyperspace.Host.Process;
 internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action<string> warn) : IAsyncDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     // A new gateway needs the CPU first. Also, each removal of a member disrupts the calls on its shards, so repeated joins back off.
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(2);
@@ -190,13 +195,18 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         using var host = Build(gateway);
         var system = host.Services.GetRequiredService<ActorSystem>();
         await host.StartAsync(CancellationToken.None);
-        var joining = host.Services.JoinGatewayAsync();
+        var joining = JoinAsync(host.Services);
         while (!system.WhenTerminated.IsCompleted && !joining.IsFaulted && !joining.IsCanceled && await DelayAsync(PollInterval, gateway))
         {
             (Services, _status.IsMember) = joining.IsCompletedSuccessfully ? (host.Services, true) : (null, false);
         }
 
         (Services, _status.IsMember) = (null, false);
+        if (joining.IsCompletedSuccessfully && await joining is { } selling)
+        {
+            await selling.StopAsync(_status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted ? DrainTimeout : TimeSpan.Zero);
+        }
+
         if (_status.LeaderGateway != gateway && CoordinatedShutdown.Get(system).ShutdownReason is null)
         {
             // No node is left to receive the shards, so a graceful leave would keep waiting for the handover.
@@ -205,7 +215,25 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
         await CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance);
         await host.StopAsync(CancellationToken.None);
-        await joining;
+        await using var pay = await joining;
+    }
+
+    /// <summary>Joins the cluster. Returns the member's HTTP 402 server, or null if the member does not sell over HTTP.</summary>
+    private async Task<PayServer?> JoinAsync(IServiceProvider member)
+    {
+        await member.JoinGatewayAsync();
+        var sales = member.GetRequiredService<MemberToolSales>();
+        try
+        {
+            return options.Pay is { } pay && await sales.TryStartAsync(pay)
+                ? await PayServer.StartMemberAsync(PayServer.Bind(options), pay, sales, member.GetRequiredService<ILoggerFactory>())
+                : null;
+        }
+        catch (CommandException e)
+        {
+            warn($"This member does not sell over HTTP. {e.Message}");
+            return null;
+        }
     }
 
     private IHost Build(GatewayEntry gateway)

@@ -256,8 +256,10 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                     app.Services.GetRequiredService<ModelSales>(),
                     app.Services.GetRequiredService<TimeProvider>(),
                     app.Services.GetRequiredService<ILoggerFactory>(),
-                    cancellationToken
+                    cancellationToken,
+                    hasMembers: options.Cluster is not null
                 );
+                options.Database?.Status.Pay = payServer.ForwardedEndpoint;
             }
 
             // Create the dispatcher now, so that uptime counts from here and the first call is not delayed.

@@ -38,7 +38,9 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public Peer Gateway { get; private set; } = null!;
 
-    public static async Task<LocalCluster> StartAsync(PostgresServer server, params IReadOnlyList<ChainOptions> chains)
+    public static Task<LocalCluster> StartAsync(PostgresServer server, params IReadOnlyList<ChainOptions> chains) => StartAsync(server, chains, pay: null);
+
+    public static async Task<LocalCluster> StartAsync(PostgresServer server, IReadOnlyList<ChainOptions> chains, PayOptions? pay)
     {
         var cluster = new LocalCluster { Database = await server.CreateAsync() };
         var database = new DatabaseOptions(PostgresServer.Parse(cluster.Database), "shop") { Listen = new ClusterEndpoint("127.0.0.1", 0) };
@@ -47,6 +49,7 @@ internal sealed class LocalCluster : IAsyncDisposable
             DataDirectory = cluster._directories.Next(),
             Database = database,
             Chains = chains,
+            Pay = pay,
         };
         cluster._started.Push(cluster.Tool = await CountingTool.StartAsync());
         cluster.Gateway = await cluster.StartPeerAsync(cluster._options);
@@ -69,9 +72,9 @@ internal sealed class LocalCluster : IAsyncDisposable
     }
 
     /// <summary>Starts a member and waits until it has joined and is known to all shard regions of the gateway.</summary>
-    public async Task<Member> JoinAsync()
+    public async Task<Member> JoinAsync(Func<PeerOptions, PeerOptions>? differs = null)
     {
-        var member = StartMember();
+        var member = StartMember(differs);
         await Eventually.TrueAsync(() => member.Status.IsMember);
         var (sharding, address) = (ClusterSharding.Get(Gateway.System), Cluster.Get(member.System).SelfAddress);
         foreach (var region in sharding.ShardTypeNames.Select(sharding.ShardRegion))

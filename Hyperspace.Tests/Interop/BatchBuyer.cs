@@ -6,6 +6,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 
@@ -70,6 +71,20 @@ internal sealed class BatchBuyer
         }
 
         return payload;
+    }
+
+    /// <summary>Posts a JSON body, with a payment if <paramref name="payload"/> is not null. Returns the response's status and body.</summary>
+    public static async Task<(int Status, string Body)> PostAsync(HttpClient http, Uri url, string body, JsonObject? payload, ulong price, string? key = null)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, url) { Content = new StringContent(body) };
+        if (payload is not null)
+        {
+            request.Headers.Add(X402Headers.Signature, X402Headers.Write(ToPayment(payload, price)));
+            request.Headers.Add("Idempotency-Key", key is null ? [] : [key]);
+        }
+
+        using var response = await http.SendAsync(request);
+        return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 
     /// <summary>Wraps a payload in the JSON of a <c>PAYMENT-SIGNATURE</c> header.</summary>

@@ -190,7 +190,7 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             timeout.CancelAfter(ForwardingLimits.ConnectTimeout);
             await using var leaderPoll = _time.CreateTimer(_ => CancelIfLeaderChanged(address, timeout), null, LeaderPollInterval, LeaderPollInterval);
-            return (await ForwardedConnection.OpenAsync(address, _certificate, timeout.Token).ConfigureAwait(false), address);
+            return (await ForwardedConnection.OpenAsync(address, _certificate, ClusterConnection.ApiProtocol, timeout.Token).ConfigureAwait(false), address);
         }
         finally
         {

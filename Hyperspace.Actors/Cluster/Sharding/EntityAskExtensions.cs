@@ -50,7 +50,8 @@ public static class EntityAskExtensions
             is ISessionMessage
                 or PayeeChannelCommands.Get
                 or PayeeChannelCommands.Open
-                or PayeeChannelCommands.Accept { Run: not null }
+                or PayeeChannelCommands.Accept
+                or PayeeChannelCommands.Delivered
                 or PayeeChannelCommands.Refund
                 or PayerChannelCommands.Get
                 or PayerChannelCommands.GetHistory

@@ -11,6 +11,9 @@ internal static class ClusterConnection
     /// <summary>The ALPN protocol id for forwarded API connections.</summary>
     public static readonly SslApplicationProtocol ApiProtocol = new("hyperspace-api/1");
 
+    /// <summary>The ALPN protocol id for the HTTP 402 requests that a member forwards.</summary>
+    public static readonly SslApplicationProtocol PayProtocol = new("hyperspace-pay/1");
+
     private const int KeepAliveIdleSeconds = 10;
     private const int KeepAliveIntervalSeconds = 5;
     private const int KeepAliveRetryCount = 3;

@@ -13,10 +13,10 @@ using Hyperspace.Actors.Configuration;
 namespace Hyperspace.Actors.Cluster.Transport;
 
 /// <summary>The endpoint and certificate of a <see cref="ClusterTransport"/>.</summary>
-internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certificate2 certificate, Func<SslStream, CancellationToken, Task> serveApi) : Setup
+internal sealed class ClusterTransportSetup(ClusterEndpoint endpoint, X509Certificate2 certificate, Func<SslStream, CancellationToken, Task> serveHttp) : Setup
 {
-    /// <summary>Serves a connection that requested <see cref="ClusterConnection.ApiProtocol"/>.</summary>
-    public Func<SslStream, CancellationToken, Task> ServeApi => serveApi;
+    /// <summary>Serves a forwarded HTTP connection. Only those connections negotiate an ALPN protocol.</summary>
+    public Func<SslStream, CancellationToken, Task> ServeHttp => serveHttp;
 
     public ClusterEndpoint Endpoint => endpoint;
 
@@ -83,9 +83,9 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 
     private async Task ServeAsync(SslStream tls, IPEndPoint from, CancellationToken closing)
     {
-        if (tls.NegotiatedApplicationProtocol == ClusterConnection.ApiProtocol)
+        if (tls.NegotiatedApplicationProtocol != default)
         {
-            await _setup.ServeApi(tls, closing).ConfigureAwait(false);
+            await _setup.ServeHttp(tls, closing).ConfigureAwait(false);
             return;
         }
 

@@ -42,6 +42,12 @@ internal sealed partial class ToolInvokeHandler(
     /// <summary>The paid tool calls that are currently running, including calls paid for over HTTP.</summary>
     public InFlightToolRuns PaidRuns => paidRuns;
 
+    /// <summary>The cached results, which HTTP sales share.</summary>
+    public ToolResultCache Results => results;
+
+    /// <summary>The limit on unsent responses, which HTTP sales share.</summary>
+    public UnsentResponseLimiter ResponseBudget => responseBudget;
+
     /// <summary>Returns whether this process is running a call or has cached its result.</summary>
     public bool HasCall(CallKey key) => paidRuns.IsRunning(key) || freeRuns.IsRunning(key) || results.Find(key, fingerprint: "").IsConflict;
 

@@ -13,7 +13,7 @@ using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Tools.Members;
 
-/// <summary>Forwards each <c>tool.invoke</c> call to a member without parsing its parameters or result. The leader serves the calls that no member can.</summary>
+/// <summary>Forwards each <c>tool.invoke</c> call to a member without parsing its parameters or result. The leader serves the remaining calls.</summary>
 internal sealed class InvocationRouter(
     PeerCluster cluster,
     CallBalancer balancer,

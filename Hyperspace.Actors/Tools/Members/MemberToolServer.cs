@@ -44,7 +44,7 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
             yield break;
         }
 
-        peer.Options.Database?.Status.IncrementServedCalls();
+        CountServedCall();
         var rpcCall = new RpcCall(PeerId.Parse(call.Header.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
         await foreach (var frame in handler.InvokeAsync(rpcCall, stop).ConfigureAwait(false))
         {
@@ -71,13 +71,16 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         }
     }
 
-    private async ValueTask<RegisteredTool?> FindReadyToolAsync(WorkHeader call, CancellationToken stop)
+    /// <summary>Counts a call for <c>hyperspace cluster status</c>.</summary>
+    public void CountServedCall() => peer.Options.Database?.Status.IncrementServedCalls();
+
+    private ValueTask<RegisteredTool?> FindReadyToolAsync(WorkHeader call, CancellationToken stop) =>
+        cluster.Tools.Version < call.ToolsVersion || cluster.Circles.Version < call.CirclesVersion ? default : FindReadyToolAsync(call.Tool, stop);
+
+    /// <summary>Returns a tool if this member can run it now. Starts the tool's MCP server in the background if necessary.</summary>
+    public async ValueTask<RegisteredTool?> FindReadyToolAsync(string name, CancellationToken stop)
     {
-        if (
-            cluster.Tools.Version < call.ToolsVersion
-            || cluster.Circles.Version < call.CirclesVersion
-            || !catalog.State.Tools.TryGetValue(call.Tool, out var tool)
-        )
+        if (!catalog.State.Tools.TryGetValue(name, out var tool))
         {
             return null;
         }

@@ -60,6 +60,7 @@ internal static class MemberToolsExtensions
                     PeerCluster.GetProcessId(system)
                 );
                 var server = new MemberToolServer(cluster, catalog, servers, handler, peer);
+                resolver.GetService<MemberToolSales>().Services = (server, (sales, pay) => sales.Start(pay, resolver, calls, catalog, handler, log));
                 cluster.Tools.Subscribe(system, values => server.Update(ReplicatedTools.From(values)));
                 cluster.Inbound.Handle<ServeInvocation>(server.ServeAsync);
                 cluster.Inbound.Handle<RunTool>(server.RunAsync);

@@ -18,23 +18,24 @@ internal sealed class ChannelLocks
 
         async Task<T> RunLockedAsync()
         {
-            var turn = AddUsers(channel, 1);
-            try
-            {
-                await turn.WaitAsync(cancellationToken).ConfigureAwait(false);
-                try
-                {
-                    return await operation().ConfigureAwait(false);
-                }
-                finally
-                {
-                    turn.Release();
-                }
-            }
-            finally
-            {
-                AddUsers(channel, -1);
-            }
+            using var held = await AcquireAsync(channel, cancellationToken).ConfigureAwait(false);
+            return await operation().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Waits for a channel's lock, and holds the lock until the result is disposed.</summary>
+    public async Task<IDisposable> AcquireAsync(ChannelId channel, CancellationToken cancellationToken)
+    {
+        var turn = AddUsers(channel, 1);
+        try
+        {
+            await turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+            return new Held(this, channel);
+        }
+        catch (OperationCanceledException)
+        {
+            AddUsers(channel, -1);
+            throw;
         }
     }
 
@@ -50,5 +51,10 @@ internal sealed class ChannelLocks
 
             return turn;
         }
+    }
+
+    private sealed class Held(ChannelLocks locks, ChannelId channel) : IDisposable
+    {
+        public void Dispose() => locks.AddUsers(channel, -1).Release();
     }
 }

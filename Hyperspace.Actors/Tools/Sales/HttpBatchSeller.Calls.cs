@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
@@ -140,7 +139,9 @@ internal sealed partial class HttpBatchSeller
         {
             Outcome = call.IsRepeatable ? ToolResultCache.ToPaidOutcome(call.Key, call.Fingerprint, outcome) : null,
         };
-        registry.Get<ActorKeys.PayeeChannels>().Tell(delivered, ActorRefs.NoSender);
+
+        // The channel must have the outcome before the lock is released, because a retry can reach another process.
+        await AskChannelAsync<PayeeChannelView>(delivered).ConfigureAwait(false);
         if (reply.Value is not VoucherAccepted accepted)
         {
             _unchargeable[channel.ChannelId] = true;
@@ -160,8 +161,7 @@ internal sealed partial class HttpBatchSeller
         }
 
         calls.ReportServed(sale.Tool, payer, price, outcome);
-        _sponsored.RecordSale(payer.Value, price.MicroUnits);
-        _fullRefunds.RecordSale(payer.Value, price.MicroUnits);
+        RecordSale(payer.Value, price.MicroUnits);
         return Served(outcome, [sale.CreateReceipt(channel with { Spent = accepted.Spent }, price.MicroUnits, deposit)]);
     }
 

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -36,7 +37,19 @@ internal sealed partial class HttpBatchSeller(
     TimeProvider time
 )
 {
-    private readonly ChannelLocks _locks = new();
+    /// <summary>The locks that order each channel's requests. In a cluster, members also take the leader's locks.</summary>
+    public ChannelLocks Locks { get; } = new();
+
+    /// <summary>Raised with the payer and the price in micro-units after a call is charged.</summary>
+    public event Action<string, ulong>? Sold;
+
+    /// <summary>Records a sale, which earns the payer more sponsored transactions.</summary>
+    public void RecordSale(string payer, ulong priceMicro)
+    {
+        _sponsored.RecordSale(payer, priceMicro);
+        _fullRefunds.RecordSale(payer, priceMicro);
+        Sold?.Invoke(payer, priceMicro);
+    }
 
     /// <summary>Returns a request's payment if the request has exactly one payment and its scheme is <c>batch-settlement</c>. Otherwise returns null.</summary>
     public static JsonObject? FindPayment(SaleRequest request) =>
@@ -97,7 +110,7 @@ internal sealed partial class HttpBatchSeller(
             return sale.Reject(invalid);
         }
 
-        var response = await _locks
+        var response = await Locks
             .RunAsync(payment.ChannelId, () => payment.IsRefund ? RefundAsync(sale) : SellAsync(sale, request), cancellationToken)
             .ConfigureAwait(false);
         return response with { ResponseLease = responseBudget.Track(payment.PayerId.Value, response.Body.Length) };
@@ -128,7 +141,7 @@ internal sealed partial class HttpBatchSeller(
     {
         try
         {
-            return Reply<T>.FromMessage(await actor.Ask<object>(message, timeout ?? ChannelLimits.AskTimeout).ConfigureAwait(false));
+            return await actor.AskEntityAsync<T>(message, timeout ?? ChannelLimits.AskTimeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

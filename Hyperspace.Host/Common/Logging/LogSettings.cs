@@ -69,5 +69,8 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
 
         // The MCP SDK logs every canceled call and unknown name as an error with a stack trace. The tools log unexpected exceptions themselves.
         logging.AddFilter("ModelContextProtocol", LogLevel.Critical);
+
+        // YARP logs each forwarded URL, which can contain a buyer's parameters, and each client disconnect.
+        logging.AddFilter("Yarp", LogLevel.Error);
     }
 }

@@ -6,6 +6,7 @@ using System.Text.Unicode;
 using System.Web;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Inference.Sales;
+using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
@@ -48,6 +49,9 @@ internal sealed class PayServer : IAsyncDisposable
         try
         {
             socket.Bind(listen);
+
+            // Until a socket listens, another process can bind the same port.
+            socket.Listen();
             return socket;
         }
         catch (SocketException e)
@@ -59,14 +63,60 @@ internal sealed class PayServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the server on a socket that is already bound.</summary>
-    public static async Task<PayServer> StartAsync(
+    /// <summary>The loopback endpoint for requests that members forward, or null. The members have already applied the rate limit.</summary>
+    public IPEndPoint? ForwardedEndpoint { get; private init; }
+
+    /// <summary>Starts the leader's server on a socket that is already bound.</summary>
+    public static Task<PayServer> StartAsync(
         Socket socket,
         PayOptions options,
         ToolSales sales,
         ModelSales models,
         TimeProvider time,
         ILoggerFactory loggers,
+        CancellationToken cancellationToken,
+        bool hasMembers = false
+    ) =>
+        StartAsync(
+            hasMembers ? [socket, new ClusterEndpoint("127.0.0.1", 0).Bind()] : [socket],
+            options,
+            loggers,
+            _ => { },
+            app => new Handlers(
+                async (_, request, stop) => await sales.ServeAsync(request, stop),
+                new PayModelEndpoint(models, time, app.Lifetime.ApplicationStopping).ServeAsync
+            ),
+            cancellationToken
+        );
+
+    /// <summary>Starts a cluster member's server, which forwards the requests that it cannot serve to the leader.</summary>
+    public static Task<PayServer> StartMemberAsync(Socket socket, PayOptions options, MemberToolSales sales, ILoggerFactory loggers) =>
+        StartAsync(
+            [socket],
+            options,
+            loggers,
+            services => services.AddHttpForwarder().AddSingleton(sales).AddSingleton<PayForwarder>(),
+            app =>
+            {
+                var forwarder = app.Services.GetRequiredService<PayForwarder>();
+                return new Handlers(forwarder.ServeOrForwardAsync, forwarder.ForwardAsync);
+            },
+            CancellationToken.None
+        );
+
+    /// <summary>Closes the listener, and aborts the requests that do not finish within the timeout.</summary>
+    public async Task StopAsync(TimeSpan timeout)
+    {
+        using var abort = new CancellationTokenSource(timeout);
+        await _app.StopAsync(abort.Token);
+    }
+
+    private static async Task<PayServer> StartAsync(
+        Socket[] sockets,
+        PayOptions options,
+        ILoggerFactory loggers,
+        Action<IServiceCollection> configure,
+        Func<WebApplication, Handlers> createHandlers,
         CancellationToken cancellationToken
     )
     {
@@ -74,17 +124,21 @@ internal sealed class PayServer : IAsyncDisposable
         builder.Logging.ClearProviders();
         builder.Services.AddSingleton(loggers);
         builder.Services.AddCors();
-        builder.WebHost.UseUrls($"http://{socket.LocalEndPoint}");
-        builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = _ => socket);
+        configure(builder.Services);
+        builder.WebHost.UseUrls([.. sockets.Select(socket => $"http://{socket.LocalEndPoint}")]);
+        builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = endpoint => endpoint.Equals(sockets[^1].LocalEndPoint) ? sockets[^1] : sockets[0]);
         builder.WebHost.ConfigureKestrel(ConfigureLimits);
         var app = builder.Build();
-        var server = new PayServer(app, new PayRateLimiter(options.RequestsPerSecond, PayLimits.MaxConcurrentRequests));
+        var server = new PayServer(app, new PayRateLimiter(options.RequestsPerSecond, PayLimits.MaxConcurrentRequests))
+        {
+            ForwardedEndpoint = (IPEndPoint?)sockets.ElementAtOrDefault(1)?.LocalEndPoint,
+        };
         try
         {
             app.Use(RequestTraces.TracePublicRequestAsync);
             app.UseCors(ConfigureCors);
-            var chat = new PayModelEndpoint(models, time, app.Lifetime.ApplicationStopping);
-            app.Run(context => server.ServeAsync(context, sales, chat));
+            var handlers = createHandlers(app);
+            app.Run(context => server.ServeAsync(context, handlers));
             await app.StartAsync(cancellationToken);
             return server;
         }
@@ -122,9 +176,11 @@ internal sealed class PayServer : IAsyncDisposable
         kestrel.Limits.KeepAliveTimeout = TimeSpan.FromSeconds(60);
     }
 
-    private async Task ServeAsync(HttpContext context, ToolSales sales, PayModelEndpoint chat)
+    private async Task ServeAsync(HttpContext context, Handlers handlers)
     {
-        using var lease = _limiter.AttemptAcquire(context.Connection.RemoteIpAddress);
+        var connection = context.Connection;
+        var isForwarded = connection.LocalPort == ForwardedEndpoint?.Port && ForwardedEndpoint.Address.Equals(connection.LocalIpAddress);
+        using var lease = isForwarded ? _limiter.AttemptAcquireForwarded() : _limiter.AttemptAcquire(connection.RemoteIpAddress);
         if (!lease.IsAcquired)
         {
             context.Response.Headers.RetryAfter = "1";
@@ -138,7 +194,7 @@ internal sealed class PayServer : IAsyncDisposable
 
         if (context.Request.Path.StartsWithSegments("/v1"))
         {
-            if (await chat.ServeAsync(context) is { } challenge)
+            if (await handlers.Model(context) is { } challenge)
             {
                 await WriteResponseAsync(context, challenge, CancellationToken.None);
             }
@@ -167,9 +223,8 @@ internal sealed class PayServer : IAsyncDisposable
         timeout.CancelAfter(PayLimits.RequestTimeout);
         try
         {
-            if (await ReadAsync(context, tool, timeout.Token) is { } request)
+            if (await ReadAsync(context, tool, timeout.Token) is { } request && await handlers.Tool(context, request, timeout.Token) is { } response)
             {
-                var response = await sales.ServeAsync(request, timeout.Token);
                 using var inFlight = response.ResponseLease;
                 if (response.Stream is not null)
                 {
@@ -257,7 +312,7 @@ internal sealed class PayServer : IAsyncDisposable
         }
     }
 
-    private static Task WriteProblemAsync(HttpContext context, HttpStatusCode status, string detail)
+    internal static Task WriteProblemAsync(HttpContext context, HttpStatusCode status, string detail)
     {
         var problem = new JsonObject
         {
@@ -272,4 +327,7 @@ internal sealed class PayServer : IAsyncDisposable
     }
 
     internal static IReadOnlyList<string> Values(Microsoft.Extensions.Primitives.StringValues values) => [.. values.OfType<string>()];
+
+    /// <summary>The handlers for tools and for models. Each returns the response to send, or null if it has already sent one.</summary>
+    private sealed record Handlers(Func<HttpContext, SaleRequest, CancellationToken, Task<SaleResponse?>> Tool, Func<HttpContext, Task<SaleResponse?>> Model);
 }

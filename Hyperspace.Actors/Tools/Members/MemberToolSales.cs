@@ -1,0 +1,170 @@
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Cluster.Forwarding;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Members;
+
+/// <summary>
+/// Sells tools over HTTP in a cluster member. The member issues payment challenges, and serves x402 <c>batch-settlement</c> vouchers for open channels. Other
+/// payments need the leader, because they submit transactions or use state that is not sharded.
+/// </summary>
+public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry registry)
+{
+    private readonly PeerCluster _cluster = PeerCluster.For(system)!;
+    private readonly ToolSales _sales = new();
+
+    /// <summary>The member's tools and the function that creates its sellers. Set when the actor system starts.</summary>
+    internal (MemberToolServer Tools, Func<ToolSales, PayOptions, HttpBatchSeller> StartSellers) Services { private get; set; }
+
+    /// <summary>Starts selling, after the member has joined. Returns false if the leader does not sell over HTTP.</summary>
+    public async Task<bool> TryStartAsync(PayOptions options)
+    {
+        // The leader accepts only the challenges that name its own URL.
+        if (await _cluster.Outbound.AskAsync<PayUrl>(_cluster.Gateway, new GetPayUrl(), CancellationToken.None).ConfigureAwait(false) is not { } leader)
+        {
+            return false;
+        }
+
+        Services.StartSellers(_sales, options with { PublicUrl = new Uri(leader.Url) }).Sold += (payer, micro) =>
+            system.Report(new VoucherCharged(payer, micro));
+        return true;
+    }
+
+    /// <summary>Opens a connection to the leader's HTTP 402 endpoint, through the cluster port.</summary>
+    public async ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken)
+    {
+        var (leader, certificate) = (_cluster.GatewayAddress!, system.Settings.Setup.Get<ClusterTransportSetup>().Value.Certificate);
+        return await ForwardedConnection
+            .OpenAsync($"{leader.Host}:{leader.Port}", certificate, ClusterConnection.PayProtocol, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Serves a request, or returns null if the leader must serve it. Cancellation stops only the wait for a sale that has started.</summary>
+    public async Task<SaleResponse?> TryServeAsync(SaleRequest request, CancellationToken cancellationToken)
+    {
+        if (
+            await Services.Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false)
+            is not { Definition: { Streams: false, Price.IsZero: false, Audience.IsPublic: true } }
+        )
+        {
+            return null;
+        }
+
+        // A challenge can be slightly outdated, because the price is checked again when the payment arrives.
+        if (request is { Authorization: [], PaymentSignature: [], XPayment: [] })
+        {
+            system.Report(new HttpResponseSent());
+            return await _sales.ServeAsync(request, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (HttpBatchSeller.FindPayment(request) is not { } json || BatchPayment.Read(json) is not { IsRefund: false, Deposit: null } payment)
+        {
+            return null;
+        }
+
+        var selling = SellAsync(request, payment, cancellationToken);
+        try
+        {
+            return await selling.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            _ = selling.ContinueWith(
+                sold => sold.Result?.ResponseLease?.Dispose(),
+                CancellationToken.None,
+                TaskContinuationOptions.OnlyOnRanToCompletion,
+                TaskScheduler.Default
+            );
+            throw;
+        }
+        catch (RpcException)
+        {
+            return SaleResponses.Refused(InboundToolCalls.ShuttingDown);
+        }
+    }
+
+    /// <summary>Registers the leader's handlers for its members' sales. <paramref name="batch"/> is null if the leader does not sell.</summary>
+    internal static void ServeInLeader(ActorSystem system, PeerCluster cluster, PayOptions? pay, HttpBatchSeller? batch, IHttpTrafficLog? traffic)
+    {
+        var url = pay is null ? null : new PayUrl(pay.PublicUrl?.AbsoluteUri ?? $"http://{pay.Listen}");
+        cluster.Inbound.HandleUnary<GetPayUrl, PayUrl>((_, _) => Task.FromResult(url));
+        if (batch is not null)
+        {
+            cluster.Inbound.Handle<LockChannel>(HoldAsync);
+            var recorder = system.ActorOf(ActorProps.Create(() => new RecorderActor(batch, traffic)), "member-sales");
+            system.EventStream.Subscribe(recorder, typeof(HttpResponseSent));
+            system.EventStream.Subscribe(recorder, typeof(VoucherCharged));
+        }
+
+        async IAsyncEnumerable<object> HoldAsync(LockChannel request, [EnumeratorCancellation] CancellationToken released)
+        {
+            using var held = await batch.Locks.AcquireAsync(request.Channel, released).ConfigureAwait(false);
+            yield return new ChannelLocked(cluster.Tools.Version);
+            await Task.Delay(Timeout.Infinite, released).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<SaleResponse?> SellAsync(SaleRequest request, BatchPayment payment, CancellationToken cancellationToken)
+    {
+        await foreach (
+            ChannelLocked locked in _cluster.Outbound.CallAsync(_cluster.Gateway, new LockChannel(payment.ChannelId), cancellationToken).ConfigureAwait(false)
+        )
+        {
+            var channel = await registry
+                .Get<ActorKeys.PayeeChannels>()
+                .AskEntityAsync<PayeeChannelView>(
+                    new PayeeChannelCommands.Get(payment.ChannelId, null),
+                    ChannelLimits.AskTimeout,
+                    (_, _) => InboundToolCalls.ShuttingDown,
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
+            if (_cluster.Tools.Version < locked.ToolsVersion || channel.Value is not { Open: true })
+            {
+                break;
+            }
+
+            var response = await _sales.ServeAsync(request, CancellationToken.None).ConfigureAwait(false);
+            system.Report(new HttpResponseSent());
+            Services.Tools.CountServedCall();
+            return response;
+        }
+
+        return null;
+    }
+
+    internal sealed record GetPayUrl : IInternalMessage;
+
+    internal sealed record PayUrl(string Url) : IInternalMessage;
+
+    /// <summary>Holds a channel's lock in the leader until the member cancels the call or leaves the cluster.</summary>
+    internal sealed record LockChannel(ChannelId Channel) : IInternalMessage;
+
+    internal sealed record ChannelLocked(long ToolsVersion) : IInternalMessage;
+
+    internal sealed record HttpResponseSent : IInternalMessage;
+
+    internal sealed record VoucherCharged(string Payer, ulong PriceMicro) : IInternalMessage;
+
+    private sealed class RecorderActor : HandlerActor
+    {
+        public RecorderActor(HttpBatchSeller batch, IHttpTrafficLog? traffic)
+        {
+            Receive<HttpResponseSent>(_ => traffic?.RecordSale());
+            Receive<VoucherCharged>(charged => batch.RecordSale(charged.Payer, charged.PriceMicro));
+        }
+    }
+}

@@ -1,0 +1,110 @@
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Benchmarks.Loop;
+using Hyperspace.Tests.Clusters;
+using Hyperspace.Tests.Interop;
+using Hyperspace.Tests.Loop;
+
+namespace Hyperspace.Benchmarks.Clusters;
+
+/// <summary>
+/// Measures the CPU time of selling a stateless MCP tool to x402 <c>batch-settlement</c> clients, with one process and with three. A sale is a challenge
+/// followed by a paid request. In the cluster, the buyers connect to the two members.
+/// </summary>
+internal sealed class HttpSalesPart(LocalPostgres server)
+{
+    private const int Buyers = 18;
+    private const ulong Price = 10;
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(20);
+
+    public async Task<FigureReport> RunAsync(CancellationToken cancellationToken)
+    {
+        await using var chain = await LocalChain.StartBaseAsync();
+        var chains = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(chains, chain.BaseChainsFile(), cancellationToken);
+            var (one, three) = (await MeasureAsync(chain, chains, 0, cancellationToken), await MeasureAsync(chain, chains, 2, cancellationToken));
+            return new FigureReport([
+                new("HTTP sales, three processes", three.PerSecond, "/s", one.PerSecond, "one process"),
+                new("leader CPU time per HTTP sale, three processes", three.LeaderMs, "ms", one.LeaderMs, "one process", RatioAtMost: 0.35),
+                new("member CPU time per HTTP sale", three.MembersMs, "ms"),
+            ]);
+        }
+        finally
+        {
+            File.Delete(chains);
+        }
+    }
+
+    private async Task<(double PerSecond, double LeaderMs, double MembersMs)> MeasureAsync(LocalChain chain, string chains, int members, CancellationToken stop)
+    {
+        var (database, urls) = (await server.CreateDatabaseAsync(), new List<Uri>());
+        var leader = CreateEnvironment();
+        await using var pair = await PaidPair.StartAsync(side => side == "payee" ? leader : new Dictionary<string, string>());
+        await SharedToolsPart.RegisterAsync(pair.Payee, Price / 1_000_000m, stop);
+        await using var processes = await ClusterProcesses.StartAsync(pair, database, members, createEnvironment: CreateEnvironment);
+        await processes.WaitForMembersAsync();
+
+        var wallet = Hex.Parse((await pair.Payee.Api.CallAsync("wallet.get"))!["address"]!.GetValue<string>());
+        await chain.CallRpcAsync("anvil_setBalance", Hex.Encode(wallet), "0xde0b6b3a7640000");
+        var buyers = Enumerable.Range(0, Buyers).Select(i => new BatchBuyer($"{members}-{i}", chain.Options, wallet, wallet)).ToList();
+        var spent = new ulong[Buyers];
+        using var http = new HttpClient();
+        foreach (var (i, buyer) in buyers.Index())
+        {
+            await chain.MintAsync(buyer.Terms.Payer.Memory, 1_000_000);
+            await PostAsync(i, buyer.Deposit(1_000_000, spent[i] += Price), 200);
+        }
+
+        // The first period warms up the JIT.
+        await BuyAsync();
+        var (leaderBefore, membersBefore) = (LoopScenario.GetCpuMs(pair.Payee), await processes.GetMemberCpuMsAsync());
+        var sales = await BuyAsync();
+        return (
+            sales / Duration.TotalSeconds,
+            (LoopScenario.GetCpuMs(pair.Payee) - leaderBefore) / sales,
+            (await processes.GetMemberCpuMsAsync() - membersBefore) / sales
+        );
+
+        Dictionary<string, string> CreateEnvironment()
+        {
+            urls.Add(new Uri($"http://127.0.0.1:{PaidPair.FreePort()}/pay/working.compute"));
+            return new(ClusterProcesses.CreateEnvironment(database))
+            {
+                ["HYPERSPACE_CHAINS"] = chains,
+                ["HYPERSPACE_PAY_LISTEN"] = urls[^1].Authority,
+                ["HYPERSPACE_PAY_RATE"] = "100000",
+            };
+        }
+
+        async Task<int> BuyAsync()
+        {
+            var (clock, count) = (Stopwatch.StartNew(), 0);
+            await Task.WhenAll(
+                buyers.Select(
+                    async (buyer, i) =>
+                    {
+                        for (; clock.Elapsed < Duration; Interlocked.Increment(ref count))
+                        {
+                            stop.ThrowIfCancellationRequested();
+                            await PostAsync(i, null, 402);
+                            await PostAsync(i, buyer.Voucher(spent[i] += Price), 200);
+                        }
+                    }
+                )
+            );
+            return count;
+        }
+
+        async Task PostAsync(int buyer, JsonObject? payload, int expected)
+        {
+            var (status, body) = await BatchBuyer.PostAsync(http, urls[members == 0 ? 0 : 1 + (buyer % members)], """{"rounds":1}""", payload, Price);
+            if (status != expected)
+            {
+                throw new InvalidOperationException($"Expected status {expected}, but got {status}: {body}");
+            }
+        }
+    }
+}

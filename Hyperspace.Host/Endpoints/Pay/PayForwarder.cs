@@ -1,0 +1,54 @@
+using System.Net;
+using Hyperspace.Actors.Cluster.Forwarding;
+using Hyperspace.Actors.Tools.Members;
+using Hyperspace.Actors.Tools.Sales;
+using Microsoft.AspNetCore.Http;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Hyperspace.Host.Endpoints.Pay;
+
+/// <summary>Forwards the HTTP 402 requests that a cluster member cannot serve to the leader.</summary>
+internal sealed class PayForwarder(MemberToolSales sales, IHttpForwarder proxy) : IDisposable
+{
+    private static readonly ForwarderRequestConfig Settings = new() { ActivityTimeout = PayLimits.StreamTimeout };
+    private readonly HttpMessageInvoker _leader = new(
+        new SocketsHttpHandler
+        {
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ConnectTimeout = ForwardingLimits.ConnectTimeout,
+            ConnectCallback = (_, stop) => sales.ConnectToLeaderAsync(stop),
+        }
+    );
+
+    /// <summary>Returns the member's response to a tool request, or forwards the request and returns null.</summary>
+    public async Task<SaleResponse?> ServeOrForwardAsync(HttpContext context, SaleRequest request, CancellationToken cancellationToken)
+    {
+        if (await sales.TryServeAsync(request, cancellationToken) is { } response)
+        {
+            return response;
+        }
+
+        context.Request.Body = new MemoryStream(request.Body.ToArray());
+        return await ForwardAsync(context);
+    }
+
+    /// <summary>Forwards a request and streams the leader's response. Always returns null.</summary>
+    public async Task<SaleResponse?> ForwardAsync(HttpContext context)
+    {
+        if (await proxy.SendAsync(context, "http://leader", _leader, Settings) != ForwarderError.None && !context.Response.HasStarted)
+        {
+            context.Response.Headers.RetryAfter = "2";
+            await PayServer.WriteProblemAsync(
+                context,
+                HttpStatusCode.ServiceUnavailable,
+                "The peer's leader did not respond. Retry with the same payment credential."
+            );
+        }
+
+        return null;
+    }
+
+    public void Dispose() => _leader.Dispose();
+}
