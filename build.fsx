@@ -66,7 +66,11 @@ let targets: (string * string * string list * (unit -> unit)) list =
           dotnet ([ "publish"; "Hyperspace.Host" ] @ readyToRun @ release @ selfContained)
       "tool", "Pack the .NET tool as a NuGet package in artifacts/release.", [],
       fun () -> dotnet ([ "pack"; "Hyperspace.Host"; "-o"; Path.Combine("artifacts", "release") ] @ release)
-      "release", "Build the release files in artifacts/release. Set DOWNLOAD_URL to the URL that will serve them.", [ "tool"; "pack" ],
+      "libraries", "Pack Hyperspace.Contracts and Hyperspace.Client as NuGet packages in artifacts/release.", [],
+      fun () ->
+          for project in [ "Hyperspace.Contracts"; "Hyperspace.Client" ] do
+              dotnet ([ "pack"; project; "-o"; Path.Combine("artifacts", "release") ] @ release)
+      "release", "Build the release files in artifacts/release. Set DOWNLOAD_URL to the URL that will serve them.", [ "tool"; "libraries"; "pack" ],
       fun () ->
           let url = Environment.GetEnvironmentVariable "DOWNLOAD_URL" |> Option.ofObj |> Option.defaultValue ""
           run (Path.Combine("packaging", "release.sh")) [ Path.Combine("artifacts", "hyperspace"); runtime; Path.Combine("artifacts", "release"); url ]
