@@ -103,6 +103,11 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         Action<IServiceCollection>? configureServices = null
     )
     {
+        if (options.Remote is { } remote)
+        {
+            AkkaRemoteServer.ValidateHost(remote);
+        }
+
         try
         {
             PrivateFiles.CreateDirectory(options.DataDirectory);

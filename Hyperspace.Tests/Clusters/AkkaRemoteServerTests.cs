@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Akka.Actor;
@@ -55,7 +57,7 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
             );
         }
 
-        await using var client = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
+        await using var client = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
         var session = await client.AskAsync<SessionInfo>(
             new BeginSession
             {
@@ -97,7 +99,7 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
     {
         var get = new GetSession { SessionId = "ses_none" };
         var key = KeyOf("orders");
-        await using var client = new PeerConnection(_peer.RemoteAddress!, key);
+        await using var client = new PeerConnection([_peer.RemoteAddress!], key);
         await Assert.ThrowsAsync<InvalidOperationException>(() => client.AskAsync<SessionInfo>(get));
 
         // This client trusts the peer's certificate, but the peer does not know the client's key.
@@ -109,14 +111,14 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
         );
         var forged = Path.Combine(_directory.FullName, "stranger.pfx");
         await File.WriteAllBytesAsync(forged, strangers.Allow("orders"));
-        await using var stranger = new PeerConnection(_peer.RemoteAddress!, forged);
+        await using var stranger = new PeerConnection([_peer.RemoteAddress!], forged);
         await Assert.ThrowsAsync<AskTimeoutException>(() => stranger.AskAsync<SessionInfo>(get, Short));
 
         new RemoteClientAllowlist(Data).Revoke("orders");
         await Eventually.TrueAsync(() => IsCutOffAsync(client));
 
         // Other clients are still served.
-        await using var other = new PeerConnection(_peer.RemoteAddress!, KeyOf("billing"));
+        await using var other = new PeerConnection([_peer.RemoteAddress!], KeyOf("billing"));
         await Assert.ThrowsAsync<InvalidOperationException>(() => other.AskAsync<SessionInfo>(get));
     }
 
@@ -124,11 +126,11 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
     public async Task Replacing_a_key_under_the_same_name_closes_the_old_keys_connection()
     {
         var get = new GetSession { SessionId = "ses_none" };
-        await using var leaked = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
+        await using var leaked = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
         await Assert.ThrowsAsync<InvalidOperationException>(() => leaked.AskAsync<SessionInfo>(get));
         var clients = new RemoteClientAllowlist(Data);
         clients.Revoke("orders");
-        await using var owner = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
+        await using var owner = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
         await Eventually.TrueAsync(() => IsCutOffAsync(leaked));
         await Assert.ThrowsAsync<InvalidOperationException>(() => owner.AskAsync<SessionInfo>(get));
     }
@@ -140,7 +142,7 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
         var ended = access.System!;
         await ended.Terminate();
         await Eventually.TrueAsync(() => access.System != ended);
-        await using var client = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
+        await using var client = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
         Assert.Equal("active", (await client.AskAsync<SessionInfo>(new BeginSession { Budget = new BudgetTerms { MaxMicro = 1 } })).Status);
     }
 
@@ -153,13 +155,13 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
         await _peer.DisposeAsync();
         await File.WriteAllTextAsync(file, "null");
         await InitializeAsync();
-        await using (var client = new PeerConnection(_peer.RemoteAddress!, key))
+        await using (var client = new PeerConnection([_peer.RemoteAddress!], key))
         {
             Assert.True(await IsCutOffAsync(client));
         }
 
         await File.WriteAllBytesAsync(file, list);
-        await using var again = new PeerConnection(_peer.RemoteAddress!, key);
+        await using var again = new PeerConnection([_peer.RemoteAddress!], key);
         await Assert.ThrowsAsync<InvalidOperationException>(() => again.AskAsync<SessionInfo>(new GetSession { SessionId = "ses_none" }));
     }
 
@@ -171,7 +173,28 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
         var actor = system.ActorOf(Props.Create(() => new RemoteApiActor(api, starting, NullLogger.Instance)));
         var refused = await actor.Ask<RequestRefused>(new GetSession { SessionId = "ses_none" }, HangGuard.Timeout);
         Assert.Equal((ErrorCodes.PeerUnreachable, "The peer is still starting. Try again shortly."), (refused.Code, refused.Message));
+        Assert.True(refused.IsStarting);
         await system.Terminate();
+    }
+
+    [ThoroughFact]
+    public async Task Client_survives_a_contact_point_that_dies_during_the_handshake()
+    {
+        using var dying = new TcpListener(IPAddress.Loopback, 0);
+        dying.Start();
+        await using var client = new PeerConnection([$"akka.ssl.tcp://hyperspace@{dying.LocalEndpoint}/user/peer", _peer.RemoteAddress!], KeyOf("orders"));
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            await Eventually.TrueAsync(() =>
+            {
+                client.Tell(new Identify(null));
+                return dying.Pending();
+            });
+            using var connection = await dying.AcceptSocketAsync();
+            await connection.ReceiveAsync(new byte[1]);
+        }
+
+        Assert.Equal("active", (await client.AskAsync<SessionInfo>(new BeginSession { Budget = new BudgetTerms { MaxMicro = 1 } })).Status);
     }
 
     [Fact]
@@ -186,7 +209,7 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
     [Fact]
     public async Task Messages_that_are_not_requests_are_dropped_without_stopping_the_service()
     {
-        await using var client = new PeerConnection(_peer.RemoteAddress!, KeyOf("orders"));
+        await using var client = new PeerConnection([_peer.RemoteAddress!], KeyOf("orders"));
         client.Tell("text");
         client.Tell(PoisonPill.Instance);
         client.Tell(new Akka.Actor.Status.Failure(new InvalidOperationException("made by its name")));

@@ -1,13 +1,13 @@
 using AkkaRemote;
 using Hyperspace.Contracts.Wire;
 
-if (args is not [var address, var keyFile])
+if (args is not [_, .., var keyFile])
 {
-    Console.Error.WriteLine("Usage: akka-remote ADDRESS KEYFILE");
+    Console.Error.WriteLine("Usage: akka-remote ADDRESS... KEYFILE");
     return 2;
 }
 
-await using var peer = new PeerConnection(address, keyFile);
+await using var peer = new PeerConnection(args[..^1], keyFile);
 
 var session = await peer.AskAsync<SessionInfo>(
     new BeginSession

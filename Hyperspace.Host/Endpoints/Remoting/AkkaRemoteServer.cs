@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Remote;
 using Akka.Remote.Transport.DotNetty;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
@@ -17,7 +19,7 @@ namespace Hyperspace.Host.Endpoints.Remoting;
 
 /// <summary>
 /// Accepts connections from other actor systems over Akka.Remote. The connections go to a separate actor system, so remote clients cannot reach the peer's own
-/// actors. That system has a single actor, which serves the local API.
+/// actors. That system exposes a single actor, which serves the local API.
 /// </summary>
 internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProvider services, ILoggerFactory loggers) : BackgroundService
 {
@@ -36,6 +38,20 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
 
     /// <summary>The current remoting actor system. Used by tests.</summary>
     internal ActorSystem? System => _system;
+
+    /// <summary>Checks the endpoint's host at startup. A follower does not listen, so it would otherwise detect a wrong host only during a failover.</summary>
+    /// <exception cref="CommandException">The host is not a name or address of this machine.</exception>
+    public static void ValidateHost(ClusterEndpoint endpoint)
+    {
+        try
+        {
+            (endpoint with { Port = 0 }).Bind().Dispose();
+        }
+        catch (SocketException e)
+        {
+            throw CreateListenError(endpoint, e);
+        }
+    }
 
     /// <inheritdoc/>
     public override async Task StartAsync(CancellationToken cancellationToken)
@@ -98,6 +114,12 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
         }
     }
 
+    private static CommandException CreateListenError(ClusterEndpoint endpoint, Exception e) =>
+        new(
+            $"Cannot listen for remote actor systems on {endpoint.Host}:{endpoint.Port}. Pass another address with --akka-listen. "
+                + $"Reason: {e.GetBaseException().Message}"
+        );
+
     private static string GetCertificateKey(byte[] certificate) => Convert.ToBase64String(certificate);
 
     private int Open(ClusterEndpoint endpoint)
@@ -114,7 +136,7 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
               # Akka would log an error for every client that disconnects. This class logs rejected clients itself.
               loggers = []
               stdout-loglevel = OFF
-              loglevel = OFF
+              loglevel = ERROR
               log-dead-letters = off
               actor.provider = remote
               coordinated-shutdown { exit-clr = off, run-by-clr-shutdown-hook = off }
@@ -147,14 +169,14 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
         }
         catch (Exception e) when (e is not CommandException)
         {
-            throw new CommandException(
-                $"Cannot listen for remote actor systems on {endpoint.Host}:{endpoint.Port}. Pass another address with --akka-listen. "
-                    + $"Reason: {e.GetBaseException().Message}"
-            );
+            throw CreateListenError(endpoint, e);
         }
 
         var (api, health) = (services.GetRequiredService<JsonRpcDispatcher>(), services.GetRequiredService<PeerHealth>());
-        _system.ActorOf(ActorProps.Create(() => new RemoteApiActor(api, health, _logger)), RemoteApiActor.Name);
+        var peer = _system.ActorOf(ActorProps.Create(() => new RemoteApiActor(api, health, _logger)), RemoteApiActor.Name);
+        var addresses = _system.ActorOf(ActorProps.Create(() => new RemoteAddressActor(peer, _logger)));
+        _system.EventStream.Subscribe(addresses, typeof(AssociatedEvent));
+        _system.EventStream.Subscribe(addresses, typeof(Akka.Event.Error));
         return ((ExtendedActorSystem)_system).Provider.DefaultAddress.Port!.Value;
     }
 

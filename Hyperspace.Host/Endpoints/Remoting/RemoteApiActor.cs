@@ -53,7 +53,14 @@ internal sealed partial class RemoteApiActor : HandlerActor
     {
         if (!_health.HasStarted)
         {
-            Sender.Tell(new RequestRefused { Code = ErrorCodes.PeerUnreachable, Message = "The peer is still starting. Try again shortly." });
+            Sender.Tell(
+                new RequestRefused
+                {
+                    Code = ErrorCodes.PeerUnreachable,
+                    Message = "The peer is still starting. Try again shortly.",
+                    IsStarting = true,
+                }
+            );
             return;
         }
 
