@@ -27,6 +27,9 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     private ApiRequestForwarder? _defaultPortForwarder;
     private bool _isPortInUse;
 
+    /// <summary>The published URL of the API, or null if this process serves no API yet.</summary>
+    public Uri? Url { get; private set; }
+
     /// <summary>Marks this process as a follower and, if a cluster listen address is configured, starts forwarding API connections to the leader.</summary>
     /// <param name="warn">Receives a warning if the port is unavailable. Failover to this process still works in that case.</param>
     public void StartForwarding(Action<string> warn)
@@ -79,7 +82,11 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     }
 
     /// <summary>Writes the API's URL to the data directory so that clients can find it.</summary>
-    public void PublishUrl(Uri url) => PrivateFiles.Write(_urlFile, Encoding.UTF8.GetBytes(url.ToString()));
+    public void PublishUrl(Uri url)
+    {
+        PrivateFiles.Write(_urlFile, Encoding.UTF8.GetBytes(url.ToString()));
+        Url = url;
+    }
 
     /// <summary>
     /// Releases the default API port so that the next leader can use it. Applies only if this process listens on the default port in addition to its own port.

@@ -14,7 +14,7 @@ internal sealed class FollowerServices : IAsyncDisposable
 
     public FollowerServices(PeerOptions options, LogSettings log, Action<string> warn)
     {
-        _warmUp = new JitWarmUp(options.Database?.Status);
+        _warmUp = new JitWarmUp(options.Database?.Status, warn);
         if (options.Database is { Cluster: not null } shared)
         {
             _member = shared.Listen is null ? null : new ClusterMember(options, log, warn);

@@ -15,7 +15,8 @@ namespace Hyperspace.Host.Process;
 /// loopback only.
 /// </summary>
 /// <param name="status">The process status that records whether the warm-up is running, or null to skip reporting.</param>
-internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
+/// <param name="warn">Receives a warning if the warm-up fails.</param>
+internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IAsyncDisposable
 {
     private const string Name = "warm-up";
     private readonly CancellationTokenSource _stop = new();
@@ -63,7 +64,7 @@ internal sealed class JitWarmUp(ProcessStatus? status) : IAsyncDisposable
             // The real peer works without a warm-up, and a canceled warm-up can fail with many exception types.
             if (!_stop.IsCancellationRequested)
             {
-                await Console.Error.WriteLineAsync(
+                warn(
                     $"This process failed to warm up its code, so it will need a few seconds longer to replace the leader in a failover. "
                         + $"Reason: {e.Message}"
                 );

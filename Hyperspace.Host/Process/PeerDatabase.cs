@@ -31,7 +31,12 @@ internal sealed class PeerDatabase : IAsyncDisposable
     /// <summary>Waits until this process becomes the leader. Returns null if the peer stores its journals in files instead of a database.</summary>
     /// <exception cref="DatabaseException">The database cannot be used.</exception>
     /// <exception cref="CommandException">The journals are in a database, but no database is configured.</exception>
-    public static async Task<PeerDatabase?> OpenAsync(PeerOptions options, Action<ProcessInfo?>? onFollower, CancellationToken cancellationToken)
+    public static async Task<PeerDatabase?> OpenAsync(
+        PeerOptions options,
+        Action<ProcessInfo?>? onFollower,
+        Action<string> warn,
+        CancellationToken cancellationToken
+    )
     {
         var markerFile = Path.Combine(options.DataDirectory, DatabaseOptions.MarkerFileName);
         if (options.Database is not { } database)
@@ -47,7 +52,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
         }
 
         var stores = PeerStores.All;
-        var replicas = stores.CreateStoreMirrors(options.DataDirectory, Console.Error.WriteLine);
+        var replicas = stores.CreateStoreMirrors(options.DataDirectory, warn);
         var hadDatabase = File.Exists(markerFile);
         if (!hadDatabase)
         {

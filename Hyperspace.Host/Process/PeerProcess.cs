@@ -32,6 +32,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Host.Process;
 
@@ -92,14 +93,17 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     public static Task<PeerProcess> StartAsync(PeerOptions options, int apiPort, CancellationToken cancellationToken) =>
         StartAsync(options, apiPort, LogSettings.FromEnvironment(), cancellationToken);
 
-    /// <summary>Starts a peer. In a cluster, first waits until this process becomes the leader.</summary>
+    /// <summary>
+    /// Starts a peer. In a cluster, first waits until this process becomes the leader. If the process has to wait, <paramref name="onFollower"/> receives the
+    /// URL of its API, or null if it serves no API.
+    /// </summary>
     /// <exception cref="CommandException">The peer cannot start. The message includes the remedy.</exception>
     public static async Task<PeerProcess> StartAsync(
         PeerOptions options,
         int apiPort,
         LogSettings log,
         CancellationToken cancellationToken,
-        Action<ProcessInfo?>? onFollower = null,
+        Action<Uri?>? onFollower = null,
         Action<IServiceCollection>? configureServices = null
     )
     {
@@ -108,13 +112,17 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             AkkaRemoteServer.ValidateHost(remote);
         }
 
+        // A follower has no host to provide a logger.
+        using var loggers = options.Database is null ? NullLoggerFactory.Instance : LoggerFactory.Create(log.AddTo);
+        var logger = loggers.CreateLogger<PeerProcess>();
+        void Warn(string warning) => LogStartupWarning(logger, warning);
         try
         {
             PrivateFiles.CreateDirectory(options.DataDirectory);
             var directoryLock = DataDirectoryLock.Acquire(options.DataDirectory);
             PeerDatabase? database = null;
             var port = new ApiPort(options, apiPort);
-            var standby = new FollowerServices(options, log, Console.Error.WriteLine);
+            var standby = new FollowerServices(options, log, Warn);
             try
             {
                 if (RestoreDirectory.HasIncompleteRestore(options.DataDirectory))
@@ -124,7 +132,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                     );
                 }
 
-                database = await PeerDatabase.OpenAsync(options, OnFollower, cancellationToken);
+                database = await PeerDatabase.OpenAsync(options, OnFollower, Warn, cancellationToken);
                 await standby.CancelAsync();
                 var peer = await StartAsync(
                     options with
@@ -143,8 +151,9 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
                 void OnFollower(ProcessInfo? leader)
                 {
-                    port.StartForwarding(Console.Error.WriteLine);
-                    onFollower?.Invoke(leader);
+                    port.StartForwarding(Warn);
+                    LogFollowing(logger, leader is null ? "another process" : $"process {leader.ProcessId} on {leader.Host}");
+                    onFollower?.Invoke(port.Url);
                     standby.Start();
                 }
             }
@@ -225,13 +234,13 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
         // Bind before starting anything else, so that a port conflict is reported immediately.
         var api = await port.AcquireSocketAsync();
+        var warnings = new List<string>();
         if (options.Database is { } shared)
         {
             shared.Status.Api = (IPEndPoint)api.LocalEndPoint!;
-            options = options with { Cluster = ClusterMember.GetGatewayEndpoint(shared, Console.Error.WriteLine) };
+            options = options with { Cluster = ClusterMember.GetGatewayEndpoint(shared, warnings.Add) };
         }
 
-        var warnings = new List<string>();
         var hooks = HookEndpoint.Bind(options.DataDirectory, warnings.Add);
         Socket? pay = null;
         WebApplication? app = null;
@@ -352,6 +361,9 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
     [LoggerMessage(EventId = 4002, Level = LogLevel.Information, Message = "Peer {Peer} started. API: {Api}. Listening on: {Listen}")]
     private partial void LogStarted(string peer, Uri api, string listen);
+
+    [LoggerMessage(EventId = 4016, Level = LogLevel.Information, Message = "Running as a follower. The leader is {Leader}")]
+    private static partial void LogFollowing(ILogger logger, string leader);
 
     [LoggerMessage(EventId = 4004, Level = LogLevel.Warning, Message = "{Warning}")]
     private static partial void LogStartupWarning(ILogger logger, string warning);

@@ -68,13 +68,13 @@ internal static class StartCommand
 
                 while (true)
                 {
-                    await using var peer = await StartAsync(peerOptions, port, options.ReadLog(parsed), stop.Token);
+                    await using var peer = await StartAsync(parsed, peerOptions, port, options.ReadLog(parsed), stop.Token);
                     if (peer is null)
                     {
                         return 0;
                     }
 
-                    BackgroundPeer.SaveOptions(peerOptions.DataDirectory, [.. parsed.Tokens.Select(t => t.Value).SkipWhile(t => t != Name).Skip(1)]);
+                    SaveOptions(parsed, peerOptions);
                     MarkNoticeShown(parsed, peerOptions);
                     PrintReady(peer, parsed.GetValue(CommonOptions.Json));
                     await peer.RunAsync(stop.Token);
@@ -166,17 +166,20 @@ internal static class StartCommand
     /// <summary>
     /// Starts the peer. Returns null if the process was stopped while it was still waiting to become the cluster's leader. That case is a normal exit.
     /// </summary>
-    private static async Task<PeerProcess?> StartAsync(PeerOptions options, int port, LogSettings log, CancellationToken stop)
+    private static async Task<PeerProcess?> StartAsync(ParseResult parsed, PeerOptions options, int port, LogSettings log, CancellationToken stop)
     {
         var wasFollower = false;
         try
         {
-            return await PeerProcess.StartAsync(options, port, log, stop, leader =>
+            return await PeerProcess.StartAsync(options, port, log, stop, api =>
             {
                 wasFollower = true;
-                Console.Error.WriteLine(
-                    $"Running as a follower. The leader is {(leader is null ? "another process" : $"process {leader.ProcessId} on {leader.Host}")}."
-                );
+                SaveOptions(parsed, options);
+                if (parsed.GetValue(CommonOptions.Json))
+                {
+                    var peerId = IdentityStore.LoadOrCreate(options.DataDirectory, TimeProvider.System).PeerId.ToString();
+                    PrintReadyEvent(peerId, api, Path.Combine(options.DataDirectory, PeerLocation.TokenFileName), leader: null);
+                }
             });
         }
         catch (CommandException) when (wasFollower && stop.IsCancellationRequested)
@@ -185,23 +188,33 @@ internal static class StartCommand
         }
     }
 
+    private static void SaveOptions(ParseResult parsed, PeerOptions options) =>
+        BackgroundPeer.SaveOptions(options.DataDirectory, [.. parsed.Tokens.Select(t => t.Value).SkipWhile(t => t != Name).Skip(1)]);
+
+    /// <summary>Prints the JSON line that announces this process's role. <paramref name="leader"/> is null if this process is a follower.</summary>
+    private static void PrintReadyEvent(string peerId, Uri? api, string tokenFile, PeerProcess? leader)
+    {
+        Console.Out.WriteLine(
+            new JsonObject
+            {
+                ["event"] = "ready",
+                ["role"] = leader is null ? "follower" : "leader",
+                ["peerId"] = peerId,
+                ["api"] = api?.ToString().TrimEnd('/'),
+                ["listen"] = new JsonArray([.. (leader?.Listen ?? []).Select(a => (JsonNode?)a)]),
+                ["tokenFile"] = tokenFile,
+                ["pay"] = leader?.PayUrl?.ToString().TrimEnd('/'),
+                ["akka"] = leader?.RemoteAddress,
+            }.ToJsonString(JsonText.Plain)
+        );
+        Console.Out.Flush();
+    }
+
     private static void PrintReady(PeerProcess peer, bool json)
     {
         if (json)
         {
-            Console.Out.WriteLine(
-                new JsonObject
-                {
-                    ["event"] = "ready",
-                    ["peerId"] = peer.PeerId,
-                    ["api"] = peer.Api.ToString().TrimEnd('/'),
-                    ["listen"] = new JsonArray([.. peer.Listen.Select(a => (JsonNode?)a)]),
-                    ["tokenFile"] = peer.TokenFile,
-                    ["pay"] = peer.PayUrl?.ToString().TrimEnd('/'),
-                    ["akka"] = peer.RemoteAddress,
-                }.ToJsonString(JsonText.Plain)
-            );
-            Console.Out.Flush();
+            PrintReadyEvent(peer.PeerId, peer.Api, peer.TokenFile, peer);
             return;
         }
 

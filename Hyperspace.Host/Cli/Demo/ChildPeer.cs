@@ -117,8 +117,15 @@ internal sealed class ChildPeer : IAsyncDisposable
         deadline.CancelAfter(options.StartTimeout);
         try
         {
-            var line = await process.StandardOutput.ReadLineAsync(deadline.Token);
-            var ready = line is null ? null : StrictJson.ParseNode(line);
+            string? line;
+            JsonNode? ready;
+            do
+            {
+                // A follower prints another line when it becomes the leader.
+                line = await process.StandardOutput.ReadLineAsync(deadline.Token);
+                ready = line is null ? null : StrictJson.ParseNode(line);
+            } while (ready?["role"]?.GetValue<string>() == "follower");
+
             return ready?["event"]?.GetValue<string>() == "ready"
                 ? new ChildPeer(options, process, ready, clock.Elapsed, logFile)
                 : throw new CommandException($"Peer {name} failed to start: {line ?? "the process exited without output"}. Log: {File.ReadAllText(logFile)}");
