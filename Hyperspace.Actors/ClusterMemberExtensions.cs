@@ -36,45 +36,6 @@ public static class ClusterMemberExtensions
     public static string BuildDigest { get; } = Digest($"{typeof(PeerOptions).Module.ModuleVersionId} {typeof(Refusal).Module.ModuleVersionId}");
 
     /// <summary>
-    /// Returns a digest of the settings that affect channels and calls. A cluster member must have the same digest as the leader, so that every process offers
-    /// a buyer the same terms.
-    /// </summary>
-    public static string GetSettingsDigest(PeerOptions options) =>
-        Digest(
-            string.Join(
-                ' ',
-                [
-                    options.Profile,
-                    options.MaxCreditMicro,
-                    options.StrangerCreditMicro,
-                    options.StrangerCalls,
-                    options.DailyLimitMicro,
-                    options.RefundsFailedCalls,
-                    options.ChannelDepositMicro,
-                    options.Deposits,
-                    options.VoucherWindow,
-                    options.ChainId,
-                    .. options.Chains.SelectMany(chain =>
-                        (object[])
-                            [
-                                chain.ChainId,
-                                chain.Confirmations,
-                                Hex(chain.Token.Address),
-                                chain.Token.Currency,
-                                chain.Token.Name,
-                                chain.Token.Version,
-                                Hex(chain.Escrow),
-                                Hex(chain.LegacyEscrow),
-                                chain.UsesBatchEscrow,
-                                Hex(chain.PayoutAddress),
-                                chain.WithdrawDelay,
-                            ]
-                    ),
-                ]
-            )
-        );
-
-    /// <summary>
     /// Adds a cluster member to a host. The host must already have logging configured. <paramref name="options"/> must specify the member's address, the
     /// leader's address, the database and the leader's election term. The member's actor system terminates when the member leaves the cluster.
     /// </summary>
@@ -126,8 +87,6 @@ public static class ClusterMemberExtensions
                 typeof(ActorKeys.Fetches),
                 typeof(ActorKeys.Tasks)
             );
-
-    private static string Hex(ReadOnlyMemory<byte>? address) => Convert.ToHexString(address.GetValueOrDefault().Span);
 
     private static string Digest(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));
 }

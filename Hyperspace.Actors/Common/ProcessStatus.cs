@@ -95,5 +95,5 @@ public sealed class ProcessStatus
 /// <param name="Address">The leader's Akka address.</param>
 /// <param name="Term">The leader's term, which members also use for their writes.</param>
 /// <param name="BuildDigest">A digest of the leader's build. Members must have the same digest.</param>
-/// <param name="SettingsDigest">A digest of the leader's payment settings. Members must have the same digest.</param>
-public sealed record GatewayEntry(string Address, long Term, string BuildDigest, string SettingsDigest);
+/// <param name="Settings">The leader's shared settings as JSON. Members use them in place of their own.</param>
+public sealed record GatewayEntry(string Address, long Term, string BuildDigest, string Settings);

@@ -88,7 +88,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
                 address,
                 database.Term,
                 ClusterMemberExtensions.BuildDigest,
-                ClusterMemberExtensions.GetSettingsDigest(gateway)
+                ClusterSettings.Serialize(gateway)
             );
         }
     }
@@ -156,10 +156,6 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     private string? ValidateGateway(GatewayEntry gateway) =>
         gateway.BuildDigest != ClusterMemberExtensions.BuildDigest
             ? "This process runs a different build than the leader. This process will join the cluster once both run the same build."
-        : gateway.SettingsDigest != ClusterMemberExtensions.GetSettingsDigest(options)
-            ? "This process and the leader differ in at least one of these settings: --chains, --max-credit, --stranger-credit, "
-                + "--stranger-calls, --daily-limit, the deposit options, --profile or the refund policy for "
-                + "failed calls. Use the same settings for all processes."
         : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
             ? "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen."
         : ValidateEndpoint(options.Database.Listen);
@@ -250,7 +246,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
 
         builder.Services.AddHyperspaceMember(
-            options with
+            ClusterSettings.Apply(options, gateway.Settings) with
             {
                 Cluster = options.Database!.Listen!,
                 Gateway = gateway.Address,

@@ -134,6 +134,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
                 database = await PeerDatabase.OpenAsync(options, OnFollower, Warn, cancellationToken);
                 await standby.CancelAsync();
+                options = options.Database?.Cluster is null ? options : await ClusterSettings.LoadAsync(options, logger, cancellationToken);
                 var peer = await StartAsync(
                     options with
                     {

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Postgres;
@@ -226,17 +227,22 @@ public class ClusterMemberTests(PostgresServer server)
     }
 
     [ThoroughFact]
-    public async Task Process_with_a_different_build_or_settings_does_not_join_and_reports_why()
+    public async Task Member_uses_the_leaders_settings_instead_of_its_own()
     {
         await using var cluster = await LocalCluster.StartAsync(server);
-        var (older, higher) = (
-            cluster.StartMember(shown: entry => entry with { BuildDigest = "0" }),
-            cluster.StartMember(options => options with { MaxCreditMicro = 1 })
-        );
+        var member = cluster.StartMember(options => options with { MaxCreditMicro = 1 });
+        await Eventually.TrueAsync(() => member.Status.IsMember);
+        Assert.Equal(10_000_000UL, member.Services.GetRequiredService<PeerOptions>().MaxCreditMicro);
+    }
+
+    [ThoroughFact]
+    public async Task Process_with_a_different_build_or_an_unreachable_address_does_not_join_and_reports_why()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var older = cluster.StartMember(shown: entry => entry with { BuildDigest = "0" });
         var far = cluster.StartMember(shown: entry => entry with { Address = entry.Address.Replace("127.0.0.1", "192.0.2.1", StringComparison.Ordinal) });
-        await Eventually.TrueAsync(() => older.JoinProblem is not null && higher.JoinProblem is not null && far.JoinProblem is not null);
+        await Eventually.TrueAsync(() => older.JoinProblem is not null && far.JoinProblem is not null);
         Assert.Contains("a different build", older.JoinProblem, StringComparison.Ordinal);
-        Assert.Contains("--max-credit", higher.JoinProblem, StringComparison.Ordinal);
         Assert.Contains("--cluster-listen", far.JoinProblem, StringComparison.Ordinal);
         Assert.Single(Akka.Cluster.Cluster.Get(cluster.Gateway.System).State.Members);
     }

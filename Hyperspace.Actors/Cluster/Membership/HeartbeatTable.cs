@@ -34,7 +34,7 @@ internal static class HeartbeatTable
             gateway?.Address ?? "",
             gateway?.Term ?? 0,
             gateway?.BuildDigest ?? "",
-            gateway?.SettingsDigest ?? "",
+            gateway?.Settings ?? "",
             !isLeader && status.IsMember,
             status.ServedCallCount
         );

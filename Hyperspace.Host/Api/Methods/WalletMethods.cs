@@ -43,7 +43,7 @@ internal sealed class WalletMethods(PeerActors actors, IChainSettings chains, Pe
 
     private Dto.ReloadedChains Reload()
     {
-        // Cluster processes must offer equal terms, and each reads its own file.
+        // Cluster processes must offer equal terms, so the terms change only with a new leader.
         if (options.Database?.Cluster is not null)
         {
             return new Dto.ReloadedChains(RestartRequired: true);

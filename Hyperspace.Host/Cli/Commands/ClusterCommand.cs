@@ -22,6 +22,7 @@ internal static class ClusterCommand
             Export(),
             Import(),
             Status(),
+            ClusterSettingsCommand.Create(),
         };
 
     private static Command Export()

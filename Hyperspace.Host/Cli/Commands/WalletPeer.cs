@@ -86,7 +86,8 @@ internal sealed class WalletPeer : IDisposable
         }
 
         return isCluster && file.HasChanges
-            ? $"This peer is a cluster, so the new settings are not in effect yet. Copy {file.Path} to every process, then restart all of them."
+            ? $"This peer is a cluster, so the new settings are not in effect yet. Copy {file.Path} to every process, "
+                + $"run 'hyperspace cluster settings --chains {file.Path}', then restart all processes, the leader last."
             : null;
     }
 

@@ -152,6 +152,7 @@ internal static class CommandExamples
         "cluster export keys.json",
         "cluster import keys.json --data ./second-process",
         "cluster status --database postgres://hyperspace@db.example.com/hyperspace",
+        "cluster settings --daily-limit 20",
         "akka allow billing billing.pfx",
         "akka withdraw billing",
         "akka list",
