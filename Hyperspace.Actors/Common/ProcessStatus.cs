@@ -11,6 +11,7 @@ public sealed class ProcessStatus
     private int _calls;
     private long _served;
     private volatile bool _isMember;
+    private volatile string? _joinProblem;
     private volatile GatewayEntry? _gateway;
     private volatile GatewayEntry? _leaderGateway;
     private volatile bool _isWarmingUp;
@@ -53,6 +54,13 @@ public sealed class ProcessStatus
     {
         get => _leaderGateway;
         set => _leaderGateway = value;
+    }
+
+    /// <summary>The reason why the process cannot join the cluster or, as the leader, accept members. Includes the remedy. Null if there is none.</summary>
+    public string? JoinProblem
+    {
+        get => _joinProblem;
+        set => _joinProblem = value;
     }
 
     /// <summary>Whether this process is a member of the leader's cluster.</summary>

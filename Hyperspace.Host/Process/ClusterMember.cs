@@ -84,12 +84,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         if (gateway is { Cluster: not null, Database: { } database })
         {
             var address = Cluster.Get(system).SelfAddress.ToString();
-            database.Status.Gateway = new GatewayEntry(
-                address,
-                database.Term,
-                ClusterMemberExtensions.BuildDigest,
-                ClusterSettings.Serialize(gateway)
-            );
+            database.Status.Gateway = new GatewayEntry(address, database.Term, ClusterMemberExtensions.BuildDigest, ClusterSettings.Serialize(gateway));
         }
     }
 
@@ -127,6 +122,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
             var started = TimeProvider.System.GetTimestamp();
             var problem = ValidateGateway(gateway) ?? await TryServeAsync(gateway);
+            _status.JoinProblem = _status.LeaderGateway == gateway ? problem : null;
             if (problem is not null && problem != lastProblem && _status.LeaderGateway == gateway)
             {
                 warn($"This follower process can still replace the leader in a failover, but does not share the leader's work. {problem}");
@@ -172,7 +168,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         }
         catch (Exception e) when (e is TimeoutException or ActorNotFoundException or AskTimeoutException)
         {
-            return $"Failed to join the cluster at {Address.Parse(gateway.Address).HostPort()}. Check that all processes can reach each other on that port.";
+            return $"Failed to join the cluster at {Address.Parse(gateway.Address).HostPort()}. "
+                + "Check that all processes can reach each other on that port and have the same cluster.pfx.";
         }
         catch (OperationCanceledException)
         {

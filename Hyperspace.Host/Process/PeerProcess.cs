@@ -153,6 +153,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 void OnFollower(ProcessInfo? leader)
                 {
                     port.StartForwarding(Warn);
+                    options.Database!.Status.JoinProblem = ClusterFindings.ValidateListen(options.Database);
                     LogFollowing(logger, leader is null ? "another process" : $"process {leader.ProcessId} on {leader.Host}");
                     onFollower?.Invoke(port.Url);
                     standby.Start();
@@ -240,6 +241,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         {
             shared.Status.Api = (IPEndPoint)api.LocalEndPoint!;
             options = options with { Cluster = ClusterMember.GetGatewayEndpoint(shared, warnings.Add) };
+            shared.Status.JoinProblem = ClusterFindings.ValidateListen(shared) ?? warnings.FirstOrDefault();
         }
 
         var hooks = HookEndpoint.Bind(options.DataDirectory, warnings.Add);

@@ -18,11 +18,11 @@ internal static class HeartbeatTable
             """
             WITH gone AS (DELETE FROM hyperspace.processes WHERE seen < now() - interval '1 minute' AND id <> $1),
             shown AS (
-                INSERT INTO hyperspace.processes (id, host, process_id, is_active, calls, address, gateway, term, build, settings, is_member, served)
-                VALUES ($1, $2, $3, $4, $5, nullif($6, ''), nullif($7, ''), $8, $9, $10, $11, $12)
+                INSERT INTO hyperspace.processes (id, host, process_id, is_active, calls, address, gateway, term, build, settings, is_member, served, problem)
+                VALUES ($1, $2, $3, $4, $5, nullif($6, ''), nullif($7, ''), $8, $9, $10, $11, $12, nullif(left($13, 1000), ''))
                 ON CONFLICT (id) DO UPDATE SET seen = now(), backend = pg_backend_pid(), calls = excluded.calls, address = excluded.address,
                 gateway = excluded.gateway, term = excluded.term, build = excluded.build, settings = excluded.settings, is_member = excluded.is_member,
-                served = excluded.served)
+                served = excluded.served, problem = excluded.problem)
             SELECT address, gateway, term, build, settings FROM hyperspace.processes WHERE is_active LIMIT 1
             """,
             process,
@@ -36,7 +36,8 @@ internal static class HeartbeatTable
             gateway?.BuildDigest ?? "",
             gateway?.Settings ?? "",
             !isLeader && status.IsMember,
-            status.ServedCallCount
+            status.ServedCallCount,
+            (status.IsMember ? null : status.JoinProblem) ?? ""
         );
         await using var leader = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         var hasLeader = await leader.ReadAsync(cancellationToken).ConfigureAwait(false);
@@ -108,7 +109,7 @@ internal static class HeartbeatTable
         await using var command = connection.Command(
             """
             SELECT host, process_id, is_active, since, now() - seen, coalesce((to_jsonb(p) ->> 'calls')::integer, 0), to_jsonb(p) ->> 'address',
-            coalesce((to_jsonb(p) ->> 'is_member')::boolean, false), coalesce((to_jsonb(p) ->> 'served')::bigint, 0)
+            coalesce((to_jsonb(p) ->> 'is_member')::boolean, false), coalesce((to_jsonb(p) ->> 'served')::bigint, 0), to_jsonb(p) ->> 'problem' AS problem
             FROM hyperspace.processes p ORDER BY is_active DESC, since
             """
         );
@@ -123,6 +124,7 @@ internal static class HeartbeatTable
                     Address = row.IsDBNull(6) ? null : row.GetString(6),
                     IsMember = row.GetBoolean(7),
                     ServedCallCount = row.GetInt64(8),
+                    JoinProblem = row["problem"] as string,
                 }
             );
         }

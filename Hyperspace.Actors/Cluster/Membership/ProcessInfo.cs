@@ -19,6 +19,9 @@ public sealed record ProcessInfo(string Host, int ProcessId, bool IsLeader, Date
     /// <summary>Whether the process is a member of the leader's cluster and shares its work.</summary>
     public bool IsMember { get; init; }
 
+    /// <inheritdoc cref="ProcessStatus.JoinProblem"/>
+    public string? JoinProblem { get; init; }
+
     /// <inheritdoc cref="ProcessStatus.ServedCallCount"/>
     public long ServedCallCount { get; init; }
 

@@ -156,6 +156,7 @@ internal static class PostgresSchema
                     ("hyperspace.moves", "host", Moves),
                     ("hyperspace.late_records", "record", LateRecords),
                     ("hyperspace.processes", "calls", Calls),
+                    ("hyperspace.processes", "problem", "SET LOCAL lock_timeout = '3s'; ALTER TABLE hyperspace.processes ADD COLUMN problem text"),
                     ("hyperspace.settings", "value", "CREATE TABLE hyperspace.settings (name text PRIMARY KEY, value text NOT NULL)"),
                     ("hyperspace.large_outcomes", "outcome", PostgresOutcomes.Schema),
                     ("hyperspace.clock", "ahead_ms", Clock),

@@ -43,6 +43,7 @@ internal sealed class PeerDiagnosis(
         var report = storage.CreateAsync(cancellationToken);
         var servers = CheckMcpServersAsync(cancellationToken);
         var models = ModelFindings.CheckAsync(actors, cancellationToken);
+        var cluster = ClusterFindings.CheckAsync(options.Database, cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
         var channels = CheckChannelsAsync(cancellationToken);
@@ -55,6 +56,7 @@ internal sealed class PeerDiagnosis(
             [
                 .. alwaysChecked,
                 // List a check as performed only if it had data to evaluate.
+                .. options.Database?.Cluster is null ? [] : (string[])[ClusterFindings.Name],
                 .. clocks.Count == 0 ? [] : (string[])["clock"],
                 .. ConnectivityFindings.ListPassed(state).Union(options.Bootstrap.Count == 0 ? [] : ["bootstrap"]),
                 .. monitor.Traffic.Budget.State.BytesPerDay is null ? [] : (string[])["traffic"],
@@ -70,6 +72,7 @@ internal sealed class PeerDiagnosis(
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),
                 .. ConnectivityFindings.Check(state),
                 NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
+                .. await cluster,
                 .. await servers,
                 .. await models,
                 .. await chains,

@@ -51,6 +51,16 @@ internal sealed class StoppedPeerDiagnosis(
 
         if (IsDirectoryLocked())
         {
+            if (File.Exists(Path.Combine(dataDirectory, ApiPort.StandbyFileName)))
+            {
+                var follower = Findings.Broken(
+                    "peer",
+                    $"The follower on {dataDirectory} does not serve the API.",
+                    "Check the follower's log, and check with 'hyperspace cluster status' that there is a leader."
+                );
+                return Findings.ToDiagnosis(_checked, [follower, .. await ClusterFindings.CheckAsync(settings().Options.Database, cancellationToken)]);
+            }
+
             return Findings.ToDiagnosis(
                 _checked,
                 [

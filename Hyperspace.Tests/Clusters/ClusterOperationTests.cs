@@ -1,0 +1,123 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net;
+using System.Text.Json.Nodes;
+using AkkaRemote;
+using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Remoting;
+using Hyperspace.Host.Process;
+using Hyperspace.Tests.CommandLine;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Hyperspace.Tests.Clusters;
+
+/// <summary>Tests a cluster as its operator and its Akka.Remote clients see it.</summary>
+[Collection(PostgresCollection.Name)]
+public class ClusterOperationTests(PostgresServer server)
+{
+    [ThoroughFact]
+    public async Task Stored_settings_override_local_ones_and_change_only_through_the_command()
+    {
+        using var directories = new TemporaryDirectories();
+        var url = await server.CreateAsync();
+        var options = new PeerOptions { DataDirectory = directories.Next(), Database = new DatabaseOptions(PostgresServer.Parse(url), "shop") };
+        await (await PeerProcess.StartAsync(options with { MaxCreditMicro = 7 }, 0, default)).DisposeAsync();
+
+        var environment = new Dictionary<string, string> { ["HYPERSPACE_DATABASE"] = url, ["HYPERSPACE_MAX_CREDIT"] = "99" };
+        var result = await Cli.RunAsync(environment, "cluster", "settings", "--daily-limit", "2.5", "--json", "--data", options.DataDirectory);
+        Assert.True(result.ExitCode == 0, result.Output + result.Errors);
+        Assert.Equal("0.000007", (string?)JsonNode.Parse(result.Output)!["max-credit"]);
+
+        await using var next = await PeerProcess.StartAsync(options with { MaxCreditMicro = 8 }, 0, default);
+        var used = next.Services.GetRequiredService<PeerOptions>();
+        Assert.Equal((7UL, 2_500_000UL), (used.MaxCreditMicro, used.DailyLimitMicro));
+    }
+
+    [Fact]
+    public async Task Wrong_akka_host_is_rejected_before_the_election()
+    {
+        using var directories = new TemporaryDirectories();
+        var unreachable = new DatabaseOptions(PostgresServer.Parse("postgres://user@127.0.0.1:1/peer"), "shop");
+        var options = new PeerOptions { DataDirectory = directories.Next(), Database = unreachable };
+        var error = await Assert.ThrowsAsync<CommandException>(() => PeerProcess.StartAsync(options with { Remote = new("192.0.2.1", 7423) }, 0, default));
+        Assert.Contains("--akka-listen", error.Message, StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Follower_reports_its_role_and_join_problem_and_serves_remote_clients_after_a_failover()
+    {
+        using var directories = new TemporaryDirectories();
+        var (url, first, second) = (await server.CreateAsync(), Path.Combine(directories.Next(), "data"), directories.Next());
+        using var taken = new ClusterEndpoint("127.0.0.1", 0).Bind();
+        var key = Path.Combine(directories.Next(), "orders.pfx");
+        await File.WriteAllBytesAsync(key, new RemoteClientAllowlist(Directory.CreateDirectory(first).FullName).Allow("orders"));
+        string[] shared = ["--database", url, "--cluster", "shop", "--log-format", "json"];
+        await using var leader = await ChildPeer.StartAsync(new("first", first, Arguments: [.. shared, "--akka-listen", "127.0.0.1:0"]), default);
+        var contact = (await WaitForLogAsync(leader, "/user/peer")).Split(' ', '"').First(word => word.StartsWith("akka.ssl", StringComparison.Ordinal));
+        var successor = (IPEndPoint)taken.LocalEndPoint!;
+        ClusterKeys.Read(first).WriteTo(second);
+
+        // The follower cannot bind its cluster address, which belongs to no machine.
+        string[] addresses = ["--api-port", "0", "--listen", "/ip4/127.0.0.1/tcp/0", "--cluster-listen", "192.0.2.1:0", "--akka-listen", $"{successor}"];
+        var start = SelfProcess.CreateStartInfo(["start", "--json", "--stop-with-stdin", "--data", second, .. shared, .. addresses]);
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        using var follower = Process.Start(start)!;
+        try
+        {
+            var log = new ConcurrentQueue<string>();
+            follower.ErrorDataReceived += (_, line) => log.Enqueue(line.Data ?? "");
+            follower.BeginErrorReadLine();
+            await AssertReadyAsync("follower");
+
+            await using (var misnamed = new PeerConnection([contact.Replace("127.0.0.1", "localhost", StringComparison.Ordinal)], key))
+            {
+                var error = await Assert.ThrowsAsync<InvalidOperationException>(() => misnamed.AskAsync<SessionInfo>(new GetSession()));
+                Assert.Contains(contact, error.Message, StringComparison.Ordinal);
+                await WaitForLogAsync(leader, "Dropped a remote message for akka.ssl.tcp://hyperspace@localhost");
+            }
+
+            await Eventually.PollAsync(() => ProcessInfo.ListAsync(PostgresServer.Parse(url), default), all => all.Any(p => p.JoinProblem is not null), 180);
+            var doctor = await Cli.RunAsync(null, "doctor", "--data", first);
+            Assert.Matches($"Process {follower.Id} on .* cannot join the cluster.*192.0.2.1", doctor.Output);
+            Assert.Contains(log, line => line.Contains("Running as a follower", StringComparison.Ordinal));
+            Assert.Contains(log, line => line.Contains("192.0.2.1", StringComparison.Ordinal));
+            Assert.All(log, line => Assert.IsType<JsonObject>(JsonNode.Parse(line)));
+
+            await using var client = new PeerConnection([$"akka.ssl.tcp://hyperspace@{successor}/user/peer", contact], key);
+            var begin = new BeginSession
+            {
+                Budget = new BudgetTerms { MaxMicro = 1 },
+                IdempotencyKey = "order-7",
+            };
+            var session = await client.AskAsync<SessionInfo>(begin);
+            await PostgresServer.RunAsync("kill", "-STOP", $"{leader.ProcessId}");
+            var repeatable = client.AskAsync<SessionInfo>(begin, HangGuard.Timeout);
+            var unrepeatable = client.AskAsync<StoredNote>(new StoreNote { ContentJson = "1" });
+            taken.Close();
+            await PostgresServer.RunAsync("kill", "-KILL", $"{leader.ProcessId}");
+            await Assert.ThrowsAsync<IOException>(() => unrepeatable);
+            await AssertReadyAsync("leader");
+            Assert.Equal(session.Id, (await repeatable).Id);
+        }
+        finally
+        {
+            follower.Kill();
+            await follower.WaitForExitAsync();
+        }
+
+        async Task AssertReadyAsync(string role)
+        {
+            var ready = JsonNode.Parse((await follower.StandardOutput.ReadLineAsync().WaitAsync(HangGuard.Timeout))!)!;
+            Assert.Equal(("ready", role, leader.PeerId), ($"{ready["event"]}", $"{ready["role"]}", $"{ready["peerId"]}"));
+            Assert.Equal(leader.Token, await File.ReadAllTextAsync($"{ready["tokenFile"]}"));
+        }
+    }
+
+    private static Task<string> WaitForLogAsync(ChildPeer peer, string text) =>
+        Eventually.PollAsync(() => File.ReadAllTextAsync(peer.LogFile), log => log.Contains(text, StringComparison.Ordinal));
+}
