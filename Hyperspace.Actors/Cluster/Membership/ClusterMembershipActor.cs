@@ -20,6 +20,9 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
 
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
+    // Longer than akka.remote.retry-gate-closed-for.
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromSeconds(1);
+
     // Regions learn of a removal at the same time as this actor. They must discard the member's shard locations before any request is retried.
     private static readonly TimeSpan RemovalPropagationDelay = TimeSpan.FromMilliseconds(500);
     private readonly Akka.Cluster.Cluster _akka = Akka.Cluster.Cluster.Get(Context.System);
@@ -78,6 +81,9 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     private void OnDisconnected(Address process)
     {
         OnProcessLost(process, "disconnected");
+
+        // A broken link between two members loses messages, although neither member is removed.
+        Timers.StartSingleTimer(process, new RemovalPropagated(), ReconnectDelay);
         if (_cluster.IsGateway && _akka.State.Members.Any(member => member.Address == process))
         {
             ConnectionFailureDetector.ReportBroken(_akka, process);

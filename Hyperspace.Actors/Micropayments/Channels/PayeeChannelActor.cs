@@ -240,6 +240,13 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     private void MarkDelivered(PayeeChannelCommands.Delivered delivered)
     {
         var decision = State.Decide(delivered);
+        if (Sender.Path.Address.HasGlobalScope)
+        {
+            // Another process resends the report until it is persisted.
+            PersistAndReply(decision);
+            return;
+        }
+
         if (decision.Event is { } evt)
         {
             CommitDeferred(evt);

@@ -243,7 +243,7 @@ internal sealed partial class ToolInvokeHandler(
                         {
                             Outcome = outcome.Refund.IsEmpty ? ToolResultCache.ToPaidOutcome(key, fingerprint, outcome) : null,
                         };
-                        registry.Get<ActorKeys.PayeeChannels>().Tell(delivered, ActorRefs.NoSender);
+                        ReportDelivery(delivered);
                     },
                     cancellationToken,
                     calls.GetMaxRunDuration(tool)
@@ -354,6 +354,20 @@ internal sealed partial class ToolInvokeHandler(
         catch (AskTimeoutException e)
         {
             throw new RpcException(RpcStatus.Unavailable, "The payment's outcome is not known yet. Check it with channel.status.", e);
+        }
+    }
+
+    // In a cluster, the channel's process can fail while this one keeps running. The report is then resent, so that the call does not count as lost.
+    private void ReportDelivery(PayeeChannelCommands.Delivered delivered)
+    {
+        var channels = registry.Get<ActorKeys.PayeeChannels>();
+        if (processId is null)
+        {
+            channels.Tell(delivered, ActorRefs.NoSender);
+        }
+        else
+        {
+            _ = channels.AskEntityAsync<PayeeChannelView>(delivered, LeaseMargin, (_, _) => InboundToolCalls.ShuttingDown);
         }
     }
 
