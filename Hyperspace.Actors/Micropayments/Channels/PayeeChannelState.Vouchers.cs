@@ -9,6 +9,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <content>Vouchers and the requests that they pay for.</content>
 internal sealed partial record PayeeChannelState
 {
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromMinutes(1);
+
     public PayeeDecision Decide(PayeeChannelCommands.Accept accept)
     {
         if (Terms is null || accept.PayerPeerId != PayerPeerId)
@@ -25,8 +27,10 @@ internal sealed partial record PayeeChannelState
         if (Requests.TryGet(accept.RequestId, out var before))
         {
             // A command is resent with the same lease if its reply may have been lost. Its sender has not started the tool yet.
+            // A late retry must not start the tool, because the run would outlast the journaled lease.
             var isSameProcess = before.Run?.Process == accept.Run?.Process;
-            var isResent = accept.Run is { } run && run.Deadline == before.Run?.Deadline;
+            var delay = accept.Run?.Deadline - before.Run?.Deadline;
+            var mayStart = isSameProcess && (delay == TimeSpan.Zero || (before.IsPaidSinceRecovery && !(delay > MaxStartDelay)));
 
             // A payment at one price cannot be reused for a more expensive call.
             return !before.IsVoided && before.CumulativeMicro == cumulative && accept.Price.MicroUnits <= before.PriceMicro
@@ -34,7 +38,7 @@ internal sealed partial record PayeeChannelState
                     null,
                     CreateAcceptedReply(accept.RequestId, repeated: true, before.IsDelivered) with
                     {
-                        WasPaidBeforeRecovery = !(isSameProcess && (before.IsPaidSinceRecovery || isResent)),
+                        WasPaidBeforeRecovery = !mayStart,
                         IsRunningElsewhere = !isSameProcess && IsRunning(before),
                     }
                 )

@@ -33,6 +33,16 @@ public class CallLeaseTests
         Assert.Equal((mayStart, isElsewhere), (!accepted.WasPaidBeforeRecovery, accepted.IsRunningElsewhere));
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(900, false)]
+    public void Retry_may_start_the_tool_only_while_the_lease_covers_the_run(int laterSeconds, bool mayStart)
+    {
+        var open = ChannelPair.OpenPayee with { IsRecovered = true, Host = new(FirstHost, _ => true) };
+        var retry = open.Apply(open.Decide(Accept(Lease)).Event!).Decide(Accept(Lease with { Deadline = Lease.Deadline.AddSeconds(laterSeconds) }));
+        Assert.Equal(mayStart, !Assert.IsType<VoucherAccepted>(retry.Reply).WasPaidBeforeRecovery);
+    }
+
     private static PayeeChannelCommands.Accept Accept(CallLease lease) => ChannelPair.Accept("a", 100, 100) with { IsForToolRun = true, Run = lease };
 
     // The lease passes through both the event format and the snapshot format.
