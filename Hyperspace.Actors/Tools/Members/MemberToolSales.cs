@@ -25,6 +25,7 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
 {
     private readonly PeerCluster _cluster = PeerCluster.For(system)!;
     private readonly ToolSales _sales = new();
+    private HttpBatchSeller _batch = null!;
 
     /// <summary>The member's tools and the function that creates its sellers. Set when the actor system starts.</summary>
     internal (MemberToolServer Tools, Func<ToolSales, PayOptions, HttpBatchSeller> StartSellers) Services { private get; set; }
@@ -38,8 +39,8 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
             return false;
         }
 
-        Services.StartSellers(_sales, options with { PublicUrl = new Uri(leader.Url) }).Sold += (payer, micro) =>
-            system.Report(new VoucherCharged(payer, micro));
+        _batch = Services.StartSellers(_sales, options with { PublicUrl = new Uri(leader.Url) });
+        _batch.Sold += (payer, micro) => system.Report(new VoucherCharged(payer, micro));
         return true;
     }
 
@@ -57,7 +58,7 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
     {
         if (
             await Services.Tools.FindReadyToolAsync(request.Tool, cancellationToken).ConfigureAwait(false)
-            is not { Definition: { Streams: false, Price.IsZero: false, Audience.IsPublic: true } }
+            is not { Definition: { Streams: false, Price.IsZero: false, Audience.IsPublic: true } tool }
         )
         {
             return null;
@@ -70,7 +71,12 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
             return await _sales.ServeAsync(request, cancellationToken).ConfigureAwait(false);
         }
 
-        if (HttpBatchSeller.FindPayment(request) is not { } json || BatchPayment.Read(json) is not { IsRefund: false, Deposit: null } payment)
+        // The signature is checked first, so that only a channel's payer can wait for its lock.
+        if (
+            HttpBatchSeller.FindPayment(request) is not { } json
+            || BatchPayment.Read(json) is not { IsRefund: false, Deposit: null } payment
+            || !_batch.IsValid(payment, tool.Price)
+        )
         {
             return null;
         }

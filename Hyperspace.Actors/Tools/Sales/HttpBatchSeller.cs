@@ -116,6 +116,10 @@ internal sealed partial class HttpBatchSeller(
         return response with { ResponseLease = responseBudget.Track(payment.PayerId.Value, response.Body.Length) };
     }
 
+    /// <summary>Returns whether a payment is correctly signed and matches this peer's offer for a price.</summary>
+    public bool IsValid(BatchPayment payment, Amount price) =>
+        GetEscrows(price.Currency).Any(escrow => escrow.Chain.ChainId == payment.Terms.ChainId && CreateOffer(escrow, price).Validate(payment) is null);
+
     private IEnumerable<BatchEscrow> GetEscrows(Currency currency) =>
         escrows.All.OfType<BatchEscrow>().Where(escrow => escrow.Chain.Token.Currency == currency.Code);
 
