@@ -198,6 +198,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         if (joining.IsCompletedSuccessfully && await joining is { } selling)
         {
             await selling.StopAsync(_status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted ? DrainTimeout : TimeSpan.Zero);
+            host.Services.GetRequiredService<MemberToolSales>().OnServerStopped();
         }
 
         if (_status.LeaderGateway != gateway && CoordinatedShutdown.Get(system).ShutdownReason is null)

@@ -44,6 +44,9 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
         return true;
     }
 
+    /// <summary>Stops charging for calls that are still running, because their buyers have been disconnected.</summary>
+    public void OnServerStopped() => _batch.IsDisconnected = true;
+
     /// <summary>Opens a connection to the leader's HTTP 402 endpoint, through the cluster port.</summary>
     public async ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken)
     {

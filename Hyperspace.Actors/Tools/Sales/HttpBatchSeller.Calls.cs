@@ -122,6 +122,12 @@ internal sealed partial class HttpBatchSeller
             await runs.JoinAsync(run, call.Fingerprint, limit => calls.RunAsync(sale.Tool, call.Parameters, run, null, limit), _ => { }, CancellationToken.None)
                 .ConfigureAwait(false)
         )!;
+        // A buyer with an idempotency key can fetch the result from another process.
+        if (IsDisconnected && !call.IsRepeatable)
+        {
+            return SaleResponses.Refused(InboundToolCalls.ShuttingDown);
+        }
+
         if (!outcome.Ok && calls.RefundsFailedCalls)
         {
             if (await WaiveAsync(sale, channel).ConfigureAwait(false) is not { } overLimit)

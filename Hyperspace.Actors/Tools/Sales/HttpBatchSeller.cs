@@ -40,6 +40,9 @@ internal sealed partial class HttpBatchSeller(
     /// <summary>The locks that order each channel's requests. In a cluster, members also take the leader's locks.</summary>
     public ChannelLocks Locks { get; } = new();
 
+    /// <summary>Whether the server has closed its connections. Calls that finish afterward are not charged.</summary>
+    public bool IsDisconnected { get; set; }
+
     /// <summary>Raised with the payer and the price in micro-units after a call is charged.</summary>
     public event Action<string, ulong>? Sold;
 
