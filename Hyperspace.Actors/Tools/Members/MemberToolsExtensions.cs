@@ -70,7 +70,10 @@ internal static class MemberToolsExtensions
                     {
                         // A failover must not wait for the servers to exit.
                         var stopped = servers.DisposeAsync().AsTask();
-                        await (PeerCluster.IsAlive(system, PeerCluster.GetProcessId(system)!.Value) ? stopped : Task.CompletedTask).ConfigureAwait(false);
+                        var isLeaving =
+                            peer.Options.Database?.Status.LeaderGateway?.Address == peer.Options.Gateway
+                            && PeerCluster.IsAlive(system, PeerCluster.GetProcessId(system)!.Value);
+                        await (isLeaving ? stopped : Task.CompletedTask).ConfigureAwait(false);
                         return Akka.Done.Instance;
                     });
             }
