@@ -39,6 +39,14 @@ public class CallBalancerTests
         Assert.Null(Select("a", First).Member);
     }
 
+    [Fact]
+    public void Member_that_declines_does_not_receive_every_call()
+    {
+        Select("a", First).MoveToLeader();
+        Select("b", First).MoveToLeader();
+        Assert.Same(Second, Select("c", First).Member);
+    }
+
     private CallBalancer.Assignment Select(string id, Worker host) => _balancer.Select(new CallKey("buyer", id), canRunAnywhere: true, host.Path.Address);
 
     private sealed class Worker(int port) : MinimalActorRef

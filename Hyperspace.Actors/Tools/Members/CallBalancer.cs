@@ -69,21 +69,23 @@ internal sealed class CallBalancer(OutboundCalls processes)
     /// <summary>The process that was selected for a call.</summary>
     internal sealed class Assignment(CallBalancer balancer, CallKey call, IActorRef worker) : IDisposable
     {
-        /// <summary>The worker actor of the selected member, or null if the leader runs the call.</summary>
+        private Assignment? _fallback;
+
+        /// <summary>The worker actor of the selected member, or null if the leader was selected.</summary>
         public IActorRef? Member => worker.Equals(balancer.Leader) ? null : worker;
 
-        /// <summary>Reassigns the call to the leader, because the member declined it.</summary>
+        /// <summary>Reassigns a declined call to the leader. The call still counts for the member, which would otherwise always look idle.</summary>
         public void MoveToLeader()
         {
             lock (balancer._gate)
             {
-                Dispose();
-                balancer.Assign(call, worker = balancer.Leader);
+                _fallback = balancer.Assign(call, balancer.Leader);
             }
         }
 
         public void Dispose()
         {
+            _fallback?.Dispose();
             lock (balancer._gate)
             {
                 if (--balancer._load[worker] == 0)
