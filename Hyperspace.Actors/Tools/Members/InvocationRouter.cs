@@ -46,7 +46,10 @@ internal sealed class InvocationRouter(
             var canceling = cancellationToken.Register(() =>
                 abandoned = responseBudget.Track(caller, Math.Max(call.Payload.Length, UnsentResponseLimiter.LargeThresholdBytes))
             );
-            var (serve, wasServed) = (new ServeInvocation(WorkHeader.Create(cluster, key, request.Tool), call.Payload.ToArray(), call.Deadline), false);
+            var (serve, wasServed) = (
+                new ServeInvocation(WorkHeader.Create(cluster, key, request.Tool), call.Payload.ToArray(), call.Deadline, call.LimitedPath?.MaxFrameBytes),
+                false
+            );
             try
             {
                 await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(member, serve, cancellationToken).ConfigureAwait(false))

@@ -23,7 +23,7 @@ internal sealed record WorkHeader(string Caller, string RequestId, string Tool, 
 }
 
 /// <summary>Asks a member to serve a serialized <c>tool.invoke</c> request. The member returns <see cref="InvocationFrame"/>s, or nothing to decline.</summary>
-internal sealed record ServeInvocation(WorkHeader Header, byte[] Payload, DateTimeOffset Deadline) : IInternalMessage;
+internal sealed record ServeInvocation(WorkHeader Header, byte[] Payload, DateTimeOffset Deadline, int? MaxFrameBytes) : IInternalMessage;
 
 /// <summary>A response frame of <c>tool.invoke</c>.</summary>
 internal sealed record InvocationFrame(byte[] Payload, bool IsLast) : IResponsePart

@@ -45,7 +45,11 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         }
 
         CountServedCall();
-        var rpcCall = new RpcCall(PeerId.Parse(call.Header.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
+        var rpcCall = new RpcCall(PeerId.Parse(call.Header.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline)
+        {
+            // Only the leader sees the connections, so a member cannot wait for a better path.
+            LimitedPath = call.MaxFrameBytes is { } max ? new LimitedPath(max, _ => Task.FromResult(false)) : null,
+        };
         await foreach (var frame in handler.InvokeAsync(rpcCall, stop).ConfigureAwait(false))
         {
             yield return InvocationFrame.From(frame.ToArray());
