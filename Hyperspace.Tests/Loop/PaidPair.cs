@@ -1,5 +1,4 @@
-using System.Net;
-using System.Net.Sockets;
+using System.Net.NetworkInformation;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
@@ -14,6 +13,7 @@ namespace Hyperspace.Tests.Loop;
 internal sealed class PaidPair : IAsyncDisposable
 {
     public const decimal Price = 0.001m;
+    private static int _lastPort = Random.Shared.Next(12_000);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-pair-");
     private readonly int _payeePort = FreePort();
 
@@ -258,8 +258,8 @@ internal sealed class PaidPair : IAsyncDisposable
     /// <summary>Returns a currently free loopback port, for a listener that must keep its address across restarts.</summary>
     public static int FreePort()
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
+        // Below the ephemeral range, so that the system cannot give the port to another socket before the listener binds it.
+        var used = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port).ToHashSet();
+        return Enumerable.Range(0, 1000).Select(_ => 20_000 + (Interlocked.Increment(ref _lastPort) % 12_000)).First(port => !used.Contains(port));
     }
 }
