@@ -25,6 +25,12 @@ public static class JournalAccess
     public static string? GetWriteError(PeerOptions options, string journal) =>
         options.Database is { } database ? PostgresJournals.WhyNotWritable(database) : SqliteJournals.GetWriteError(GetFilePath(options, journal));
 
+    /// <summary>
+    /// Compiles the queries of Akka.Persistence.Sql by running them once, without changing the database. Otherwise a failover would wait for the compilation.
+    /// </summary>
+    /// <exception cref="System.Data.Common.DbException">The database is unavailable.</exception>
+    public static Task WarmUpAsync(DatabaseUrl url, CancellationToken cancellationToken) => PostgresJournals.WarmUpAsync(url, cancellationToken);
+
     /// <summary>Opens a peer's journal for reading concurrently with its writer.</summary>
     internal static IJournalReader OpenReader(PeerOptions options, string journal) =>
         options.Database is { } database ? PostgresJournals.Read(database, journal) : new JournalReader(GetFilePath(options, journal));

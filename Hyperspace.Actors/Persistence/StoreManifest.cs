@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.SharedTables;
 
 namespace Hyperspace.Actors.Persistence;
@@ -46,6 +47,7 @@ public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
             .. JournalFormats.SelectMany(journal => journal.GetFormat().Manifests.Select(manifest => $"{journal.Name}/{manifest}")),
             .. Files.SelectMany(file => Enumerable.Range(1, file.FormatVersion).Select(version => $"{file.Name}:{version}")),
             SharedStore.Format,
+            PostgresSchema.Format,
         ];
 
     /// <summary>Creates local SQLite copies (mirrors) of all stores whose rows are kept in PostgreSQL. Applies only to a peer that uses PostgreSQL.</summary>

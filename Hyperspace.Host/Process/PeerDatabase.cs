@@ -68,7 +68,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
         };
 
         // Local files with their own history must not be overwritten until the database's history is confirmed to be the right one.
-        var lease = await AcquireLeaseAsync(database, options.DataDirectory, hadDatabase ? replicas : null, onFollower, cancellationToken);
+        var lease = await AcquireLeaseAsync(database, options.DataDirectory, hadDatabase ? replicas : null, onFollower, warn, cancellationToken);
         try
         {
             database = database with { Term = lease.Term, SignedUntilMs = lease.SignedUntilMs };
@@ -101,6 +101,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
         string dataDirectory,
         StoreMirrorSet? replicas,
         Action<ProcessInfo?>? onFollower,
+        Action<string> warn,
         CancellationToken cancellationToken
     )
     {
@@ -118,9 +119,28 @@ internal sealed class PeerDatabase : IAsyncDisposable
 
         void OnFollower(ProcessInfo? leader)
         {
-            following = replicas?.FollowAsync(database, stopFollowing.Token, cancellationToken) ?? following;
+            following = Task.WhenAll(
+                Task.Run(WarmUpAsync, CancellationToken.None),
+                replicas?.FollowAsync(database, stopFollowing.Token, cancellationToken) ?? following
+            );
             LearningStores.DeleteCache(dataDirectory);
             onFollower?.Invoke(leader);
+        }
+
+        async Task WarmUpAsync()
+        {
+            try
+            {
+                await JournalAccess.WarmUpAsync(database.Url, stopFollowing.Token);
+            }
+            catch (Exception e)
+            {
+                // No failure here may prevent a failover. The remaining queries are compiled when they are first used.
+                if (!stopFollowing.IsCancellationRequested)
+                {
+                    warn($"Failed to prepare the journal's queries, so a failover to this process will take longer: {e.Message}");
+                }
+            }
         }
     }
 }

@@ -48,7 +48,7 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
         WriteHistory(First);
         await using var blocker = new NpgsqlConnection(PostgresConnection.BuildConnectionString(PostgresServer.Parse(url), isPooled: false));
         await blocker.OpenAsync();
-        await PostgresSchema.MigrateAsync(blocker, TimeProvider.System, default);
+        await PostgresSchema.MigrateAsync(blocker, default);
         var transaction = await blocker.BeginTransactionAsync();
         await using (var block = blocker.Command("LOCK TABLE hyperspace.journal IN SHARE MODE"))
         {
@@ -66,35 +66,33 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
     }
 
     [ThoroughFact]
-    public async Task Schema_upgrade_waits_for_a_running_backup()
+    public async Task Schema_upgrade_requires_a_stopped_peer_and_then_locks_out_older_builds()
     {
+        const string Insert = "INSERT INTO hyperspace.journal (created, deleted, persistence_id, sequence_number, message) VALUES (0, false, 'old', 1, '')";
         var url = await server.CreateAsync();
-        CreateTwoDataDirectories();
+        await using var older = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(PostgresServer.Parse(url), isPooled: false));
+        await PostgresServer.QueryAsync<object>(
+            url,
+            $"""
+            {PostgresSchema.Tables} {Insert};
+            CREATE TABLE hyperspace.late_records AS SELECT 'memory.db' AS file;
+            INSERT INTO hyperspace.peer (peer_id) VALUES ('{IdentityStore.LoadOrCreate(First, TimeProvider.System).PeerId}');
+            """
+        );
+        Assert.True(await LeaderLockSql.TryAcquireAsync(older, default));
+        Assert.Contains("Stop all processes", await RefusalAsync(), StringComparison.Ordinal);
+        await LeaderLockSql.ReleaseAsync(older);
+        Assert.Contains("too old", await RefusalAsync(), StringComparison.Ordinal);
+        await PostgresServer.QueryAsync<object>(url, "DELETE FROM hyperspace.late_records");
+
         await (await TakeAsync(url, First)).DisposeAsync();
-        await using var backup = new NpgsqlConnection(PostgresConnection.BuildConnectionString(PostgresServer.Parse(url), isPooled: false));
-        await backup.OpenAsync();
-        await using (var older = backup.Command("ALTER TABLE hyperspace.processes DROP COLUMN calls, DROP COLUMN address"))
-        {
-            await older.ExecuteNonQueryAsync();
-        }
+        Assert.Equal("old", await PostgresServer.QueryAsync<string>(url, "SELECT persistence_id FROM hyperspace.journal"));
+        Assert.Contains("newer version", await RefusalAsync("rows:1"), StringComparison.Ordinal);
+        var fenced = await Assert.ThrowsAsync<PostgresException>(() => PostgresServer.QueryAsync<object>(url, Insert));
+        Assert.Equal(PostgresSchema.FencedErrorCode, fenced.SqlState);
 
-        var transaction = await backup.BeginTransactionAsync();
-        await using (var read = backup.Command("LOCK TABLE hyperspace.processes IN ACCESS SHARE MODE"))
-        {
-            await read.ExecuteNonQueryAsync();
-        }
-
-        var taking = TakeAsync(url, First);
-        foreach (var waiting in (long[])[1, 0])
-        {
-            const string Waiting = "SELECT count(*) FROM pg_locks WHERE relation = 'hyperspace.processes'::regclass AND NOT granted";
-            await Eventually.TrueAsync(async () => await PostgresServer.QueryAsync<long>(url, Waiting) == waiting);
-        }
-
-        // The upgrade released its lock request once, so that other processes can write their heartbeats to the table.
-        Assert.False(taking.IsCompleted);
-        await transaction.RollbackAsync();
-        await using var lease = await taking;
+        async Task<string> RefusalAsync(params string[] formats) =>
+            (await Assert.ThrowsAsync<DatabaseException>(() => TakeAsync(CreateOptions(url) with { Formats = formats }, First))).Message;
     }
 
     [ThoroughFact]

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.State;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Tests.Engine;
@@ -50,7 +51,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         await using var transaction = await slow.BeginTransactionAsync();
         await using var write = slow.Command(
             $"""
-            SELECT hyperspace.hold_term({database.Term}, false);
+            SET LOCAL hyperspace.term = {database.Term};
             INSERT INTO hyperspace.journal (created, deleted, persistence_id, sequence_number, message) VALUES (0, false, 'slow', 1, '')
             """
         );
@@ -155,6 +156,49 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         Assert.Equal(1, await PostgresServer.QueryAsync<long>(peer.Url, "SELECT count(*) FROM hyperspace.payments_journal"));
     }
 
+    [ThoroughFact]
+    public async Task Outcomes_are_committed_with_their_events_and_a_conflict_fails_only_its_own_write()
+    {
+        await using var peer = await PeerAsync();
+        var outcomes = Enumerable
+            .Range(0, 20)
+            .Select(i => new PaidOutcome("buyer", $"é;,'{i}", [.. Enumerable.Repeat((byte)i, i % 10 == 0 ? OutcomeLimits.LargeThresholdBytes + 1 : i)]))
+            .ToList();
+        Assert.True(await WriteAsync(peer, "channel-10", outcomes[0]));
+        var written = await Task.WhenAll(Enumerable.Range(1, 19).Select(i => WriteAsync(peer, $"channel-{i}", outcomes[i])));
+        Assert.Equal(Enumerable.Range(1, 19).Select(i => i != 10), written);
+        foreach (var (i, outcome) in outcomes.Index())
+        {
+            Assert.Equal(i == 10 ? null : outcome.Content, await PaidOutcomes.For(peer.Engine.System).FindAsync("buyer", outcome.RequestId));
+        }
+
+        Assert.Equal(1, await PostgresServer.QueryAsync<long>(peer.Url, "SELECT count(*) FROM hyperspace.large_outcomes"));
+        Assert.Equal(0, await PostgresServer.QueryAsync<long>(peer.Url, "SELECT count(tags) FROM hyperspace.payments_journal"));
+
+        // Repeat all inserts, as a retry after a lost acknowledgment does.
+        const string Columns = "created, deleted, persistence_id, sequence_number, message, writer_uuid";
+        var retry = $"SET hyperspace.term = 1; INSERT INTO hyperspace.payments_journal ({Columns}) SELECT {Columns} FROM hyperspace.payments_journal";
+        Assert.Null(await PostgresServer.QueryAsync<object?>(peer.Url, retry + " RETURNING ordering"));
+    }
+
+    [ThoroughFact]
+    public async Task Warm_up_writes_nothing()
+    {
+        await using var peer = await PeerAsync();
+        await BeginAsync(peer.Engine, new SessionId("ses_1"));
+        await JournalAccess.WarmUpAsync(PostgresServer.Parse(peer.Url), default).WaitAsync(EngineFixture.Timeout);
+        const string Count = "SELECT count(*) FROM (TABLE hyperspace.journal UNION ALL TABLE hyperspace.payments_journal) AS events";
+        Assert.Equal(1, await PostgresServer.QueryAsync<long>(peer.Url, Count));
+    }
+
+    private static async Task<bool> WriteAsync(Peer peer, string id, PaidOutcome outcome)
+    {
+        var journal = Akka.Persistence.Persistence.Instance.Apply(peer.Engine.System).JournalFor(Journals.Payments);
+        var write = new AtomicWrite(new Persistent(new CountedNumber(1) { Outcome = outcome }, 1, id));
+        return await journal.Ask<IJournalResponse>(replyTo => new WriteMessages([write], replyTo, 0), EngineFixture.Timeout, default)
+            is WriteMessagesSuccessful;
+    }
+
     private async Task<Peer> PeerAsync()
     {
         var url = await server.CreateAsync();
@@ -202,7 +246,7 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
         }
     }
 
-    private sealed record CountedNumber(int Number);
+    private sealed record CountedNumber(int Number) : CallEnded;
 
     /// <summary>An actor that counts its messages in the payments journal.</summary>
     private sealed class Counter : ReceivePersistentActor

@@ -1,11 +1,9 @@
 using System.Text.Json.Nodes;
-using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Actors.Memory.Records.Wire;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.Sqlite;
@@ -223,53 +221,6 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await RunAsync(options, api => AssertHasAllDataAsync(api, run));
     }
 
-    /// <summary>Older versions stored copies of whole files, plus the records that they had acknowledged since the last copy.</summary>
-    [ThoroughFact]
-    public async Task Legacy_data_in_the_database_is_migrated_once()
-    {
-        var options = await OptionsAsync();
-        var (url, first) = (options.Database!.Url, options.DataDirectory);
-        var run = await RunAsync(options, RecordAsync);
-        await using (var connection = PostgresConnection.Open(url))
-        {
-            await ExecuteAsync("TRUNCATE hyperspace.store_rows, hyperspace.store_writers");
-            await ExecuteAsync("INSERT INTO hyperspace.late_records (file, record) VALUES ($1, $2)", NoteStore.FileName, RemoveLocalNote(first).ToByteArray());
-            foreach (var name in (string[])[NoteStore.FileName, ExperienceFile.FileName, MatrixStore.FileName])
-            {
-                SqliteFile.Open(Path.Combine(first, name), "DROP TABLE outbox; DROP TABLE replica; PRAGMA wal_checkpoint(TRUNCATE)").Dispose();
-                await ExecuteAsync("INSERT INTO hyperspace.files VALUES ($1, 1)", name);
-                await ExecuteAsync("INSERT INTO hyperspace.file_parts VALUES ($1, 0, '', $2)", name, await File.ReadAllBytesAsync(Path.Combine(first, name)));
-            }
-
-            async Task ExecuteAsync(string sql, params object[] parameters)
-            {
-                await using var command = connection.Command(sql, parameters);
-                await command.ExecuteNonQueryAsync();
-            }
-        }
-
-        await RunAsync(WithNewDataDirectory(options), api => AssertHasAllDataAsync(api, run));
-        await using var after = PostgresConnection.Open(url);
-        await using var left = after.Command("SELECT (SELECT count(*) FROM hyperspace.late_records) + count(*) FROM hyperspace.files WHERE name LIKE '%.db'");
-        Assert.Equal(0L, await left.ExecuteScalarAsync());
-        await RunAsync(WithNewDataDirectory(options), api => AssertHasAllDataAsync(api, run, votes: 2));
-    }
-
-    private static LateNotes RemoveLocalNote(string directory)
-    {
-        using var file = SqliteFile.Open(Path.Combine(directory, NoteStore.FileName));
-        using var take = file.Command("DELETE FROM records WHERE vnode = -1 RETURNING id, bytes");
-        using var row = take.ExecuteReader();
-        Assert.True(row.Read());
-        return new LateNotes
-        {
-            Added =
-            {
-                new LateNote { Id = ByteString.CopyFrom((byte[])row[0]), Envelope = ByteString.CopyFrom((byte[])row[1]) },
-            },
-        };
-    }
-
     /// <summary>Records a note, a vote and a run, and returns the run's ID.</summary>
     private static async Task<string> RecordAsync(ApiClient api)
     {
@@ -298,11 +249,11 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             )
         )!["outcomes"]!.GetValue<int>();
 
-    private static async Task<bool> AssertHasAllDataAsync(ApiClient api, string run, int votes = 1)
+    private static async Task<bool> AssertHasAllDataAsync(ApiClient api, string run)
     {
         Assert.Equal("The harbour opens at six.", Assert.Single((await api.CallAsync("memory.list"))!.AsArray())!["content"]!.GetValue<string>());
         await api.CallAsync("selfImproving.get", new JsonObject { ["taskType"] = "stores", ["trajectoryId"] = run });
-        Assert.Equal(votes + 1, await VoteAsync(api));
+        Assert.Equal(2, await VoteAsync(api));
         return true;
     }
 

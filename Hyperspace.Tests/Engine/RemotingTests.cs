@@ -30,7 +30,7 @@ public class RemotingTests
             Assert.Equal(new HashSet<int> { libp2p, peer.ApiUrl.Port }, ListeningPorts(peer.ProcessId));
 
             // Optional dependencies are not loaded, so they cost no startup time or memory.
-            Assert.DoesNotContain("Npgsql", await File.ReadAllTextAsync($"/proc/{peer.ProcessId}/maps"), StringComparison.Ordinal);
+            Assert.DoesNotMatch(@"Npgsql|Akka\.Persistence\.Sql|linq2db|LanguageExt", await File.ReadAllTextAsync($"/proc/{peer.ProcessId}/maps"));
         }
         finally
         {

@@ -35,7 +35,9 @@ public class PeerStoresTests
     [Fact]
     public void Format_names_of_earlier_builds_are_still_declared() =>
         Assert.Superset(
-            "bridge chain charge fetch learning ledger micropayments reputation state tasks tools learning.db:1 matrix.db:1 rows:1".Split(' ').ToHashSet(),
+            "bridge chain charge fetch learning ledger micropayments reputation state tasks tools learning.db:1 matrix.db:1 rows:1 schema:2"
+                .Split(' ')
+                .ToHashSet(),
             PeerStores.All.GetFormats().Select(format => format.Split('/')[0]).ToHashSet()
         );
 

@@ -24,9 +24,6 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
     internal const string TermFile = "term";
 
     private const int PartBytes = 256 * 1024;
-
-    // Older versions also copied these files, so the list never grows. Such a copy is restored, and retained until the store's rows are in the database.
-    private static readonly string[] LegacyDatabases = ["learning.db", "matrix.db", "memory.db", "prices.db"];
     private Dictionary<string, (long, DateTime)>? _saved;
 
     /// <summary>Copies the changed files to the database.</summary>
@@ -57,7 +54,7 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
             WITH term AS (SELECT hyperspace.hold_term($2, false)), parts AS (DELETE FROM hyperspace.file_parts WHERE NOT name = ANY($1))
             DELETE FROM hyperspace.files USING term WHERE NOT name = ANY($1)
             """,
-            files.Keys.Concat(LegacyDatabases).ToArray(),
+            files.Keys.ToArray(),
             database.Term
         );
         await gone.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
@@ -138,8 +135,6 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
                 File.Delete(Path.Combine(dataDirectory, deleted));
             }
 
-            // Delete temporary files left by an older version that was killed while copying.
-            Array.ForEach(LegacyDatabases, name => SqliteFile.Delete(Path.Combine(dataDirectory, name + ".copy")));
             MarkTerm();
             return names.Count;
         }
@@ -237,8 +232,7 @@ public sealed class FileCopies(DatabaseOptions database, string dataDirectory)
 
     // Restore only files that this peer would have copied, regardless of the names in the database.
     private bool IsKnown(string name) =>
-        LegacyDatabases.Contains(name)
-        || database.FailoverFiles.Contains(name)
+        database.FailoverFiles.Contains(name)
         || (
             database.FailoverFolders.Any(folder => name == $"{folder}/{Path.GetFileName(name)}")
             && !name.Contains('\\')

@@ -73,7 +73,7 @@ internal static class JournalMigration
         await new FileCopies(database, dataDirectory).SaveFirstAsync(cancellationToken).ConfigureAwait(false);
         var (url, pending) = (database.Url, SqliteJournals.Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
         await using var connection = await PostgresConnection
-            .OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false), cancellationToken)
+            .OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false, term: database.Term), cancellationToken)
             .ConfigureAwait(false);
         await using (var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false))
         {

@@ -68,7 +68,6 @@ internal sealed class TrajectoryStore : ITrajectoryStore
             return new TrajectoryStoreWriter(file, self, limits, isTrusted, isStranger);
         };
         _writer = _openWriter();
-        _mirror?.ReplayLateRecords(ReplayLegacyRuns);
         _writeLoop = Task.Factory.StartNew(RunWriteLoop, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
@@ -306,21 +305,6 @@ internal sealed class TrajectoryStore : ITrajectoryStore
             ExperienceFile.ClearConnectionPool(_path);
             _readers.Dispose();
         }
-    }
-
-    /// <summary>
-    /// Restores runs that were saved by an older version of this program. That version backed up the SQLite file to the peer's database. Any run that was
-    /// missing from the backup was saved as a separate record. The restored runs are processed like newly recorded runs.
-    /// </summary>
-    private void ReplayLegacyRuns(IReadOnlyList<byte[]> records)
-    {
-        _writer!.Begin();
-        foreach (var (taskType, envelope, run, origin, body) in records.Select(LegacyRunRecords.Read).OfType<LegacyRunRecords.RecordedRun>())
-        {
-            _writer.Record(taskType, envelope with { Audience = Audience.Private }, run, origin, body);
-        }
-
-        _writer.Commit();
     }
 
     private static long? FindTaskTypeNumber(SqliteConnection file, string taskType)

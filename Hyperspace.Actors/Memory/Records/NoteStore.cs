@@ -1,7 +1,6 @@
 using System.Threading.Channels;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Memory.Records.Wire;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
@@ -67,7 +66,6 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
             ("$bytes", "")
         );
         _delete = _writer.Command("DELETE FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
-        _rowWriter?.ReplayLateRecords(Replay);
         _reader = SqliteFile.OpenReadOnly(path);
         _find = _reader.Command("SELECT bytes FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
         _eraser = new SqliteEraser(path);
@@ -284,22 +282,6 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
             _hasDeleted = true;
             Run(_delete, change.Vnode ?? LocalVnode, Convert.FromHexString(id));
         }
-    }
-
-    /// <summary>
-    /// Applies changes that an older version of Hyperspace left behind. That version saved periodic copies of the whole SQLite file. These changes were
-    /// acknowledged after the last copy was saved, so they are missing from the file.
-    /// </summary>
-    private void Replay(IReadOnlyList<byte[]> late)
-    {
-        using var transaction = _transaction = _writer.BeginTransaction();
-        foreach (var change in late.Select(LateNotes.Parser.ParseFrom))
-        {
-            var added = change.Added.Select(note => SignedEnvelope.OpenStored(note.Envelope.Memory, Convert.ToHexStringLower(note.Id.Span)));
-            Write(new MemoryChange(null, [.. added.OfType<SignedEnvelope>()], [.. change.Removed.Select(id => Convert.ToHexStringLower(id.Span))]));
-        }
-
-        transaction.Commit();
     }
 
     private void Run(SqliteCommand command, params ReadOnlySpan<object> values)

@@ -13,8 +13,8 @@ namespace Hyperspace.Actors.Persistence.Journal;
 internal sealed record OldEvents(string PersistenceId, long FirstDeletable, long LastOld, long Last, long LastOrdering, long Snapshot);
 
 /// <summary>
-/// Reads and deletes the rows of a journal for retention. The SQL is valid in SQLite and PostgreSQL. Writes are small and go through the journal's own
-/// write queue, so they never hold a lock that makes a payment fail.
+/// Reads and deletes the rows of a journal for retention. The SQL is valid in SQLite and PostgreSQL. Writes are small, so they never hold a lock
+/// that makes a payment fail.
 /// </summary>
 /// <param name="serialization">The serializers of the events and snapshots.</param>
 /// <param name="events">The name of the event table.</param>

@@ -23,6 +23,36 @@ public static class Journals
 
     /// <summary>Returns the plugin id of the snapshot store that belongs to a journal.</summary>
     public static string GetSnapshotPluginId(string journal) => journal == Payments ? PaymentsSnapshots : DefaultSnapshots;
+
+    /// <summary>Returns the HOCON that registers both journals and their snapshot stores.</summary>
+    /// <param name="getSettings">Returns additional settings for a journal and its snapshot store, given the journal's plugin id.</param>
+    internal static string CreateConfig<TJournal, TSnapshots>(Func<string, string> getSettings) =>
+        $$"""
+            akka.persistence {
+              journal.plugin = "{{Default}}"
+              snapshot-store.plugin = "{{DefaultSnapshots}}"
+              journal.auto-start-journals = ["{{Default}}", "{{Payments}}"]
+              snapshot-store.auto-start-snapshot-stores = ["{{DefaultSnapshots}}", "{{PaymentsSnapshots}}"]
+            }
+            {{CreatePluginConfig<TJournal>(Default, getSettings(Default))}}
+            {{CreatePluginConfig<TJournal>(Payments, getSettings(Payments))}}
+            {{CreatePluginConfig<TSnapshots>(DefaultSnapshots, getSettings(Default))}}
+            {{CreatePluginConfig<TSnapshots>(PaymentsSnapshots, getSettings(Payments))}}
+            """;
+
+    // The call timeout is long because a timed-out write could still commit after its caller received a refusal.
+    private static string CreatePluginConfig<T>(string id, string settings) =>
+        $$"""
+            {{id}} {
+              class = "{{typeof(T).FullName}}, {{typeof(T).Assembly.GetName().Name}}"
+              plugin-dispatcher = "akka.persistence.dispatchers.default-plugin-dispatcher"
+              plugin-id = "{{id}}"
+              circuit-breaker { call-timeout = 120s, reset-timeout = 1s }
+              # The replay filter costs an actor per recovery and only detects duplicates, which the table's unique index prevents.
+              replay-filter.mode = off
+              {{settings}}
+            }
+            """;
 }
 
 /// <summary>The refusals that several actors return when a journal write fails.</summary>

@@ -10,7 +10,11 @@ internal static class PostgresConnection
     /// <summary>The PostgreSQL application name that a cluster member uses for its journal connections.</summary>
     public const string MemberApplicationName = "hyperspace member";
 
-    private const int MaxPoolSize = 20;
+    private const int MaxPoolSize = 10;
+
+    // Short enough for the failure to arrive before the caller times out.
+    private static readonly TimeSpan OutageTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// Builds the Npgsql connection string. TCP keep-alives are enabled, so that the server detects a dead client machine within 11 s and releases that
@@ -20,7 +24,14 @@ internal static class PostgresConnection
     /// <param name="isPooled">Whether to use the connection pool. Pass false for a connection that holds a lock, so that closing it ends the session.</param>
     /// <param name="timeoutSeconds">The connection timeout, in seconds.</param>
     /// <param name="applicationName">The application name that the server shows for the connection.</param>
-    public static string BuildConnectionString(DatabaseUrl url, bool isPooled = true, int timeoutSeconds = 5, string applicationName = "hyperspace")
+    /// <param name="term">The election term that the connection writes in. The journal tables reject writes without the current term.</param>
+    public static string BuildConnectionString(
+        DatabaseUrl url,
+        bool isPooled = true,
+        int timeoutSeconds = 5,
+        string applicationName = "hyperspace",
+        long term = -1
+    )
     {
         var settings = new NpgsqlConnectionStringBuilder
         {
@@ -34,12 +45,12 @@ internal static class PostgresConnection
             Timeout = timeoutSeconds,
             CommandTimeout = 15,
             Pooling = isPooled,
-            Options = "-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3",
+            Options = $"-c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=3 -c hyperspace.term={term}",
         };
         if (isPooled)
         {
             // No statement leaves session state that affects the next one, so skip the reset.
-            (settings.MaxPoolSize, settings.NoResetOnClose, settings.MaxAutoPrepare, settings.AutoPrepareMinUsages) = (MaxPoolSize, true, 30, 2);
+            (settings.MaxPoolSize, settings.NoResetOnClose, settings.MaxAutoPrepare, settings.AutoPrepareMinUsages) = (MaxPoolSize, true, 64, 2);
         }
 
         if (url.SslMode is { } mode)
@@ -96,6 +107,42 @@ internal static class PostgresConnection
         return command;
     }
 
+    /// <summary>Runs an idempotent operation, and retries it for up to four seconds while the database is unavailable.</summary>
+    public static async Task RetryAsync(Func<Task> operation)
+    {
+        var started = Environment.TickCount64;
+        while (true)
+        {
+            try
+            {
+                await operation().ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e) when (IsOutage(e) && Environment.TickCount64 - started < OutageTimeout.TotalMilliseconds)
+            {
+                await Task.Delay(RetryDelay).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="RetryAsync(Func{Task})"/>
+    public static async Task<T> RetryAsync<T>(Func<Task<T>> operation)
+    {
+        Task<T> last = null!;
+        await RetryAsync(Task () => last = operation()).ConfigureAwait(false);
+        return await last.ConfigureAwait(false);
+    }
+
+    /// <summary>Runs an idempotent statement with retries, and returns the first value of its result.</summary>
+    public static Task<T?> ScalarAsync<T>(string connectionString, string sql, params object[] parameters)
+        where T : class =>
+        RetryAsync(async () =>
+        {
+            await using var connection = await OpenAsync(connectionString).ConfigureAwait(false);
+            await using var command = connection.Command(sql, parameters);
+            return await command.ExecuteScalarAsync().ConfigureAwait(false) as T;
+        });
+
     /// <summary>Returns whether an exception indicates a transient server or network failure. The operation may or may not have been executed.</summary>
     public static bool IsOutage(Exception e) =>
         e switch
@@ -109,6 +156,8 @@ internal static class PostgresConnection
                         or PostgresErrorCodes.CrashShutdown
                         or PostgresErrorCodes.CannotConnectNow
                         or PostgresErrorCodes.ReadOnlySqlTransaction,
+            // Akka.Persistence.Sql reports a failed statement together with its failed rollback.
+            AggregateException all => all.InnerExceptions.Any(IsOutage),
             NpgsqlException or SocketException or IOException or TimeoutException => true,
             _ => false,
         };
@@ -126,7 +175,7 @@ internal static class PostgresConnection
                     $"The database user is not allowed to create tables in {url}: {error.MessageText}. Make the user the owner of the database.",
                 PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable } =>
                     $"The schema upgrade of {url} timed out after one minute because another program, such as pg_dump, is reading the tables. "
-                        + $"Restart this process when that program has finished. The peer's other processes keep running.",
+                        + $"Restart this process when that program has finished.",
                 PostgresException error => $"The database {url} returned an error: {error.MessageText} ({error.SqlState}).",
                 _ => $"Cannot connect to the database {url}. Check that the server is running and that the host and port in --database are correct. "
                     + $"Reason: {GetInnermostMessage(e)}",

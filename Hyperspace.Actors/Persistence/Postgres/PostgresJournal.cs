@@ -2,123 +2,93 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
-using Akka.Persistence.Journal;
-using Akka.Serialization;
+using Akka.Persistence.Sql.Journal;
 using Hyperspace.Actors.Persistence.Journal;
+using Npgsql;
+using static Hyperspace.Actors.Persistence.Postgres.PostgresConnection;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// The Akka.Persistence journal for PostgreSQL (ADR-0051). When events are deleted, the last one is kept as a tombstone, so that its sequence number is never
-/// reused.
+/// The journal of Akka.Persistence.Sql, with retries during a short database outage. The triggers in <see cref="PostgresSchema"/> skip an event that an earlier
+/// attempt committed, and reject writes from an earlier term.
 /// </summary>
-internal sealed class PostgresJournal : AsyncWriteJournal
+internal sealed class PostgresJournal(Config config) : SqlWriteJournal(config)
 {
-    private const int PageSize = 500;
-    private readonly PostgresStore _store;
-    private readonly Serialization _serialization = Context.System.Serialization;
     private readonly NewPersistenceIds _unwritten = NewPersistenceIds.For(Context.System);
-    private readonly string _highest;
-    private readonly string _replay;
-    private readonly string _insert;
-    private readonly string _insertAgain;
-    private readonly string _mark;
-    private readonly string _delete;
+    private readonly IActorRef _self = Context.Self;
+    private readonly SemaphoreSlim _isolation = new(1);
 
-    public PostgresJournal(Config config)
-    {
-        _store = JournalStores<PostgresStore>.For(Context.System, config);
-        var events = PostgresSchema.GetJournalTable(_store.Journal);
-        _highest = $"SELECT max(sequence_number) FROM {events} WHERE persistence_id = $1";
-        _replay = $"""
-            SELECT sequence_number, message, manifest, identifier, writer_uuid, created FROM {events}
-            WHERE persistence_id = $1 AND sequence_number BETWEEN $2 AND $3 AND NOT deleted ORDER BY sequence_number LIMIT $4
-            """;
-        _insert = $"""
-            INSERT INTO {events} AS there (created, deleted, persistence_id, sequence_number, message, manifest, identifier, writer_uuid)
-            VALUES ($1, false, $2, $3, $4, $5, $6, $7)
-            """;
-
-        // If another writer already used this sequence number, the CASE yields NULL, which violates the column's constraint.
-        _insertAgain = $"""
-            {_insert} ON CONFLICT (persistence_id, sequence_number)
-            DO UPDATE SET sequence_number = CASE WHEN there.writer_uuid = EXCLUDED.writer_uuid THEN there.sequence_number END
-            """;
-        _mark = $"UPDATE {events} SET deleted = true WHERE persistence_id = $1 AND sequence_number <= $2 AND NOT deleted";
-        _delete = $"""
-            DELETE FROM {events} WHERE persistence_id = $1 AND deleted
-            AND sequence_number < (SELECT max(sequence_number) FROM {events} WHERE persistence_id = $1 AND deleted)
-            """;
-    }
-
-    public override async Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
+    // Search from 0, because the plugin returns 0 if no event follows the lower bound.
+    public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         _unwritten.TryRemove(persistenceId)
-            ? 0
-            : await _store.ReadAsync(async open =>
-            {
-                await using var command = open.Command(_highest, persistenceId);
-                return await command.ExecuteScalarAsync().ConfigureAwait(false) as long? ?? 0;
-            });
+            ? Task.FromResult(0L)
+            : RetryAsync(() => RunInActorAsync(() => base.ReadHighestSequenceNrAsync(persistenceId, 0, cancellationToken)));
 
-    public override async Task ReplayMessagesAsync(
+    public override Task ReplayMessagesAsync(
         IActorContext context,
         string persistenceId,
         long fromSequenceNr,
         long toSequenceNr,
         long max,
         Action<IPersistentRepresentation> recoveryCallback
-    )
-    {
-        // After a database outage only the current page is read again, so no event is replayed twice.
-        IReadOnlyList<Persistent> page;
-        do
-        {
-            var (next, limit) = (fromSequenceNr, Math.Min(max, PageSize));
-            page = await _store.ReadAsync(open => PageAsync(open, persistenceId, next, toSequenceNr, limit)).ConfigureAwait(false);
-            foreach (var e in page)
+    ) => RetryAsync(() => base.ReplayMessagesAsync(context, persistenceId, fromSequenceNr, toSequenceNr, max, replayed =>
             {
-                recoveryCallback(e);
-                (fromSequenceNr, max) = (e.SequenceNr + 1, max - 1);
-            }
-        } while (page.Count == PageSize && max > 0);
-    }
+                // A retry resumes after this event.
+                (fromSequenceNr, max) = (replayed.SequenceNr + 1, max - 1);
+                recoveryCallback(replayed);
+            }));
 
     protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
-        var (writes, now) = (JournalWriteBatch.Serialize(_serialization, messages), DateTime.UtcNow);
-        await _store
-            .WriteAsync([
-                .. writes.Events.Select(write => Insert(write.Event, write.Payload, now.Ticks)),
-                .. writes.Outcomes.SelectMany(outcome => PostgresOutcomes.CreateWrites(outcome, now)),
-            ])
-            .ConfigureAwait(false);
-        return writes.Results;
+        // All attempts have the same timestamp, by which the trigger recognizes a retry.
+        var now = DateTime.UtcNow.Ticks;
+        var writes = messages
+            .Select(write => (IEnumerable<IPersistentRepresentation>)write.Payload)
+            .Select(events => new AtomicWrite(events.Select(e => PostgresOutcomes.Attach(e).WithTimestamp(now)).ToImmutableList()))
+            .ToList();
+        try
+        {
+            return await WriteAsync().ConfigureAwait(false);
+        }
+        catch (PostgresException e) when (e.SqlState != PostgresSchema.FencedErrorCode && !IsOutage(e))
+        {
+            // The plugin commits the writes of many actors together, so one invalid write fails them all. Retry them one at a time.
+            await _isolation.WaitAsync(cancellationToken).ConfigureAwait(false);
+            try
+            {
+                return await WriteAsync().ConfigureAwait(false);
+            }
+            finally
+            {
+                _isolation.Release();
+            }
+        }
+
+        Task<IImmutableList<Exception>> WriteAsync() => RetryAsync(() => RunInActorAsync(() => base.WriteMessagesAsync(writes, cancellationToken)));
     }
 
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _store.WriteAsync([new PostgresWrite(_mark, persistenceId, toSequenceNr), new PostgresWrite(_delete, persistenceId)]);
+        RetryAsync(() => base.DeleteMessagesToAsync(persistenceId, toSequenceNr, cancellationToken));
 
-    private PostgresWrite Insert(IPersistentRepresentation e, JournalPayload payload, long now) =>
-        new(_insert, _insertAgain, [now, e.PersistenceId, e.SequenceNr, payload.Bytes, payload.Manifest, payload.SerializerId, e.WriterGuid ?? ""]);
-
-    private async Task<IReadOnlyList<Persistent>> PageAsync(Npgsql.NpgsqlConnection open, string persistenceId, long from, long to, long limit)
+    protected override bool ReceivePluginInternal(object message)
     {
-        await using var command = open.Command(_replay, persistenceId, from, to, limit);
-        await using var rows = await command.ExecuteReaderAsync().ConfigureAwait(false);
-        var page = new List<Persistent>();
-        while (await rows.ReadAsync().ConfigureAwait(false))
+        (message as Run)?.Action();
+        return message is Run || base.ReceivePluginInternal(message);
+    }
+
+    // The plugin tracks in-flight writes in the actor's state, so a retry must go through the mailbox.
+    private Task<T> RunInActorAsync<T>(Func<Task<T>> operation)
+    {
+        if (_self.Equals(ActorCell.GetCurrentSelfOrNoSender()))
         {
-            page.Add(
-                new Persistent(
-                    JournalPayload.Read(_serialization, rows, 1),
-                    rows.GetInt64(0),
-                    persistenceId,
-                    writerGuid: rows.IsDBNull(4) ? null : rows.GetString(4),
-                    timestamp: rows.GetInt64(5)
-                )
-            );
+            return operation();
         }
 
-        return page;
+        var started = new TaskCompletionSource<Task<T>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _self.Tell(new Run(() => started.SetResult(operation())), ActorRefs.NoSender);
+        return started.Task.Unwrap();
     }
+
+    private sealed record Run(Action Action) : INoSerializationVerificationNeeded;
 }

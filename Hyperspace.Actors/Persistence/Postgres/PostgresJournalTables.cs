@@ -16,7 +16,7 @@ internal sealed class PostgresJournalTables(ActorSystem system, string journal, 
     // The approximate size of a row and its index entries, without the payload.
     private const int RowBytes = 350;
 
-    private readonly PostgresStore _store = JournalStores<PostgresStore>.For(system, journal);
+    private readonly string _connection = PostgresConnection.BuildConnectionString(database.Url, term: database.Term);
     private readonly (string Name, string Payload)[] _tables =
     [
         (PostgresSchema.GetJournalTable(journal), "message"),
@@ -54,8 +54,9 @@ internal sealed class PostgresJournalTables(ActorSystem system, string journal, 
         (await Task.WhenAll(_tables.Select(MeasureAsync)).ConfigureAwait(false)).Sum(table => Math.Max(0, table.Total - table.Live));
 
     protected override Task<List<T>> QueryAsync<T>(string sql, Func<DbDataReader, T> read, params object[] parameters) =>
-        _store.ReadAsync(async open =>
+        PostgresConnection.RetryAsync(async () =>
         {
+            await using var open = await PostgresConnection.OpenAsync(_connection).ConfigureAwait(false);
             await using var command = open.Command(sql, parameters);
 
             // The first sweep after an upgrade reads the whole journal.
@@ -71,7 +72,18 @@ internal sealed class PostgresJournalTables(ActorSystem system, string journal, 
         });
 
     protected override Task WriteAsync(params (string Sql, object[] Parameters)[] statements) =>
-        _store.WriteAsync([.. statements.Select(statement => new PostgresWrite(statement.Sql, statement.Parameters))]);
+        PostgresConnection.RetryAsync(async () =>
+        {
+            await using var open = await PostgresConnection.OpenAsync(_connection).ConfigureAwait(false);
+            await using var transaction = await open.BeginTransactionAsync().ConfigureAwait(false);
+            foreach (var (sql, parameters) in statements)
+            {
+                await using var command = open.Command(sql, parameters);
+                await command.ExecuteNonQueryAsync().ConfigureAwait(false);
+            }
+
+            await transaction.CommitAsync().ConfigureAwait(false);
+        });
 
     private async Task<(long Total, long Live)> MeasureAsync((string Name, string Payload) table) =>
         (

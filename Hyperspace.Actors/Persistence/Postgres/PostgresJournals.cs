@@ -1,24 +1,86 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Hosting;
+using Akka.Persistence;
+using Akka.Persistence.Sql.Config;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Journal;
+using LinqToDB;
+using LinqToDB.DataProvider.PostgreSQL;
 using Npgsql;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
-/// <summary>
-/// Implements the journals and snapshot stores listed in <see cref="Journals"/> with PostgreSQL. The tables are created when a process becomes the peer's
-/// leader.
-/// </summary>
+/// <summary>Configures Akka.Persistence.Sql as the journals and snapshot stores listed in <see cref="Journals"/>.</summary>
 internal static class PostgresJournals
 {
+    // One commit at a time gives the largest batches. Parameters let the server reuse prepared statements.
+    private static string Settings =>
+        Journals.CreateConfig<PostgresJournal, PostgresSnapshots>(journal =>
+            $$"""
+                provider-name = "{{ProviderName.PostgreSQL15}}"
+                auto-initialize = off
+                use-clone-connection = off
+                serializer = null
+                tag-write-mode = Csv
+                parallelism = 1
+                buffer-size = 32768
+                prefer-parameters-on-multirow-insert = on
+                circuit-breaker.max-failures = 10
+                default {
+                  schema-name = hyperspace
+                  journal.table-name = {{PostgresSchema.GetTablePrefix(journal)}}journal
+                  snapshot.table-name = {{PostgresSchema.GetTablePrefix(journal)}}snapshot
+                }
+                """
+        );
+
     public static AkkaConfigurationBuilder WithPostgresJournals(this AkkaConfigurationBuilder builder, DatabaseOptions database, bool isMember)
     {
         var connection = isMember
-            ? PostgresConnection.BuildConnectionString(database.Url, applicationName: PostgresConnection.MemberApplicationName)
-            : PostgresConnection.BuildConnectionString(database.Url);
-        var payments = new PostgresStore(connection, database.Term, Journals.Payments);
-        var stores = new JournalStores<PostgresStore>(payments, new PostgresStore(connection, database.Term, Journals.Default));
-        return stores.AddTo<PostgresJournal, PostgresSnapshots>(builder).AddSetup(PostgresOutcomes.CreateReader(payments));
+            ? PostgresConnection.BuildConnectionString(database.Url, applicationName: PostgresConnection.MemberApplicationName, term: database.Term)
+            : PostgresConnection.BuildConnectionString(database.Url, term: database.Term);
+        return builder
+            .AddHocon(Settings, HoconAddMode.Prepend)
+            // Add the defaults up front. Otherwise the plugin's first stream adds them, which recreates all serializers while they are in use.
+            .AddHocon(Akka.Streams.ActorMaterializer.DefaultConfig(), HoconAddMode.Append)
+            .AddSetup(CreateSetup(connection))
+            .AddSetup(PostgresOutcomes.CreateReader(connection))
+            .AddStartup((system, _) => system.CloseAfterTermination(() => NpgsqlConnection.ClearPool(new NpgsqlConnection(connection))));
+    }
+
+    /// <inheritdoc cref="JournalAccess.WarmUpAsync"/>
+    public static async Task WarmUpAsync(DatabaseUrl url, CancellationToken cancellationToken)
+    {
+        var connection = PostgresConnection.BuildConnectionString(url);
+        var quiet = "akka { loglevel = off, stdout-loglevel = off, coordinated-shutdown.run-by-clr-shutdown-hook = off }\n";
+        var system = ActorSystem.Create("warm-up", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(quiet + Settings), CreateSetup(connection)));
+        try
+        {
+            var plugins = Akka.Persistence.Persistence.Instance.Apply(system);
+            foreach (var id in (string[])[Journals.Default, Journals.Payments])
+            {
+                // Any reply will do. This actor system cannot deserialize the rows that it reads, and it has no term to write in.
+                var (journal, snapshots) = (plugins.JournalFor(id), plugins.SnapshotStoreFor(Journals.GetSnapshotPluginId(id)));
+                var (replayed, loaded) = (await FindIdAsync(PostgresSchema.GetJournalTable(id)), await FindIdAsync(PostgresSchema.GetSnapshotTable(id)));
+                IPersistentRepresentation e = new Persistent(Array.Empty<byte>(), 1, system.Name);
+                await AskAsync(snapshots, _ => new LoadSnapshot(loaded, SnapshotSelectionCriteria.Latest, long.MaxValue));
+                await AskAsync(journal, replyTo => new ReplayMessages(1, long.MaxValue, 1, replayed, replyTo));
+                await AskAsync(journal, replyTo => new WriteMessages([new AtomicWrite(e)], replyTo, 0));
+                await AskAsync(journal, replyTo => new WriteMessages([new AtomicWrite(ImmutableList.Create(e, e))], replyTo, 0));
+            }
+        }
+        finally
+        {
+            await system.Terminate().ConfigureAwait(false);
+        }
+
+        Task AskAsync(IActorRef plugin, Func<IActorRef, object> request) => plugin.Ask<IPersistenceMessage>(request, null, cancellationToken);
+
+        async Task<string> FindIdAsync(string table) =>
+            await PostgresConnection.ScalarAsync<string>(connection, $"SELECT max(persistence_id) FROM {table}").ConfigureAwait(false) ?? system.Name;
     }
 
     /// <summary>Creates a reader for a journal.</summary>
@@ -68,4 +130,12 @@ internal static class PostgresJournals
             return PostgresConnection.ToDatabaseException(database.Url, e).Message;
         }
     }
+
+    // linq2db caches compiled queries by connection string, which contains the term. A factory hides the string, so that the cache survives a failover.
+    private static DataOptionsSetup CreateSetup(string connection) =>
+        new(
+            new DataOptions()
+                .UseProvider(ProviderName.PostgreSQL15)
+                .UseConnectionFactory(PostgreSQLTools.GetDataProvider(PostgreSQLVersion.v15), _ => new NpgsqlConnection(connection))
+        );
 }

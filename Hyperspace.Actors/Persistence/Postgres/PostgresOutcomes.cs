@@ -1,16 +1,43 @@
+using System.Text;
+using Akka.Persistence;
+using Akka.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Stores the outcomes of paid calls in PostgreSQL, alongside the payments journal. This is the counterpart of <see cref="Sqlite.SqliteOutcomes"/>.
+/// Stores the outcomes of paid calls in the same commit as their journal event. Akka.Persistence.Sql cannot add statements to its transaction, so each outcome
+/// is sent as a tag of the event, and a trigger moves it to the outcome tables. This is the counterpart of <see cref="Sqlite.SqliteOutcomes"/>.
 /// </summary>
 internal static class PostgresOutcomes
 {
     /// <summary>The SQL that creates the outcome tables.</summary>
     public static readonly string Schema = GetTableSchema("outcomes") + GetTableSchema("large_outcomes");
+
+    /// <summary>The SQL that creates the trigger.</summary>
+    public static readonly string Trigger = $"""
+        ALTER TABLE hyperspace.payments_journal ALTER COLUMN tags TYPE text;
+        CREATE FUNCTION hyperspace.store_outcomes() RETURNS trigger LANGUAGE plpgsql AS $$
+        DECLARE
+            tag text; content bytea; size bigint; filled bigint;
+            now_ms bigint := (NEW.created - {DateTime.UnixEpoch.Ticks}) / {TimeSpan.TicksPerMillisecond};
+        BEGIN
+            FOREACH tag IN ARRAY array_remove(string_to_array(NEW.tags, ';'), '') LOOP
+                content := decode(split_part(tag, ',', 3), 'base64');
+                size := length(content) + {OutcomeLimits.RowOverheadBytes};
+                IF length(content) > {OutcomeLimits.LargeThresholdBytes} THEN
+                    {GetStatements("hyperspace.large_outcomes", OutcomeLimits.MaxTotalLargeBytes)}
+                ELSE
+                    {GetStatements("hyperspace.outcomes", OutcomeLimits.MaxTotalBytes)}
+                END IF;
+            END LOOP;
+            NEW.tags := NULL;
+            RETURN NEW;
+        END $$;
+        CREATE TRIGGER store_outcomes BEFORE INSERT ON hyperspace.payments_journal
+        FOR EACH ROW WHEN (NEW.tags <> '') EXECUTE FUNCTION hyperspace.store_outcomes();
+        """;
 
     private const string Find = """
         SELECT outcome FROM (
@@ -19,33 +46,18 @@ internal static class PostgresOutcomes
         ORDER BY created DESC LIMIT 1
         """;
 
-    private static readonly (string Insert, string Forget) Small = GetStatements("hyperspace.outcomes");
-    private static readonly (string Insert, string Forget) Large = GetStatements("hyperspace.large_outcomes");
-
-    /// <summary>
-    /// Returns the statements that store a call's outcome in the same transaction as the call's journal event. The statements are safe to repeat after a
-    /// database outage, because running them twice does not change what readers see.
-    /// </summary>
-    public static IEnumerable<PostgresWrite> CreateWrites(PaidOutcome outcome, DateTimeOffset now)
-    {
-        var (bytes, isLarge) = (outcome.Content.Length + OutcomeLimits.RowOverheadBytes, outcome.Content.Length > OutcomeLimits.LargeThresholdBytes);
-        var ((insert, evict), total) = isLarge ? (Large, OutcomeLimits.MaxTotalLargeBytes) : (Small, OutcomeLimits.MaxTotalBytes);
-        return
-        [
-            new PostgresWrite(insert, now.ToUnixTimeMilliseconds(), (long)bytes, outcome.Caller, outcome.RequestId, outcome.Content),
-            new PostgresWrite(evict, (long)(bytes / OutcomeLimits.RowOverheadBytes) + 1, (now - OutcomeLimits.Retention).ToUnixTimeMilliseconds(), (long)total),
-        ];
-    }
+    /// <summary>Adds an event's outcomes, if any, to the event as tags.</summary>
+    public static IPersistentRepresentation Attach(IPersistentRepresentation e) =>
+        e.Payload is IHasPaidOutcomes ended ? e.WithPayload(new Tagged(ended, ended.Outcomes.Select(ToTag))) : e;
 
     /// <summary>Creates the outcome reader for a database.</summary>
-    public static PaidOutcomes CreateReader(PostgresStore store) =>
-        new(
-            (caller, requestId) =>
-                store.ReadAsync(async open =>
-                {
-                    await using var command = open.Command(Find, requestId, caller);
-                    return await command.ExecuteScalarAsync().ConfigureAwait(false) as byte[];
-                })
+    public static PaidOutcomes CreateReader(string connection) =>
+        new((caller, requestId) => PostgresConnection.ScalarAsync<byte[]>(connection, Find, requestId, caller));
+
+    private static string ToTag(PaidOutcome outcome) =>
+        string.Join(
+            ',',
+            Array.ConvertAll([Encoding.UTF8.GetBytes(outcome.Caller), Encoding.UTF8.GetBytes(outcome.RequestId), outcome.Content], Convert.ToBase64String)
         );
 
     private static string GetTableSchema(string name) =>
@@ -58,16 +70,14 @@ internal static class PostgresOutcomes
             """;
 
     // Concurrent writers start from the same running total and skip each other's locked rows during eviction, so each of them may fill the quota.
-    private static (string Insert, string Forget) GetStatements(string table) =>
-        (
-            $"""
+    private static string GetStatements(string table, int maxBytes) =>
+        $"""
             INSERT INTO {table} (created, total, caller, request_id, outcome)
-            VALUES ($1, $2 + coalesce((SELECT total FROM {table} ORDER BY number DESC LIMIT 1), 0), $3, $4, $5)
-            """,
-            $"""
+            VALUES (now_ms, size + coalesce((SELECT total FROM {table} ORDER BY number DESC LIMIT 1), 0),
+                convert_from(decode(split_part(tag, ',', 1), 'base64'), 'UTF8'), convert_from(decode(split_part(tag, ',', 2), 'base64'), 'UTF8'), content)
+            RETURNING total INTO filled;
             DELETE FROM {table} WHERE number IN (
-                SELECT number FROM {table} WHERE number IN (SELECT number FROM {table} ORDER BY number LIMIT $1)
-                AND (created < $2 OR total <= (SELECT total FROM {table} ORDER BY number DESC LIMIT 1) - $3) FOR UPDATE SKIP LOCKED)
-            """
-        );
+                SELECT number FROM {table} WHERE number IN (SELECT number FROM {table} ORDER BY number LIMIT size / {OutcomeLimits.RowOverheadBytes} + 1)
+                AND (created < now_ms - {(long)OutcomeLimits.Retention.TotalMilliseconds} OR total <= filled - {maxBytes}) FOR UPDATE SKIP LOCKED);
+            """;
 }

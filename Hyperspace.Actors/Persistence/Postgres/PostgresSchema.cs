@@ -1,11 +1,12 @@
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Journal;
 using Npgsql;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Creates and upgrades the tables of a peer's database. The tables are in a dedicated PostgreSQL schema. The journal and snapshot tables have the same columns
-/// as in Akka.Persistence.Sql.
+/// Creates and upgrades the tables of a peer's database. The tables are in a dedicated PostgreSQL schema. The journal and snapshot tables are created here
+/// because Akka.Persistence.Sql fails when several processes create them concurrently.
 /// </summary>
 internal static class PostgresSchema
 {
@@ -41,19 +42,21 @@ internal static class PostgresSchema
     /// <summary>The SQLSTATE code for a write that is rejected because it was issued under an earlier leader of the cluster.</summary>
     public const string FencedErrorCode = "HS001";
 
-    private const int MaxAttempts = 12;
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
+    /// <summary>The name of this schema in <see cref="DatabaseOptions.Formats"/>. Builds that do not list the name refuse the database.</summary>
+    public const string Format = "schema:2";
 
     // Serializes schema changes, because two processes may start concurrently.
     private const long SchemaLockId = 0x6879_7065_7203;
 
-    private static readonly string Tables = $"""
+    /// <summary>The SQL that creates version 1 of the schema, which is the oldest version that can be upgraded.</summary>
+    internal static readonly string Tables = $"""
         CREATE SCHEMA IF NOT EXISTS hyperspace;
         CREATE TABLE hyperspace.peer (
             is_peer boolean PRIMARY KEY DEFAULT true CHECK (is_peer),
             peer_id text NOT NULL,
             cluster text,
-            term bigint NOT NULL DEFAULT 0
+            term bigint NOT NULL DEFAULT 0,
+            formats text[] NOT NULL DEFAULT ARRAY[]::text[]
         );
         CREATE TABLE hyperspace.processes (
             id uuid PRIMARY KEY,
@@ -62,7 +65,9 @@ internal static class PostgresSchema
             backend integer NOT NULL DEFAULT pg_backend_pid(),
             is_active boolean NOT NULL,
             since timestamptz NOT NULL DEFAULT now(),
-            seen timestamptz NOT NULL DEFAULT now()
+            seen timestamptz NOT NULL DEFAULT now(),
+            calls integer NOT NULL DEFAULT 0, address text, gateway text, term bigint, build text, settings text,
+            is_member boolean NOT NULL DEFAULT false, served bigint NOT NULL DEFAULT 0
         );
         CREATE TABLE hyperspace.files (name text PRIMARY KEY, term bigint NOT NULL);
         CREATE TABLE hyperspace.file_parts (
@@ -72,6 +77,10 @@ internal static class PostgresSchema
             content bytea NOT NULL,
             PRIMARY KEY (name, place)
         );
+        {Moves}
+        {Clock}
+        {StoreTables}
+        {PostgresOutcomes.Schema}
         {GetJournalSchema("")}
         {GetJournalSchema("payments_")}
         CREATE FUNCTION hyperspace.hold_term(mine bigint, alone boolean) RETURNS void LANGUAGE plpgsql AS $$
@@ -87,25 +96,21 @@ internal static class PostgresSchema
         END $$;
         """;
 
-    // Added in a later version. A process that has journal files is listed here until they have been migrated into the database.
-    private const string Moves = "CREATE TABLE hyperspace.moves (host text, directory text, PRIMARY KEY (host, directory))";
+    // A process that has journal files is listed here until they have been migrated into the database.
+    private const string Moves = "CREATE TABLE hyperspace.moves (host text, directory text, PRIMARY KEY (host, directory));";
 
-    // The formats that the journals may contain, and the records that are missing from the file copies of older versions.
-    private const string LateRecords = """
-        ALTER TABLE hyperspace.peer ADD COLUMN formats text[] NOT NULL DEFAULT '{}';
-        CREATE TABLE hyperspace.late_records (place bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, file text NOT NULL, record bytea NOT NULL);
-        """;
-
-    // Each process's call count, and the address that followers connect to. All processes write heartbeats to this table twice a second and would queue behind
-    // a blocked ALTER, for example during a backup. Time out and retry, so that the leader is not presumed dead.
-    private const string Calls =
-        "SET LOCAL lock_timeout = '3s'; ALTER TABLE hyperspace.processes ADD COLUMN calls integer NOT NULL DEFAULT 0, ADD COLUMN address text";
-
-    // The cluster that the leader founded, and its membership.
-    private const string Members = """
-        SET LOCAL lock_timeout = '3s';
-        ALTER TABLE hyperspace.processes ADD COLUMN gateway text, ADD COLUMN term bigint, ADD COLUMN build text, ADD COLUMN settings text,
-        ADD COLUMN is_member boolean NOT NULL DEFAULT false, ADD COLUMN served bigint NOT NULL DEFAULT 0
+    // The statement trigger takes the fencing lock before any event gets its position, which PostgresJournalReader relies on.
+    private static readonly string Triggers = $"""
+        ALTER TABLE hyperspace.peer ADD COLUMN schema_version integer NOT NULL DEFAULT 2;
+        UPDATE hyperspace.peer SET formats = array_append(formats, '{Format}');
+        CREATE FUNCTION hyperspace.fence() RETURNS trigger LANGUAGE plpgsql AS $$
+        BEGIN
+            PERFORM hyperspace.hold_term(nullif(current_setting('hyperspace.term', true), '')::bigint, false);
+            RETURN NULL;
+        END $$;
+        {GetJournalTriggers("hyperspace.")}
+        {GetJournalTriggers("hyperspace.payments_")}
+        {PostgresOutcomes.Trigger}
         """;
 
     // A single row with the offset of the leader's clock from the database clock, and the latest time that earlier clocks reached.
@@ -120,67 +125,76 @@ internal static class PostgresSchema
     /// <summary>Returns the name of a journal's snapshot table.</summary>
     public static string GetSnapshotTable(string journal) => $"hyperspace.{GetTablePrefix(journal)}snapshot";
 
-    /// <summary>
-    /// Creates missing tables and applies this version's schema changes. If other database sessions are reading the tables, this method retries for a limited
-    /// time.
-    /// </summary>
-    /// <exception cref="PostgresException">
-    /// The tables stayed locked for too long (<see cref="PostgresErrorCodes.LockNotAvailable"/>), or the user lacks permission.
-    /// </exception>
-    public static async Task MigrateAsync(NpgsqlConnection connection, TimeProvider time, CancellationToken cancellationToken)
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            try
-            {
-                await MigrateAsync(connection, cancellationToken).ConfigureAwait(false);
-                return;
-            }
-            catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.LockNotAvailable && attempt < MaxAttempts)
-            {
-                // Let the other processes write their heartbeats.
-                await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
-            }
-        }
-    }
+    /// <summary>Returns the prefix of the names of a journal's tables.</summary>
+    public static string GetTablePrefix(string journal) => journal == Journals.Payments ? "payments_" : "";
 
-    private static async Task MigrateAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    /// <summary>Creates the tables or upgrades them, in one transaction. Waits up to a minute for other sessions that are reading the tables.</summary>
+    /// <exception cref="PostgresException">The tables stayed locked for too long, or the user lacks permission.</exception>
+    /// <exception cref="DatabaseException">An older version is still running, or the database is too old to upgrade.</exception>
+    public static async Task MigrateAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
-        await using var wait = connection.Command($"SELECT pg_advisory_xact_lock({SchemaLockId})");
-        await wait.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+        await RunAsync($"SET LOCAL lock_timeout = '60s'; SELECT pg_advisory_xact_lock({SchemaLockId})");
+        if (await HasAsync("hyperspace.peer", "peer_id") && !await HasAsync("hyperspace.peer", "schema_version"))
+        {
+            if (!await RunAsync($"SELECT pg_try_advisory_xact_lock({LeaderLockId})"))
+            {
+                throw new DatabaseException(
+                    "The database cannot be upgraded while an older version is running. Stop all processes of this peer, then start the new version."
+                );
+            }
+
+            const string Unconverted = "SELECT true FROM hyperspace.files WHERE name LIKE '%.db' UNION SELECT true FROM hyperspace.late_records";
+            if (!await HasAsync("hyperspace.processes", "gateway") || await RunAsync(Unconverted))
+            {
+                throw new DatabaseException(
+                    "The database is too old for this version to upgrade. No data was changed. Run the peer once with a build of commit f878c6cc, then retry."
+                );
+            }
+        }
+
         foreach (
             var (table, column, statements) in ((string, string, string)[])
                 [
                     ("hyperspace.peer", "peer_id", Tables),
-                    ("hyperspace.moves", "host", Moves),
-                    ("hyperspace.late_records", "record", LateRecords),
-                    ("hyperspace.processes", "calls", Calls),
-                    ("hyperspace.processes", "problem", "SET LOCAL lock_timeout = '3s'; ALTER TABLE hyperspace.processes ADD COLUMN problem text"),
+                    ("hyperspace.peer", "schema_version", Triggers),
+                    ("hyperspace.processes", "problem", "ALTER TABLE hyperspace.processes ADD COLUMN problem text"),
                     ("hyperspace.settings", "value", "CREATE TABLE hyperspace.settings (name text PRIMARY KEY, value text NOT NULL)"),
-                    ("hyperspace.large_outcomes", "outcome", PostgresOutcomes.Schema),
-                    ("hyperspace.clock", "ahead_ms", Clock),
-                    ("hyperspace.store_rows", "content", StoreTables),
-                    ("hyperspace.processes", "gateway", Members),
                 ]
         )
         {
-            await using var check = connection.Command(
-                "SELECT NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = $2 AND NOT attisdropped)",
-                table,
-                column
-            );
-            if ((bool)(await check.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false))!)
+            if (!await HasAsync(table, column))
             {
-                await using var migrate = connection.Command(statements);
-                await migrate.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+                await RunAsync(statements);
             }
         }
 
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+
+        Task<bool> HasAsync(string table, string column) =>
+            RunAsync("SELECT true FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = $2 AND NOT attisdropped", table, column);
+
+        async Task<bool> RunAsync(string sql, params object[] parameters)
+        {
+            await using var command = connection.Command(sql, parameters);
+            command.CommandTimeout = 600;
+            return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is true;
+        }
     }
 
-    private static string GetTablePrefix(string journal) => journal == Journals.Payments ? "payments_" : "";
+    // Triggers fire in alphabetical order, so a skipped event does not store its outcomes again.
+    private static string GetJournalTriggers(string prefix) =>
+        $"""
+            CREATE TRIGGER fence BEFORE INSERT OR UPDATE OR DELETE ON {prefix}journal EXECUTE FUNCTION hyperspace.fence();
+            CREATE TRIGGER fence BEFORE INSERT OR UPDATE OR DELETE ON {prefix}snapshot EXECUTE FUNCTION hyperspace.fence();
+            CREATE FUNCTION {prefix}skip_retry() RETURNS trigger LANGUAGE plpgsql SET enable_seqscan = off AS $$
+            BEGIN
+                PERFORM FROM {prefix}journal WHERE persistence_id = NEW.persistence_id AND sequence_number = NEW.sequence_number
+                AND writer_uuid = NEW.writer_uuid AND created = NEW.created AND message = NEW.message;
+                RETURN CASE WHEN NOT FOUND THEN NEW END;
+            END $$;
+            CREATE TRIGGER skip_retry BEFORE INSERT ON {prefix}journal FOR EACH ROW EXECUTE FUNCTION {prefix}skip_retry();
+            """;
 
     private static string GetJournalSchema(string prefix) =>
         $"""

@@ -38,7 +38,6 @@ internal sealed class StoreOutboxWriter : IDisposable
     private Task _writing = Task.CompletedTask;
     private TaskCompletionSource? _nextFlush;
     private bool _isStopping;
-    private volatile bool _hasLateRecords;
 
     // Null if all rows must be rewritten.
     private StorePosition? _position;
@@ -101,20 +100,6 @@ internal sealed class StoreOutboxWriter : IDisposable
     /// connection before the connection writes.
     /// </summary>
     public void CaptureChanges(SqliteConnection connection) => connection.Execute(_captureSql);
-
-    /// <summary>
-    /// Recovers records left by an older version of Hyperspace, which saved copies of the store's whole SQLite file in PostgreSQL. Records that were
-    /// acknowledged after the last copy was made are missing from that copy. This method passes those records to the store, which commits them.
-    /// </summary>
-    /// <exception cref="DbException">The database is unavailable.</exception>
-    public void ReplayLateRecords(Action<IReadOnlyList<byte[]>> commit)
-    {
-        if (_table.ReadLateRecords() is { Count: > 0 } late)
-        {
-            commit(late);
-            _hasLateRecords = true;
-        }
-    }
 
     /// <summary>Returns a task that completes when all local changes committed before this call have been written to PostgreSQL.</summary>
     /// <exception cref="DatabaseException">
@@ -199,21 +184,15 @@ internal sealed class StoreOutboxWriter : IDisposable
 
     private void Send()
     {
-        if (_position is not null && !_hasLateRecords && _mirror.LastOutboxEntry <= _sent)
+        if (_position is not null && _mirror.LastOutboxEntry <= _sent)
         {
             return;
         }
 
-        var withLateRecords = _hasLateRecords;
         using (_mirror.BeginRead())
         {
             var last = _mirror.LastOutboxEntry;
-            var written = _position is { } at ? _table.Write(at, _mirror.ReadChangesAfter(_sent), withLateRecords) : null;
-            if (withLateRecords && written is not null)
-            {
-                _hasLateRecords = false;
-            }
-
+            var written = _position is { } at ? _table.Write(at, _mirror.ReadChangesAfter(_sent)) : null;
             (_position, _sent) = (written ?? _table.Replace(_mirror.ReadAllRows()), last);
         }
 

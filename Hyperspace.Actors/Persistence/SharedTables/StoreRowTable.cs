@@ -56,11 +56,10 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     /// The position of this process's last write. Before the first write, the position that was read after <see cref="BecomeWriter"/>.
     /// </param>
     /// <param name="changes">The changes, at most one per row.</param>
-    /// <param name="withLateRecords">Whether the changes include the records returned by <see cref="ReadLateRecords"/>.</param>
     /// <returns>
     /// The new position, or null if the database has lost <paramref name="after"/>, for example after a failover to a lagging database replica.
     /// </returns>
-    public StorePosition? Write(StorePosition after, IEnumerable<RowChange> changes, bool withLateRecords) =>
+    public StorePosition? Write(StorePosition after, IEnumerable<RowChange> changes) =>
         Commit<StorePosition?>(connection =>
         {
             // The database may be ahead if the acknowledgment of a commit was lost.
@@ -71,20 +70,11 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
             }
 
             Upsert(connection, change, changes);
-            if (withLateRecords)
-            {
-                Run(connection, "DELETE FROM hyperspace.late_records WHERE file = $1");
-            }
-
-            return after with
-            {
-                Change = change,
-            };
+            return after with { Change = change };
         });
 
     /// <summary>
     /// Replaces the store's contents with the given rows. The rows are written under a new writer id, which forces every process to rebuild its local copy.
-    /// Older versions of Hyperspace saved the store in PostgreSQL as one whole file, and any such file is deleted too.
     /// </summary>
     public StorePosition Replace(IEnumerable<RowChange> rows) =>
         Commit(connection =>
@@ -92,7 +82,6 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
             var position = new StorePosition(Guid.NewGuid(), 1);
             Run(connection, "DELETE FROM hyperspace.store_writers WHERE store = $1");
             RunLong(connection, "DELETE FROM hyperspace.store_rows WHERE store = $1");
-            RunLong(connection, "WITH parts AS (DELETE FROM hyperspace.file_parts WHERE name = $1) DELETE FROM hyperspace.files WHERE name = $1");
             Run(connection, "INSERT INTO hyperspace.store_writers VALUES ($1, $2, $3, 0)", position.Writer, position.Change);
             Upsert(connection, position.Change, rows);
             return position;
@@ -179,16 +168,6 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         mirror.SetPosition(latest);
         writing.Commit();
         return latest;
-    }
-
-    /// <summary>
-    /// Returns the records that an older version of Hyperspace stored separately, oldest first. That version backed up the store's whole file to PostgreSQL.
-    /// These records were written after its last backup, so the backup does not contain them.
-    /// </summary>
-    public IReadOnlyList<byte[]> ReadLateRecords()
-    {
-        using var connection = PostgresConnection.Open(database.Url);
-        return Run(connection, "SELECT array_agg(record ORDER BY place) FROM hyperspace.late_records WHERE file = $1") as byte[][] ?? [];
     }
 
     /// <summary>

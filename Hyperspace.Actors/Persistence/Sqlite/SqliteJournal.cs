@@ -54,7 +54,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
         AND sequence_number < (SELECT max(sequence_number) FROM journal WHERE persistence_id = $0 AND deleted = 1)
         """;
 
-    private readonly SqliteStore _file = JournalStores<SqliteStore>.For(Context.System, config);
+    private readonly SqliteStore _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
     private readonly Serialization _serialization = Context.System.Serialization;
     private readonly ActorCell _cell = (ActorCell)Context;
     private readonly NewPersistenceIds _unwritten = NewPersistenceIds.For(Context.System);
@@ -91,18 +91,38 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 
     protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
-        var writes = JournalWriteBatch.Serialize(_serialization, messages);
+        var (events, rejections) = (new List<(IPersistentRepresentation Event, JournalPayload)>(), ImmutableArray.CreateBuilder<Exception>(1));
+        foreach (var message in messages)
+        {
+            var (group, before) = ((IReadOnlyList<IPersistentRepresentation>)message.Payload, events.Count);
+            try
+            {
+                for (var i = 0; i < group.Count; i++)
+                {
+                    events.Add((group[i], JournalPayload.Serialize(_serialization, group[i].Payload)));
+                }
+
+                rejections.Add(null!);
+            }
+            catch (Exception e)
+            {
+                // An event that cannot be serialized rejects its whole atomic write.
+                events.RemoveRange(before, events.Count - before);
+                rejections.Add(e);
+            }
+        }
+
         var now = DateTime.UtcNow;
         await _file
             .WriteAsync(
                 file =>
                 {
-                    foreach (var (e, payload) in writes.Events)
+                    foreach (var (e, payload) in events)
                     {
                         file.Execute(Insert, now.Ticks, e.PersistenceId, e.SequenceNr, payload.Bytes, payload.Manifest, payload.SerializerId, e.WriterGuid);
                     }
 
-                    foreach (var outcome in writes.Outcomes)
+                    foreach (var outcome in events.SelectMany(e => e.Event.Payload is IHasPaidOutcomes ended ? ended.Outcomes : []))
                     {
                         SqliteOutcomes.Save(file, outcome, now);
                     }
@@ -110,7 +130,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
                 isOnlyWrite: _cell.NumberOfMessages == 0
             )
             .ConfigureAwait(false);
-        return writes.Results;
+        return rejections.DrainToImmutable();
     }
 
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>

@@ -10,7 +10,7 @@ internal sealed class SqliteJournalTables(ActorSystem system, string journal, st
     // Rewriting a file locks it, and a write fails after SqliteJournals.LockTimeoutSeconds. A larger file is rewritten at the next start.
     private const long MaxRewrittenBytes = 20_000_000;
 
-    private readonly SqliteStore _store = JournalStores<SqliteStore>.For(system, journal);
+    private readonly SqliteStore _store = SqliteJournals.GetStore(system, journal);
 
     public override async Task ReclaimAsync(CancellationToken cancellationToken)
     {

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Hosting;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.Journal;
@@ -36,14 +37,18 @@ internal static class SqliteJournals
     public static AkkaConfigurationBuilder WithSqliteJournals(this AkkaConfigurationBuilder builder, string dataDirectory)
     {
         Directory.CreateDirectory(dataDirectory);
-        var payments = CreateStore(dataDirectory, Journals.Payments);
-        var stores = new JournalStores<SqliteStore>(payments, CreateStore(dataDirectory, Journals.Default))
-        {
-            // Never open the circuit breaker. A full disk is still readable, and starting actors need to recover their events.
-            MaxFailures = int.MaxValue,
-        };
-        return stores.AddTo<SqliteJournal, SqliteSnapshots>(builder).AddSetup(SqliteOutcomes.CreateReader(payments));
+        var stores = new Stores(CreateStore(dataDirectory, Journals.Payments), CreateStore(dataDirectory, Journals.Default));
+
+        // Never open the circuit breaker. A full disk is still readable, and starting actors need to recover their events.
+        return builder
+            .AddHocon(Journals.CreateConfig<SqliteJournal, SqliteSnapshots>(_ => $"circuit-breaker.max-failures = {int.MaxValue}"), HoconAddMode.Prepend)
+            .AddSetup(stores)
+            .AddSetup(SqliteOutcomes.CreateReader(stores.Get(Journals.Payments)))
+            .AddStartup((system, _) => system.CloseAfterTermination(stores.Close));
     }
+
+    /// <summary>Returns the file behind a journal or snapshot store, given its plugin id from <see cref="Journals"/>.</summary>
+    public static SqliteStore GetStore(ActorSystem system, string pluginId) => system.Settings.Setup.Get<Stores>().Value.Get(pluginId);
 
     /// <summary>
     /// Opens a journal file with the settings used for writing. For the payments journal, a commit returns only after it has been flushed to disk.
@@ -55,8 +60,7 @@ internal static class SqliteJournals
     }
 
     /// <summary>Erases residual data of deleted events and snapshots from <see cref="DefaultFile"/>. Does nothing if the peer uses PostgreSQL.</summary>
-    public static void EraseDeleted(ActorSystem system) =>
-        system.Settings.Setup.Get<JournalStores<SqliteStore>>().GetOrElse(null!)?.DefaultStore.Eraser?.Request();
+    public static void EraseDeleted(ActorSystem system) => system.Settings.Setup.Get<Stores>().GetOrElse(null!)?.Get(Journals.Default).Eraser?.Request();
 
     /// <summary>Returns the SQL that creates any missing tables in a journal file.</summary>
     internal static string GetSchema(string journal) =>
@@ -115,5 +119,16 @@ internal static class SqliteJournals
         PrivateFiles.Touch(file);
         PrivateFiles.RestrictToOwner(file + "-wal");
         PrivateFiles.RestrictToOwner(file + "-shm");
+    }
+
+    private sealed class Stores(SqliteStore payments, SqliteStore others) : Setup
+    {
+        public SqliteStore Get(string pluginId) => pluginId is Journals.Payments or Journals.PaymentsSnapshots ? payments : others;
+
+        public void Close()
+        {
+            payments.Dispose();
+            others.Dispose();
+        }
     }
 }

@@ -36,7 +36,7 @@ internal sealed class SqliteSnapshots(Config config) : SnapshotStore
         INSERT OR REPLACE INTO snapshot (persistence_id, sequence_number, created, snapshot, manifest, serializer_id) VALUES ($0, $1, $2, $3, $4, $5)
         """;
 
-    private readonly SqliteStore _file = JournalStores<SqliteStore>.For(Context.System, config);
+    private readonly SqliteStore _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
     private readonly Serialization _serialization = Context.System.Serialization;
 
     protected override Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
