@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Cluster.Election;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
@@ -15,7 +14,6 @@ public static class ClusterStores
             {
                 EnsureCreated = directory => ClusterCertificate.LoadOrCreate(directory, TimeProvider.System).Dispose(),
             },
-            new DataFile(DatabaseOptions.MarkerFileName, DataFileUses.Backup | DataFileUses.Export),
-            new DataFile(FileCopies.TermFile)
+            new DataFile(DatabaseOptions.MarkerFileName, DataFileUses.Backup | DataFileUses.Export)
         );
 }

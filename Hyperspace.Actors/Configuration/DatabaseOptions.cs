@@ -25,16 +25,10 @@ public sealed record DatabaseOptions(DatabaseUrl Url, string? Cluster = null)
     /// </summary>
     public IReadOnlyList<string> Formats { get; init; } = [];
 
-    /// <summary>
-    /// The names of the small files in the data directory that must survive a failover. The leader copies them to the database, so that the next leader can
-    /// restore them.
-    /// </summary>
+    /// <summary>The names of the small files in the data directory that become rows when the peer first uses the database.</summary>
     public IReadOnlyList<string> FailoverFiles { get; init; } = [];
 
-    /// <summary>
-    /// The names of the folders in the data directory that must survive a failover. The leader copies their files to the database, so that the next leader can
-    /// restore them.
-    /// </summary>
+    /// <summary>The names of the folders in the data directory whose files become rows when the peer first uses the database.</summary>
     public IReadOnlyList<string> FailoverFolders { get; init; } = [];
 
     /// <summary>

@@ -34,9 +34,7 @@ public enum DataFileUses
     /// <summary>The <c>cluster export</c> command includes the file, because all processes in a peer's cluster must use the same file.</summary>
     Export = 2,
 
-    /// <summary>
-    /// The peer's leader process copies the file or folder to PostgreSQL. After a failover, the new leader restores the file or folder from that copy.
-    /// </summary>
+    /// <summary>The file or folder is stored in PostgreSQL if the peer has a database. Access it through <see cref="SmallFiles"/>.</summary>
     Failover = 4,
 
     /// <summary>

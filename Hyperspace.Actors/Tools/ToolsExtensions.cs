@@ -130,7 +130,7 @@ public static class ToolsExtensions
         var beginWork = BackgroundWork.For(system, typeof(ToolsActor), peer.Time);
         var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning), beginWork)
         {
-            Logins = new McpLoginStore(peer.Options.DataDirectory, warning => log.Warning("{0}", warning)),
+            Logins = new McpLoginStore(peer.Options.DataDirectory, warning => log.Warning("{0}", warning), peer.Options.Database),
         };
         var (cluster, status) = (PeerCluster.For(system), peer.Options.Database?.Status);
         var balancer = cluster is null ? null : new CallBalancer(cluster.Outbound);

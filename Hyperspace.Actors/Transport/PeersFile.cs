@@ -1,12 +1,12 @@
 using System.Text;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Stores the list of recently connected peers (<see cref="RecentPeers"/>) in the data directory. Storage is best effort, because this peer can run without the
+/// Stores the list of recently connected peers (<see cref="RecentPeers"/>) in a small file. Storage is best effort, because this peer can run without the
 /// file.
 /// </summary>
 internal sealed partial class PeersFile(PeerOptions options, ILoggerFactory loggers)
@@ -20,7 +20,8 @@ internal sealed partial class PeersFile(PeerOptions options, ILoggerFactory logg
     /// </summary>
     public const string NetworkFileName = "network-peers";
 
-    private readonly string _path = Path.Combine(options.DataDirectory, options.JoinsNetwork ? NetworkFileName : FileName);
+    private readonly SmallFiles _files = new(options.DataDirectory, options.Database);
+    private readonly string _name = options.JoinsNetwork ? NetworkFileName : FileName;
     private readonly ILogger _logger = loggers.CreateLogger<PeersFile>();
     private string _written = "";
 
@@ -31,18 +32,12 @@ internal sealed partial class PeersFile(PeerOptions options, ILoggerFactory logg
     {
         try
         {
-            using var file = File.OpenRead(File.Exists(_path) ? _path : Path.Combine(options.DataDirectory, FileName));
-            var bytes = new byte[Math.Min(file.Length, RecentPeers.MaxBytes)];
-            var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-            return RecentPeers.Parse(_written = Encoding.UTF8.GetString(bytes, 0, length));
+            var bytes = _files.Read(_name, RecentPeers.MaxBytes) ?? _files.Read(FileName, RecentPeers.MaxBytes);
+            return bytes is null ? RecentPeers.None : RecentPeers.Parse(_written = Encoding.UTF8.GetString(bytes));
         }
-        catch (FileNotFoundException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or DatabaseException)
         {
-            return RecentPeers.None;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            LogFailed("read", _path, e.Message);
+            LogFailed("read", _files.Describe(_name), e.Message);
             return RecentPeers.None;
         }
     }
@@ -58,12 +53,12 @@ internal sealed partial class PeersFile(PeerOptions options, ILoggerFactory logg
 
         try
         {
-            PrivateFiles.Write(_path, Encoding.UTF8.GetBytes(text));
+            _files.Write(_name, Encoding.UTF8.GetBytes(text));
             _written = text;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            LogFailed("written", _path, e.Message);
+            LogFailed("written", _files.Describe(_name), e.Message);
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class PublicRendezvous(Libp2pSwitch network, PeerOptions options
             new RendezvousOptions
             {
                 Bootstrap = options.PublicBootstrap ?? [.. BuiltInBootstrap.Select(Multiaddr.Parse)],
-                Store = new RoutingTableFile(options.DataDirectory, RoutingTableFile.PublicDhtFileName),
+                Store = new RoutingTableFile(options.DataDirectory, RoutingTableFile.PublicDhtFileName, options.Database),
             },
             time,
             logger: loggers.CreateLogger<RendezvousService>()

@@ -1,10 +1,11 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Stores a DHT routing table in the data directory. Each save replaces the whole file.</summary>
-internal sealed class RoutingTableFile(string dataDirectory, string fileName = RoutingTableFile.FileName) : IRoutingTableStore
+/// <summary>Stores a DHT routing table in the data directory or in the given database. Each save replaces the whole file.</summary>
+internal sealed class RoutingTableFile(string dataDirectory, string fileName = RoutingTableFile.FileName, DatabaseOptions? database = null) : IRoutingTableStore
 {
     /// <summary>The name of the routing table file.</summary>
     public const string FileName = "dht-peers";
@@ -18,32 +19,26 @@ internal sealed class RoutingTableFile(string dataDirectory, string fileName = R
     /// <summary>The name of the file with the known servers of the public IPFS DHT.</summary>
     public const string PublicDhtFileName = "ipfs-servers";
 
-    private readonly string _path = Path.Combine(dataDirectory, fileName);
+    private readonly SmallFiles _files = new(dataDirectory, database);
 
     /// <inheritdoc/>
-    public async ValueTask<ReadOnlyMemory<byte>?> LoadAsync(CancellationToken cancellationToken)
+    public ValueTask<ReadOnlyMemory<byte>?> LoadAsync(CancellationToken cancellationToken)
     {
         try
         {
-            var file = File.OpenRead(_path);
-            await using (file.ConfigureAwait(false))
-            {
-                // Read one byte past the limit, which is enough to detect an oversized file.
-                var bytes = new byte[Math.Min(file.Length, RoutingTableSnapshot.MaxBytes + 1)];
-                var length = await file.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
-                return bytes.AsMemory(0, length);
-            }
+            // Read one byte past the limit, which is enough to detect an oversized file.
+            return _files.Read(fileName, RoutingTableSnapshot.MaxBytes + 1) is { } bytes ? ValueTask.FromResult<ReadOnlyMemory<byte>?>(bytes) : default;
         }
-        catch (FileNotFoundException)
+        catch (DatabaseException e)
         {
-            return null;
+            throw new IOException(e.Message, e);
         }
     }
 
     /// <inheritdoc/>
     public ValueTask SaveAsync(ReadOnlyMemory<byte> snapshot, CancellationToken cancellationToken)
     {
-        PrivateFiles.Write(_path, snapshot.Span);
+        _files.Write(fileName, snapshot.ToArray());
         return ValueTask.CompletedTask;
     }
 }

@@ -5,22 +5,17 @@ using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Host.Common;
-using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// Gives the cluster's leader process access to the peer's database. This type holds the lease that makes the process the leader. It also copies the peer's
-/// files to the database, so that the next leader can restore them.
+/// Gives the cluster's leader process access to the peer's database. This type holds the lease that makes the process the leader.
 /// </summary>
 internal sealed class PeerDatabase : IAsyncDisposable
 {
     private readonly LeaderElectionLease _lease;
-    private readonly string _dataDirectory;
-    private FailoverFileSaver? _saver;
 
-    private PeerDatabase(LeaderElectionLease lease, DatabaseOptions options, string dataDirectory) =>
-        (_lease, Options, _dataDirectory) = (lease, options, dataDirectory);
+    private PeerDatabase(LeaderElectionLease lease, DatabaseOptions options) => (_lease, Options) = (lease, options);
 
     /// <summary>The database options, including the number of this process's term as leader.</summary>
     public DatabaseOptions Options { get; }
@@ -72,9 +67,8 @@ internal sealed class PeerDatabase : IAsyncDisposable
         try
         {
             database = database with { Term = lease.Term, SignedUntilMs = lease.SignedUntilMs };
-            await new FileCopies(database, options.DataDirectory).RestoreAsync(cancellationToken);
             await Task.Run(() => replicas.PrepareForLeadership(database, cancellationToken), cancellationToken);
-            return new PeerDatabase(lease, database, options.DataDirectory);
+            return new PeerDatabase(lease, database);
         }
         catch
         {
@@ -82,12 +76,6 @@ internal sealed class PeerDatabase : IAsyncDisposable
             throw;
         }
     }
-
-    /// <summary>Starts copying the peer's files to the database periodically, until <see cref="StopSavingAsync"/> is called.</summary>
-    public void StartSavingFiles(ILogger logger) => _saver = new FailoverFileSaver(new FileCopies(Options, _dataDirectory), logger);
-
-    /// <summary>Stops the periodic copying and makes a final copy. Call this method after the peer's files are closed.</summary>
-    public ValueTask StopSavingAsync() => _saver?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     /// <summary>Releases the lease so that another process can become the leader.</summary>
     public ValueTask DisposeAsync() => _lease.DisposeAsync();

@@ -209,7 +209,6 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         // From this point, another process can become the leader.
         _database?.Options.Status.Gateway = null;
         await _port.ReleaseDefaultPortAsync();
-        await (_database?.StopSavingAsync() ?? ValueTask.CompletedTask);
         await (_database?.DisposeAsync() ?? ValueTask.CompletedTask);
         LogStopped(PeerId);
 
@@ -283,7 +282,6 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             _ = app.Services.GetRequiredService<JsonRpcDispatcher>();
             app.Services.GetRequiredService<PeerHealth>().MarkStarted();
             var peer = new PeerProcess(app, port, payServer, directoryLock, database, options);
-            database?.StartSavingFiles(app.Logger);
             ClusterMember.PublishGateway(options, app.Services.GetRequiredService<ActorSystem>());
             port.PublishUrl(peer.Api);
             peer.LogStarted(peer.PeerId, peer.Api, string.Join(", ", peer.Listen));

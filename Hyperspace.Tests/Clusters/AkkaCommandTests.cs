@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Remoting;
@@ -15,33 +14,15 @@ public sealed class AkkaCommandTests : IDisposable
     public void Dispose() => Directory.Delete(_data, recursive: true);
 
     [Fact]
-    public async Task Withdraw_fails_on_a_follower_and_a_stopped_process_and_succeeds_on_the_leader()
+    public async Task Withdraw_fails_if_the_list_is_in_a_database_that_is_not_configured()
     {
         var clients = new RemoteClientAllowlist(_data);
         clients.Allow("orders");
-        foreach (var name in (string[])[DatabaseOptions.MarkerFileName, PeerLocation.UrlFileName])
-        {
-            await File.WriteAllTextAsync(Path.Combine(_data, name), "");
-        }
-
-        await AssertRefusedAsync();
-        using var running = DataDirectoryLock.Acquire(_data);
-        await File.WriteAllTextAsync(Path.Combine(_data, ApiPort.StandbyFileName), "1");
-        await AssertRefusedAsync();
-
-        File.Delete(Path.Combine(_data, ApiPort.StandbyFileName));
-        Assert.Equal(0, (await WithdrawAsync()).ExitCode);
-        Assert.Empty(clients.Read());
-
-        Task<CliResult> WithdrawAsync() => Cli.RunAsync(null, "akka", "withdraw", "orders", "--data", _data);
-
-        async Task AssertRefusedAsync()
-        {
-            var result = await WithdrawAsync();
-            Assert.Equal(1, result.ExitCode);
-            Assert.Contains("Run the command on the leader's data directory.", result.Errors, StringComparison.Ordinal);
-            Assert.Single(clients.Read());
-        }
+        await File.WriteAllTextAsync(Path.Combine(_data, DatabaseOptions.MarkerFileName), "");
+        var result = await Cli.RunAsync(null, "akka", "withdraw", "orders", "--data", _data);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("Specify the database with --database", result.Errors, StringComparison.Ordinal);
+        Assert.Single(clients.Read());
     }
 
     [Fact]

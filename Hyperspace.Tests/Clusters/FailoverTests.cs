@@ -140,20 +140,20 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
     {
         using var directory = new TemporaryDirectories();
         var (first, second) = (directory.Next(), directory.Next());
-        var options = new PeerOptions { DataDirectory = first, Database = new DatabaseOptions(PostgresServer.Parse(await server.CreateAsync()), ClusterName) };
-        var clients = new RemoteClientAllowlist(first);
+        var url = await server.CreateAsync();
+        var options = new PeerOptions { DataDirectory = first, Database = new DatabaseOptions(PostgresServer.Parse(url), ClusterName) };
+        var clients = new RemoteClientAllowlist(Directory.CreateDirectory(first).FullName);
+        clients.Allow("leaked");
+        clients.Allow("orders");
         await using (await PeerProcess.StartAsync(options, 0, default))
         {
+            // The exported keys include the outdated file.
             ClusterKeys.Read(first).WriteTo(second);
-            clients.Allow("leaked");
-            File.Copy(Path.Combine(first, RemoteClientAllowlist.ClientsFile), Path.Combine(second, RemoteClientAllowlist.ClientsFile));
-            clients.Revoke("leaked");
-            clients.Allow("orders");
+            await SucceedsAsync("akka", "withdraw", "leaked", "--data", second, "--database", url);
         }
 
         await using var successor = await PeerProcess.StartAsync(options with { DataDirectory = second }, 0, default);
-        var there = new RemoteClientAllowlist(second);
-        Assert.Equal(clients.Read(), there.Read());
+        var there = new RemoteClientAllowlist(second, options.Database);
         Assert.Equal("orders", Assert.Single(there.Read()).Key);
         using var own = clients.LoadOrCreateLocalCertificate();
         using var its = there.LoadOrCreateLocalCertificate();

@@ -75,6 +75,8 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
             url,
             $"""
             {PostgresSchema.Tables} {Insert};
+            INSERT INTO hyperspace.files VALUES ('peers', 1);
+            INSERT INTO hyperspace.file_parts VALUES ('peers', 1, '', 'b'), ('peers', 0, '', 'a');
             CREATE TABLE hyperspace.late_records AS SELECT 'memory.db' AS file;
             INSERT INTO hyperspace.peer (peer_id) VALUES ('{IdentityStore.LoadOrCreate(First, TimeProvider.System).PeerId}');
             """
@@ -86,6 +88,7 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
         await PostgresServer.QueryAsync<object>(url, "DELETE FROM hyperspace.late_records");
 
         await (await TakeAsync(url, First)).DisposeAsync();
+        Assert.Equal("ab"u8.ToArray(), new SmallFiles(First, CreateOptions(url)).Read("peers"));
         Assert.Equal("old", await PostgresServer.QueryAsync<string>(url, "SELECT persistence_id FROM hyperspace.journal"));
         Assert.Contains("newer version", await RefusalAsync("rows:1"), StringComparison.Ordinal);
         var fenced = await Assert.ThrowsAsync<PostgresException>(() => PostgresServer.QueryAsync<object>(url, Insert));
@@ -184,17 +187,16 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
         Directory.CreateDirectory(Path.Combine(First, "threads"));
         await File.WriteAllTextAsync(Path.Combine(First, "threads", "kept.json"), "1");
         await File.WriteAllTextAsync(Path.Combine(First, "threads", "deleted.json"), "2");
-        await RunAsync(First, () => { });
-        await RunAsync(Second, () => File.Delete(Path.Combine(Second, "threads", "deleted.json")));
-        await RunAsync(First, () => Assert.Equal("kept.json", Path.GetFileName(Assert.Single(Directory.GetFiles(Path.Combine(First, "threads"))))));
+        var (former, second) = (await LeadAsync(First), await LeadAsync(Second));
+        second.Delete("threads/deleted.json");
+        Assert.Throws<IOException>(() => former.Write("threads/deleted.json", [2]));
+        Assert.Throws<IOException>(() => former.Delete("threads/kept.json"));
+        Assert.Equal(["threads/kept.json"], (await LeadAsync(First)).List("threads"));
 
-        async Task RunAsync(string data, Action whileItRuns)
+        async Task<SmallFiles> LeadAsync(string data)
         {
             await using var lease = await TakeAsync(url, data);
-            var copies = new FileCopies(CreateOptions(url) with { Term = lease.Term }, data);
-            await copies.RestoreAsync(default);
-            whileItRuns();
-            await copies.SaveAsync(default);
+            return new SmallFiles(data, CreateOptions(url) with { Term = lease.Term });
         }
     }
 
@@ -215,8 +217,7 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
         var conversation = Path.Combine(threads, "later.json");
         await File.WriteAllTextAsync(conversation, "1");
         await using var lease = await TakeAsync(url, First);
-        await new FileCopies(CreateOptions(url) with { Term = lease.Term }, First).RestoreAsync(default);
-        Assert.True(File.Exists(conversation));
+        Assert.Equal(["threads/earlier.json", "threads/later.json"], new SmallFiles(Second, CreateOptions(url)).List("threads").Order());
     }
 
     [ThoroughFact]

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Contracts.Money;
@@ -147,16 +148,10 @@ public class A2aEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProce
     [InlineData("""[{"TaskId":"t","Id":"h","Url":"http://127.0.0.1:1/"}]""", 1)]
     public void Damaged_webhook_file_yields_no_webhooks(string content, int count)
     {
-        var file = Path.GetTempFileName();
-        try
-        {
-            File.WriteAllText(file, content);
-            Assert.Equal(count, WebhookNotifier.Load(file, NullLogger.Instance).Count);
-        }
-        finally
-        {
-            File.Delete(file);
-        }
+        using var directories = new Clusters.TemporaryDirectories();
+        var data = Directory.CreateDirectory(directories.Next()).FullName;
+        File.WriteAllText(Path.Combine(data, "webhooks.json"), content);
+        Assert.Equal(count, WebhookNotifier.Load(new SmallFiles(data), NullLogger.Instance).Count);
     }
 
     [Fact]

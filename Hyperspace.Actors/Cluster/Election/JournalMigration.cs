@@ -64,13 +64,13 @@ internal static class JournalMigration
     /// <exception cref="DatabaseException">The database already contains a different history.</exception>
     public static async Task RunAsync(DatabaseOptions database, string dataDirectory, CancellationToken cancellationToken)
     {
+        // Copy the other data first, because other processes may start as soon as the journals are in the database.
+        ImportOtherData(database, dataDirectory, cancellationToken);
         if (!JournalAccess.HasJournalFiles(dataDirectory))
         {
             return;
         }
 
-        // Copy the other files first, because other processes may start as soon as the journals are in the database.
-        await new FileCopies(database, dataDirectory).SaveFirstAsync(cancellationToken).ConfigureAwait(false);
         var (url, pending) = (database.Url, SqliteJournals.Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
         await using var connection = await PostgresConnection
             .OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false, term: database.Term), cancellationToken)
@@ -109,6 +109,53 @@ internal static class JournalMigration
         foreach (var (_, name) in pending)
         {
             File.Move(Path.Combine(dataDirectory, name), Path.Combine(dataDirectory, name + MigratedSuffix), overwrite: true);
+        }
+    }
+
+    /// <summary>
+    /// Copies the small files and SQLite stores to the database, unless it already contains events, because its data may then be newer. Data from an
+    /// interrupted migration is overwritten.
+    /// </summary>
+    private static void ImportOtherData(DatabaseOptions database, string dataDirectory, CancellationToken cancellationToken)
+    {
+        var hasJournals = JournalAccess.HasJournalFiles(dataDirectory);
+        if ((!hasJournals && database.Term > 1) || HasRows("journal") || HasRows("payments_journal"))
+        {
+            return;
+        }
+
+        if (hasJournals)
+        {
+            if (HasRows("store_writers WHERE change > 1"))
+            {
+                throw new DatabaseException(
+                    $"{dataDirectory} contains data that is missing from the database {database.Url}. The data cannot be imported, "
+                        + $"because another process has already run the peer on that database. To keep the directory's data, stop the other processes and "
+                        + $"recreate the database. To keep the database's data, move the *.db files out of the directory."
+                );
+            }
+
+            database.ImportStores?.Invoke(database, cancellationToken);
+        }
+
+        var (local, rows) = (new SmallFiles(dataDirectory), new SmallFiles(dataDirectory, database));
+        foreach (var name in database.FailoverFiles.Concat(database.FailoverFolders.SelectMany(folder => local.List(folder).Union(rows.List(folder)))))
+        {
+            if (local.Read(name) is { } content)
+            {
+                rows.Write(name, content);
+            }
+            else
+            {
+                rows.Delete(name);
+            }
+        }
+
+        bool HasRows(string table)
+        {
+            using var connection = PostgresConnection.Open(database.Url);
+            using var command = connection.Command($"SELECT EXISTS (SELECT FROM hyperspace.{table})");
+            return command.ExecuteScalar() is true;
         }
     }
 

@@ -113,6 +113,13 @@ internal static class PostgresSchema
         {PostgresOutcomes.Trigger}
         """;
 
+    private const string FileRows = """
+        ALTER TABLE hyperspace.files DROP COLUMN term, ADD COLUMN content bytea NOT NULL DEFAULT '';
+        UPDATE hyperspace.files SET content = whole
+        FROM (SELECT name, string_agg(content, '' ORDER BY place) AS whole FROM hyperspace.file_parts GROUP BY name) AS parts WHERE parts.name = files.name;
+        DROP TABLE hyperspace.file_parts;
+        """;
+
     // A single row with the offset of the leader's clock from the database clock, and the latest time that earlier clocks reached.
     private const string Clock = """
         CREATE TABLE hyperspace.clock (is_clock boolean PRIMARY KEY DEFAULT true CHECK (is_clock), ahead_ms bigint, signed_ms bigint NOT NULL DEFAULT 0);
@@ -157,7 +164,7 @@ internal static class PostgresSchema
             var (table, column, statements) in ((string, string, string)[])
                 [
                     ("hyperspace.peer", "peer_id", Tables),
-                    ("hyperspace.peer", "schema_version", Triggers),
+                    ("hyperspace.peer", "schema_version", Triggers + FileRows),
                     ("hyperspace.processes", "problem", "ALTER TABLE hyperspace.processes ADD COLUMN problem text"),
                     ("hyperspace.settings", "value", "CREATE TABLE hyperspace.settings (name text PRIMARY KEY, value text NOT NULL)"),
                 ]

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Remoting;
 
@@ -15,10 +15,21 @@ namespace Hyperspace.Host.Cli.Commands;
 /// </summary>
 internal static class AkkaCommand
 {
-    public static Command Create() =>
-        new("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.") { Allow(), Withdraw(), List() };
+    public static Command Create()
+    {
+        var database = new DatabaseOption();
+        database.Url.Description = "The peer's PostgreSQL database, if it has one (default: from config.json). [env: HYPERSPACE_DATABASE]";
+        database.Url.Recursive = true;
+        return new("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.")
+        {
+            database.Url,
+            Allow(database),
+            Withdraw(database),
+            List(database),
+        };
+    }
 
-    private static Command Allow()
+    private static Command Allow(DatabaseOption database)
     {
         var name = new Argument<string>("NAME") { Description = "A name for the actor system." };
         var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create. The file must not exist yet." };
@@ -31,7 +42,7 @@ internal static class AkkaCommand
                     throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
                 }
 
-                var clients = OpenRemoteClients(parsed);
+                var clients = OpenRemoteClients(parsed, database);
                 var key = clients.Allow(client);
                 try
                 {
@@ -54,25 +65,25 @@ internal static class AkkaCommand
         );
     }
 
-    private static Command Withdraw()
+    private static Command Withdraw(DatabaseOption database)
     {
         var name = new Argument<string>("NAME") { Description = "The name of the actor system." };
         return new Command("withdraw", "Revoke an actor system's access. Its connections are closed within a second.") { name }.WithHandler(
             (parsed, _) =>
             {
                 var client = parsed.GetValue(name)!;
-                OpenRemoteClients(parsed).Revoke(client);
+                OpenRemoteClients(parsed, database).Revoke(client);
                 PrintResult(parsed, client, $"Revoked access for '{client}'.");
                 return Task.FromResult(0);
             }
         );
     }
 
-    private static Command List() =>
+    private static Command List(DatabaseOption database) =>
         new Command("list", "List the actor systems that have access.").WithHandler(
             (parsed, _) =>
             {
-                var names = OpenRemoteClients(parsed).Read().Keys;
+                var names = OpenRemoteClients(parsed, database).Read().Keys;
                 Console.Out.WriteLine(
                     parsed.GetValue(CommonOptions.Json) ? new JsonArray([.. names.Select(n => (JsonNode?)n)]).ToJsonString(JsonText.Plain)
                     : names.Any() ? string.Join('\n', names)
@@ -82,37 +93,22 @@ internal static class AkkaCommand
             }
         );
 
-    private static RemoteClientAllowlist OpenRemoteClients(ParseResult parsed)
+    private static RemoteClientAllowlist OpenRemoteClients(ParseResult parsed, DatabaseOption database)
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         PrivateFiles.CreateDirectory(data);
 
-        // Only the leader reads its list, and a new leader replaces its own list with the database's copy.
-        return File.Exists(Path.Combine(data, DatabaseOptions.MarkerFileName)) && !IsLeaderRunning(data)
-            ? throw new CommandException(
-                $"The peer's leader process is not running on {data}, and only the leader has the current access list. Nothing was changed. "
-                    + "Run the command on the leader's data directory. Find the leader with 'hyperspace cluster status', or start the peer."
-            )
-            : new RemoteClientAllowlist(data);
-    }
-
-    private static bool IsLeaderRunning(string data)
-    {
-        if (File.Exists(Path.Combine(data, ApiPort.StandbyFileName)) || !File.Exists(Path.Combine(data, PeerLocation.UrlFileName)))
-        {
-            return false;
-        }
-
-        // A killed process leaves its URL file behind.
-        try
-        {
-            DataDirectoryLock.Acquire(data).Dispose();
-            return false;
-        }
-        catch (CommandException)
-        {
-            return true;
-        }
+        // Until the peer first starts with its database, the list is a file.
+        return new RemoteClientAllowlist(
+            data,
+            !File.Exists(Path.Combine(data, DatabaseOptions.MarkerFileName))
+                ? null
+                : database.Read(parsed)
+                    ?? throw new CommandException(
+                        "The access list is stored in the peer's database, but no database is configured. Nothing was changed. "
+                            + "Specify the database with --database, HYPERSPACE_DATABASE or 'database' in config.json."
+                    )
+        );
     }
 
     private static void PrintResult(ParseResult parsed, string name, string message)

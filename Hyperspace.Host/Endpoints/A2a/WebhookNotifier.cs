@@ -25,7 +25,7 @@ internal sealed partial class WebhookNotifier : IDisposable
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly string _file;
+    private readonly SmallFiles _files;
     private readonly TaskStateWatcher _watch;
     private readonly ILogger<WebhookNotifier> _log;
     private readonly CancellationToken _stopping;
@@ -43,13 +43,13 @@ internal sealed partial class WebhookNotifier : IDisposable
     };
     private readonly Dictionary<(string TaskId, string Id), (Webhook Hook, CancellationTokenSource Stop)> _hooks = [];
 
-    /// <summary>Loads and resumes the webhooks stored in the data directory.</summary>
+    /// <summary>Loads and resumes the stored webhooks.</summary>
     public WebhookNotifier(PeerOptions options, TaskStateWatcher watch, IHostApplicationLifetime lifetime, ILogger<WebhookNotifier> log)
     {
-        (_file, _watch, _log, _stopping) = (Path.Combine(options.DataDirectory, FileName), watch, log, lifetime.ApplicationStopping);
+        (_files, _watch, _log, _stopping) = (new SmallFiles(options.DataDirectory, options.Database), watch, log, lifetime.ApplicationStopping);
         lock (_gate)
         {
-            foreach (var hook in Load(_file, log))
+            foreach (var hook in Load(_files, log))
             {
                 Start(hook);
             }
@@ -105,11 +105,11 @@ internal sealed partial class WebhookNotifier : IDisposable
     }
 
     /// <summary>Reads the stored webhooks. A damaged file is logged and yields no webhooks, so that it cannot disable the A2A endpoint.</summary>
-    public static IReadOnlyList<Webhook> Load(string file, ILogger log)
+    public static IReadOnlyList<Webhook> Load(SmallFiles files, ILogger log)
     {
         try
         {
-            var hooks = File.Exists(file) ? JsonSerializer.Deserialize<List<Webhook?>>(File.ReadAllText(file)) ?? [] : [];
+            var hooks = files.Read(FileName) is { } json ? JsonSerializer.Deserialize<List<Webhook?>>(json) ?? [] : [];
             return hooks.TrueForAll(h => h is { TaskId: not null, Id: not null } && Uri.TryCreate(h.Url, UriKind.Absolute, out _))
                 ? [.. hooks.OfType<Webhook>()]
                 : throw new JsonException("A webhook has no task, id or URL.");
@@ -117,7 +117,7 @@ internal sealed partial class WebhookNotifier : IDisposable
         catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
         {
             // The exception's message can quote the file, which contains credentials.
-            LogUnreadable(log, file, e.GetType().Name);
+            LogUnreadable(log, files.Describe(FileName), e.GetType().Name);
             return [];
         }
     }
@@ -139,7 +139,7 @@ internal sealed partial class WebhookNotifier : IDisposable
         }
     }
 
-    private void Save() => PrivateFiles.Write(_file, JsonSerializer.SerializeToUtf8Bytes(_hooks.Values.Select(h => h.Hook)));
+    private void Save() => _files.Write(FileName, JsonSerializer.SerializeToUtf8Bytes(_hooks.Values.Select(h => h.Hook)));
 
     private async Task DeliverUpdatesAsync(Webhook hook, CancellationToken stopping)
     {

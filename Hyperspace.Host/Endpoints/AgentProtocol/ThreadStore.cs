@@ -1,7 +1,7 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
 using Microsoft.Extensions.Logging;
@@ -35,31 +35,31 @@ internal sealed record StoredThread(
     public ThreadState State => new([.. Messages], ThreadState.Empty.Values.AddRange(Values), Answers ?? []);
 }
 
-/// <summary>Stores Agent Protocol threads in the data directory, one file per thread.</summary>
+/// <summary>Stores Agent Protocol threads, one small file per thread.</summary>
 internal sealed partial class ThreadStore
 {
     private const string FolderName = "threads";
     private const string Extension = ".json";
+    private const string DeletedRunsFile = FolderName + "/deleted-runs";
     private readonly Lock _gate = new();
     private readonly TimeProvider _time;
     private readonly ILogger<ThreadStore> _log;
-    private readonly string _folder;
-    private readonly string _deletedFile;
+    private readonly SmallFiles _files;
     private readonly Dictionary<string, StoredThread> _threads;
     private readonly List<string> _deletedRuns;
 
-    /// <summary>Loads the threads from the data directory.</summary>
+    /// <summary>Loads the stored threads.</summary>
     public ThreadStore(PeerOptions options, TimeProvider time, ILogger<ThreadStore> log)
     {
         (_time, _log) = (time, log);
-        _folder = Directory.CreateDirectory(Path.Combine(options.DataDirectory, FolderName)).FullName;
-        _deletedFile = Path.Combine(_folder, "deleted-runs");
-        _threads = Directory
-            .EnumerateFiles(_folder, "*" + Extension)
+        _files = new SmallFiles(options.DataDirectory, options.Database);
+        _threads = _files
+            .List(FolderName)
+            .Where(name => name.EndsWith(Extension, StringComparison.Ordinal))
             .Select(Read)
             .OfType<StoredThread>()
             .ToDictionary(thread => thread.Id, StringComparer.Ordinal);
-        _deletedRuns = File.Exists(_deletedFile) ? [.. File.ReadAllLines(_deletedFile)] : [];
+        _deletedRuns = [.. Encoding.ASCII.GetString(_files.Read(DeletedRunsFile) ?? []).Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)];
     }
 
     /// <summary>Lists the threads folder as part of the data directory.</summary>
@@ -124,9 +124,10 @@ internal sealed partial class ThreadStore
     {
         lock (_gate)
         {
-            if (_threads.Remove(id))
+            if (_threads.ContainsKey(id))
             {
-                File.Delete(GetFilePath(id));
+                _files.Delete(GetFilePath(id));
+                _threads.Remove(id);
             }
         }
     }
@@ -138,7 +139,7 @@ internal sealed partial class ThreadStore
         {
             _deletedRuns.Add(runId);
             _deletedRuns.RemoveRange(0, Math.Max(0, _deletedRuns.Count - ThreadLimits.MaxDeletedRuns));
-            PrivateFiles.Write(_deletedFile, System.Text.Encoding.ASCII.GetBytes(string.Join('\n', _deletedRuns)));
+            _files.Write(DeletedRunsFile, Encoding.ASCII.GetBytes(string.Join('\n', _deletedRuns)));
         }
     }
 
@@ -159,11 +160,11 @@ internal sealed partial class ThreadStore
     {
         try
         {
-            return JsonSerializer.Deserialize<StoredThread>(File.ReadAllBytes(file));
+            return JsonSerializer.Deserialize<StoredThread>(_files.Read(file));
         }
         catch (JsonException e)
         {
-            LogUnreadable(file, e.Message);
+            LogUnreadable(_files.Describe(file), e.Message);
             return null;
         }
     }
@@ -186,19 +187,19 @@ internal sealed partial class ThreadStore
             );
         }
 
-        PrivateFiles.Write(GetFilePath(thread.Id), bytes);
+        _files.Write(GetFilePath(thread.Id), bytes);
         _threads[thread.Id] = thread;
         if (_threads.Count > ThreadLimits.MaxThreads)
         {
             var oldest = _threads.Values.MinBy(t => t.UpdatedAt)!.Id;
             _threads.Remove(oldest);
-            File.Delete(GetFilePath(oldest));
+            _files.Delete(GetFilePath(oldest));
         }
 
         return thread;
     }
 
-    private string GetFilePath(string id) => Path.Combine(_folder, id + Extension);
+    private static string GetFilePath(string id) => $"{FolderName}/{id}{Extension}";
 
     [LoggerMessage(LogLevel.Warning, "Skipping unreadable thread file {File}: {Reason}")]
     private partial void LogUnreadable(string file, string reason);

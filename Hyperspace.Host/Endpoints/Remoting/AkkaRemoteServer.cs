@@ -26,7 +26,7 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
     private const string SystemName = "hyperspace";
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private readonly ILogger _logger = loggers.CreateLogger<AkkaRemoteServer>();
-    private readonly RemoteClientAllowlist _clients = new(options.DataDirectory);
+    private readonly RemoteClientAllowlist _clients = new(options.DataDirectory, options.Database);
 
     // Maps the certificates of clients that may still be connected to their names.
     private readonly ConcurrentDictionary<string, string> _admittedClients = new(StringComparer.Ordinal);

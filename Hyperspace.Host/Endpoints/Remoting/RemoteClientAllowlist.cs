@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Host.Common;
 
@@ -11,7 +12,7 @@ namespace Hyperspace.Host.Endpoints.Remoting;
 /// The allowlist of remote actor systems (clients) that can call this peer. A client and the peer authenticate each other with pinned certificates. Subject
 /// names, issuers and validity dates are not checked.
 /// </summary>
-internal sealed class RemoteClientAllowlist(string dataDirectory)
+internal sealed class RemoteClientAllowlist(string dataDirectory, DatabaseOptions? database = null)
 {
     /// <summary>The name of the file that holds the peer's certificate and private key.</summary>
     public const string CertificateFile = "akka.pfx";
@@ -19,7 +20,7 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
     /// <summary>The name of the file that maps client names to their certificates.</summary>
     public const string ClientsFile = "akka-clients.json";
 
-    private readonly string _clientsFile = Path.Combine(dataDirectory, ClientsFile);
+    private readonly SmallFiles _files = new(dataDirectory, database);
 
     /// <summary>Declares the two files that this component stores in the data directory: the peer's certificate and the list of allowed clients.</summary>
     public static StoreManifest Manifest =>
@@ -70,18 +71,17 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
     {
         try
         {
-            return File.Exists(_clientsFile)
-                ? JsonSerializer.Deserialize<Dictionary<string, byte[]>>(File.ReadAllBytes(_clientsFile))
-                    ?? throw new JsonException("Expected a JSON object, but found null.")
+            return _files.Read(ClientsFile) is { } json
+                ? JsonSerializer.Deserialize<Dictionary<string, byte[]>>(json) ?? throw new JsonException("Expected a JSON object, but found null.")
                 : new Dictionary<string, byte[]>();
         }
         catch (JsonException e)
         {
             throw new CommandException(
-                $"{_clientsFile} is corrupt. Delete the file, then add each remote actor system to the allowlist again. Reason: {e.Message}"
+                $"{_files.Describe(ClientsFile)} is corrupt. Delete the file, then add each remote actor system to the allowlist again. Reason: {e.Message}"
             );
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or DatabaseException)
         {
             throw new CommandException($"Cannot read the list of allowed actor systems: {e.Message}");
         }
@@ -113,7 +113,7 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
             );
         }
 
-        PrivateFiles.Write(_clientsFile, JsonSerializer.SerializeToUtf8Bytes(clients));
+        _files.Write(ClientsFile, JsonSerializer.SerializeToUtf8Bytes(clients));
         using var peer = X509CertificateLoader.LoadCertificate(localCertificate.RawData);
         return new X509Certificate2Collection { key, peer }.Export(X509ContentType.Pkcs12)!;
     }
@@ -132,7 +132,7 @@ internal sealed class RemoteClientAllowlist(string dataDirectory)
             );
         }
 
-        PrivateFiles.Write(_clientsFile, JsonSerializer.SerializeToUtf8Bytes(clients));
+        _files.Write(ClientsFile, JsonSerializer.SerializeToUtf8Bytes(clients));
     }
 
     private string? DescribeLoss() =>

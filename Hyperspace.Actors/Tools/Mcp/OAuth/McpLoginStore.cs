@@ -1,5 +1,7 @@
+using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using ModelContextProtocol.Authentication;
@@ -10,16 +12,25 @@ namespace Hyperspace.Actors.Tools.Mcp.OAuth;
 /// The OAuth logins for remote MCP servers, keyed by URL and stored in a file that only the user can read. They are not journaled, because a journal would
 /// retain every replaced token. This type is thread-safe.
 /// </summary>
-/// <param name="dataDirectory">The peer's data directory.</param>
-/// <param name="warn">Receives a warning if the file cannot be read or written.</param>
-internal sealed class McpLoginStore(string dataDirectory, Action<string> warn)
+internal sealed class McpLoginStore
 {
     public const string FileName = "mcp-logins.json";
 
     private readonly Lock _gate = new();
-    private readonly string _file = Path.Combine(dataDirectory, FileName);
+    private readonly SmallFiles _files;
+    private readonly Action<string> _warn;
 
-    private Dictionary<string, McpLogin> Logins => field ??= Load();
+    /// <summary>Loads the logins.</summary>
+    /// <param name="dataDirectory">The peer's data directory.</param>
+    /// <param name="warn">Receives a warning if the file cannot be read or written.</param>
+    /// <param name="database">The database that stores the file, or null.</param>
+    public McpLoginStore(string dataDirectory, Action<string> warn, DatabaseOptions? database = null)
+    {
+        (_files, _warn) = (new SmallFiles(dataDirectory, database), warn);
+        Logins = Load();
+    }
+
+    private Dictionary<string, McpLogin> Logins { get; }
 
     /// <summary>Returns the URL that identifies a server's login. Credentials and the query are omitted, because the URL appears in errors.</summary>
     public static string GetResource(Uri server) => server.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped).TrimEnd('/');
@@ -60,7 +71,7 @@ internal sealed class McpLoginStore(string dataDirectory, Action<string> warn)
             var added = Create(resource, tokens);
             if (!TrySave(new Dictionary<string, McpLogin>(Logins) { [resource] = added }))
             {
-                return new Refusal(ErrorCodes.JournalFailed, $"Could not write {FileName}. Check the disk that holds the data directory, then log in again.");
+                return new Refusal(ErrorCodes.JournalFailed, $"Could not write {FileName}. Check the disk or the database, then log in again.");
             }
 
             Logins[resource] = added;
@@ -106,12 +117,12 @@ internal sealed class McpLoginStore(string dataDirectory, Action<string> warn)
     {
         try
         {
-            var stored = File.Exists(_file) ? Parse<Dictionary<string, TokenContainer>>(File.ReadAllText(_file)) : [];
+            var stored = _files.Read(FileName) is { } json ? Parse<Dictionary<string, TokenContainer>>(Encoding.UTF8.GetString(json)) : [];
             return (stored ?? throw new IOException("The file is damaged.")).ToDictionary(entry => entry.Key, entry => Create(entry.Key, entry.Value));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            warn($"Could not read {_file}: {e.Message} Run 'hyperspace tools login URL' again for each server.");
+            _warn($"Could not read {_files.Describe(FileName)}: {e.Message} Run 'hyperspace tools login URL' again for each server.");
             return [];
         }
     }
@@ -121,12 +132,12 @@ internal sealed class McpLoginStore(string dataDirectory, Action<string> warn)
         try
         {
             var stored = logins.ToDictionary(entry => entry.Key, entry => entry.Value.Tokens);
-            PrivateFiles.Write(_file, JsonSerializer.SerializeToUtf8Bytes(stored, JsonSerializerOptions.Web));
+            _files.Write(FileName, JsonSerializer.SerializeToUtf8Bytes(stored, JsonSerializerOptions.Web));
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            warn($"Could not write {_file}, so MCP servers may need a new login after a restart: {e.Message}");
+            _warn($"Could not write {_files.Describe(FileName)}, so MCP servers may need a new login after a restart: {e.Message}");
             return false;
         }
     }

@@ -1,0 +1,103 @@
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Persistence.Postgres;
+
+namespace Hyperspace.Actors.Persistence;
+
+/// <summary>
+/// Stores the files that are marked <see cref="DataFileUses.Failover"/>: as rows if the peer has a database, and otherwise in the data directory. A name is a
+/// relative path with forward slashes. All methods block, and wait up to four seconds for an unavailable database.
+/// </summary>
+/// <param name="dataDirectory">The peer's data directory.</param>
+/// <param name="database">The peer's database, or null. Writes are fenced by its term, unless the term is 0, as it is for a command-line tool.</param>
+public sealed class SmallFiles(string dataDirectory, DatabaseOptions? database = null)
+{
+    /// <summary>Returns a file's location, for messages.</summary>
+    public string Describe(string name) => database is null ? GetPath(name) : $"{name} in the table hyperspace.files";
+
+    /// <summary>Returns a file's content up to <paramref name="maxBytes"/>, or null if the file does not exist.</summary>
+    /// <exception cref="DatabaseException">The database is unavailable. This does not mean that the file is damaged.</exception>
+    public byte[]? Read(string name, int maxBytes = 1 << 30)
+    {
+        if (database is not null)
+        {
+            return Query<byte[]>("SELECT substr(content, 1, $2) FROM hyperspace.files WHERE name = $1", name, maxBytes);
+        }
+
+        using var file = Path.Exists(GetPath(name)) ? new BinaryReader(File.OpenRead(GetPath(name))) : null;
+        return file?.ReadBytes((int)Math.Min(file.BaseStream.Length, maxBytes));
+    }
+
+    /// <summary>Returns the names of the files in a folder.</summary>
+    /// <exception cref="DatabaseException">The database is unavailable.</exception>
+    public IReadOnlyList<string> List(string folder) =>
+        database is not null ? Query<string[]>("SELECT array_agg(name) FROM hyperspace.files WHERE starts_with(name, $1)", folder + "/") ?? []
+        : Directory.Exists(GetPath(folder)) ? Array.ConvertAll(Directory.GetFiles(GetPath(folder)), path => $"{folder}/{Path.GetFileName(path)}")
+        : [];
+
+    /// <summary>Creates or replaces a file atomically.</summary>
+    /// <exception cref="IOException">The disk or the database cannot be written, or this process is no longer the leader.</exception>
+    public void Write(string name, byte[] content)
+    {
+        if (database is not null)
+        {
+            Change("INSERT INTO hyperspace.files SELECT $2, $3 FROM fence ON CONFLICT (name) DO UPDATE SET content = excluded.content", name, content);
+            return;
+        }
+
+        if (Path.GetDirectoryName(name) is { Length: > 0 } folder)
+        {
+            PrivateFiles.CreateDirectory(GetPath(folder));
+        }
+
+        PrivateFiles.Write(GetPath(name), content);
+    }
+
+    /// <summary>Deletes a file.</summary>
+    /// <inheritdoc cref="Write" path="/exception"/>
+    public void Delete(string name)
+    {
+        if (database is not null)
+        {
+            Change("DELETE FROM hyperspace.files USING fence WHERE name = $2", name);
+            return;
+        }
+
+        File.Delete(GetPath(name));
+    }
+
+    private string GetPath(string name) => Path.Combine(dataDirectory, name);
+
+    private void Change(string sql, params object[] parameters)
+    {
+        try
+        {
+            const string Fence = "WITH fence AS (SELECT hyperspace.hold_term(coalesce(nullif($1, 0), term), false) FROM hyperspace.peer) ";
+            Query<string>(Fence + sql, [database!.Term, .. parameters]);
+        }
+        catch (DatabaseException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+    }
+
+    private T? Query<T>(string sql, params object[] parameters)
+        where T : class
+    {
+        try
+        {
+            return PostgresConnection.RetryAsync(() => Task.FromResult(Run())).GetAwaiter().GetResult();
+        }
+        catch (Exception e) when (e is System.Data.Common.DbException || PostgresConnection.IsOutage(e))
+        {
+            throw PostgresConnection.ToDatabaseException(database!.Url, e);
+        }
+
+        T? Run()
+        {
+            using var connection = PostgresConnection.Open(database!.Url);
+            using var command = connection.Command(sql, parameters);
+            return command.ExecuteScalar() as T;
+        }
+    }
+}
