@@ -45,6 +45,19 @@ public class OutcomeRankerTests
         Assert.True(ranker.GetBalance("emil/broken") < 0);
     }
 
+    [Theory]
+    [InlineData("stranger", true, -1.0 / 3)]
+    [InlineData("stranger", false, -1.0 / 3)]
+    [InlineData("dora@team", false, 0)]
+    public void Only_counts_from_a_circle_replace_failures_without_words(string author, bool good, double balance)
+    {
+        var model = new MatrixModel();
+        var ranker = new OutcomeRanker(model, "me", _ => 1);
+        model.Record("dora", "emil/broken", [], good: false);
+        model.Record(author, "emil/broken", Rain, good);
+        Assert.Equal(balance, ranker.GetBalance("emil/broken"), precision: 6);
+    }
+
     [Fact]
     public void Thousand_votes_from_one_identity_do_not_outweigh_many_peers()
     {

@@ -220,7 +220,7 @@ internal sealed class OutcomeRanker
         _outcomes += hasTerms ? forRarity * outcomes : 0;
         if (!isSelf)
         {
-            cell.AddOutcomesOfOthers(each * outcomes, each * (long)sums.Good, hasTerms);
+            cell.AddOutcomesOfOthers(each * outcomes, each * (long)sums.Good, hasTerms, isFromCircle: !OutcomeSource.IsPublic(author));
         }
 
         for (var i = 0; i < sums.Terms.Length; i++)
@@ -285,6 +285,9 @@ internal sealed class OutcomeRanker
         // Excludes counts without words, so that they do not dilute the counts that have words.
         private long _outcomesOfOthers;
 
+        // The part of those outcomes that was shared in circles.
+        private long _outcomesInCircles;
+
         public string Capability { get; } = capability;
 
         /// <summary>
@@ -299,13 +302,14 @@ internal sealed class OutcomeRanker
         /// </summary>
         public double BadLength => Math.Sqrt(GetEffectiveCount(_all.Bad, _localTotals.Bad));
 
-        // Fades as counts with words arrive. They are better evidence, and circle members publish the same outcomes in both forms.
+        // Fades as circle members' counts with words arrive, because members also publish those outcomes without words. Public counts with words have no
+        // effect. A stranger could otherwise erase the balance with invented words, which no trust check can contradict.
         public double Balance =>
-            _withoutWords.Outcomes <= _outcomesOfOthers
+            _withoutWords.Outcomes <= _outcomesInCircles
                 ? 0
                 : ((2.0 * _withoutWords.Good) - _withoutWords.Outcomes)
                     / (_withoutWords.Outcomes + (NeutralPseudoCount * Unit))
-                    * (1 - ((double)_outcomesOfOthers / _withoutWords.Outcomes));
+                    * (1 - ((double)_outcomesInCircles / _withoutWords.Outcomes));
 
         public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _withoutWords.Outcomes == 0 && _outcomesOfOthers == 0;
 
@@ -321,11 +325,12 @@ internal sealed class OutcomeRanker
             return (GetEffectiveCount(all.Good, local.Good), GetEffectiveCount(all.Bad, local.Bad));
         }
 
-        public void AddOutcomesOfOthers(long outcomes, long good, bool hasTerms)
+        public void AddOutcomesOfOthers(long outcomes, long good, bool hasTerms, bool isFromCircle)
         {
             if (hasTerms)
             {
                 _outcomesOfOthers += outcomes;
+                _outcomesInCircles += isFromCircle ? outcomes : 0;
             }
             else
             {
