@@ -20,7 +20,7 @@ internal sealed class MatrixState : IDisposable
     private readonly ITrust? _trust;
     private readonly MatrixModel _model;
     private readonly MatrixEviction _eviction;
-    private readonly StrangerSumsQuota? _strangerQuota;
+    private readonly StrangerSumsQuota[] _strangerQuotas;
     private readonly OutcomeRanker _outcomes;
     private readonly SearchResultRanker _ranker;
     private readonly RecentSums _recent = new();
@@ -40,10 +40,16 @@ internal sealed class MatrixState : IDisposable
         trust = directory is null ? trust : new SourceTrust(trust, directory);
         (Store, _localPeerId, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.GetWeight);
         _model = new MatrixModel(self);
+
+        // Only part of the strangers' sums fits their disk quota. The rest stays in memory, and is fetched again when a search needs it after a restart.
+        var saved = new MatrixModel(self);
+        _model.Changed += saved.Apply;
         store.LoadSums(_model, self);
-        _model.Changed += StoreSums;
+        saved.Changed += StoreSums;
         _eviction = new MatrixEviction(_model, trust, maxSize);
-        _strangerQuota = directory is null ? null : new StrangerSumsQuota(_model, trust!, directory);
+        _strangerQuotas = directory is null
+            ? []
+            : [new(_model, trust!, directory, StrangerSumsQuota.MaxCachedBytes), new(saved, trust!, directory, StrangerSumsQuota.MaxSavedBytes)];
         LocalOutcomes = store.LoadOutcomes();
         Index = new CapabilityIndex(store, self, directory: directory);
         _outcomes = new OutcomeRanker(_model, self, WeightOf);
@@ -261,7 +267,7 @@ internal sealed class MatrixState : IDisposable
 
     private void Shrink()
     {
-        _strangerQuota?.Shrink();
+        Array.ForEach(_strangerQuotas, quota => quota.Shrink());
         _eviction.Shrink();
     }
 

@@ -56,12 +56,27 @@ public sealed class MatrixStrangerTests : IDisposable
         var (keys, peer) = (Strangers[0], Strangers[0].PeerId.ToString());
         _directory.Set(peer, PeerRelation.Trusted);
         Offer(state, peer, Enumerable.Range(0, 600).Select(i => ($"t{i}", "Text.")));
-        Merge(state, keys, round: 0, capabilities: 2000, terms: 0);
+        Merge(state, keys, round: 0, capabilities: 2000, terms: 100);
         Assert.Equal((600, 2000), (state.Index.Count, state.Model.GetSums(peer).Count));
         _directory.Set(peer, PeerRelation.Stranger);
         state.OnDirectoryChanged();
         Assert.InRange(state.Index.Count, 1, 599);
         Assert.InRange(state.Model.GetSums(peer).Count, 1, 1999);
+    }
+
+    [Fact]
+    public void Sums_beyond_the_disk_quota_are_used_until_a_restart()
+    {
+        var author = Strangers[0].PeerId.ToString();
+        using (var state = new MatrixState(MatrixStore.Open(_folder.FullName, out _), Self, trust: null, directory: _directory))
+        {
+            Merge(state, Strangers[0], round: 0, capabilities: 600, terms: 100);
+            state.Store.Commit();
+            Assert.Equal(600, state.Model.GetSums(author).Count);
+        }
+
+        using var restarted = new MatrixState(MatrixStore.Open(_folder.FullName, out _), Self, trust: null, directory: _directory);
+        Assert.InRange(restarted.Model.GetSums(author).Count, 300, 400);
     }
 
     [Theory]

@@ -87,6 +87,9 @@ internal sealed class MatrixModel(string self = "")
     /// <summary>Merges an author's outcome counts for a capability. Returns false if the counts are not newer than the stored counts or do not fit.</summary>
     public bool Merge(string author, string capability, OutcomeSums sums) => sums.CompareTo(Find(author, capability)) > 0 && TrySet(author, capability, sums);
 
+    /// <summary>Applies a change that was made to another model.</summary>
+    public void Apply(SumsChange change) => TrySet(change.Author, change.Capability, change.After);
+
     /// <summary>Evicts an author's success and failure counts for the capability with the highest id.</summary>
     public void EvictLast(string author)
     {

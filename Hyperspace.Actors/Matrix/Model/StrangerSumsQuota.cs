@@ -6,13 +6,16 @@ using Hyperspace.Actors.Reputation;
 namespace Hyperspace.Actors.Matrix.Model;
 
 /// <summary>
-/// Limits the total disk space of strangers' success and failure counts (sums). Data is evicted first from the stranger with the highest ratio of disk
-/// space to trust weight. This type is not thread-safe.
+/// Limits the total size of strangers' success and failure counts (sums) in a model. Data is evicted first from the stranger with the highest ratio of
+/// size to trust weight. This type is not thread-safe.
 /// </summary>
 internal sealed class StrangerSumsQuota
 {
     /// <summary>The part of <see cref="StrangerLimits.MaxMatrixBytes"/> for sums, in bytes.</summary>
-    public const long MaxBytes = StrangerLimits.MaxMatrixBytes * 28 / 100;
+    public const long MaxSavedBytes = StrangerLimits.MaxMatrixBytes * 28 / 100;
+
+    /// <summary>The maximum size of the sums that are held in memory for ranking, measured as the bytes that they would use on disk.</summary>
+    public const long MaxCachedBytes = 2_000_000;
 
     // An author with zero weight still gets a small share.
     private const double MinWeight = 1.0 / 16;
@@ -20,12 +23,13 @@ internal sealed class StrangerSumsQuota
     private readonly MatrixModel _model;
     private readonly ITrust _trust;
     private readonly IPeerDirectory _directory;
+    private readonly long _maxBytes;
     private readonly Dictionary<string, long> _rowBytes = new(StringComparer.Ordinal);
 
     /// <summary>Creates a quota that tracks a model.</summary>
-    public StrangerSumsQuota(MatrixModel model, ITrust trust, IPeerDirectory directory)
+    public StrangerSumsQuota(MatrixModel model, ITrust trust, IPeerDirectory directory, long maxBytes)
     {
-        (_model, _trust, _directory) = (model, trust, directory);
+        (_model, _trust, _directory, _maxBytes) = (model, trust, directory, maxBytes);
         foreach (var author in model.PublicAuthors)
         {
             _rowBytes[author] = model.GetSums(author).Sum(sums => EstimateBytes(author, sums.Key, sums.Value));
@@ -39,7 +43,7 @@ internal sealed class StrangerSumsQuota
     {
         var strangers = _rowBytes.Keys.Where(author => !_directory.IsTrusted(author)).ToList();
         var total = strangers.Sum(GetBytes);
-        while (total > MaxBytes)
+        while (total > _maxBytes)
         {
             var heaviest = strangers.MaxBy(author => GetBytes(author) / (_trust.GetWeight(author) + MinWeight))!;
             var (others, target) = (total - GetBytes(heaviest), GetBytes(heaviest) * 7 / 8);
@@ -47,7 +51,7 @@ internal sealed class StrangerSumsQuota
             {
                 _model.EvictLast(heaviest);
                 total = others + GetBytes(heaviest);
-            } while (total > MaxBytes && GetBytes(heaviest) > target);
+            } while (total > _maxBytes && GetBytes(heaviest) > target);
         }
     }
 
