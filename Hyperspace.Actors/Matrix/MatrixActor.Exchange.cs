@@ -15,6 +15,7 @@ internal sealed partial class MatrixActor
 {
     private readonly SumsOutbox _outbox;
     private readonly PullSchedule _pulls;
+    private readonly SumsFetchQueue _fetches = new();
     private readonly CancellationTokenSource _stopping = new();
     private IDisposable? _storedRecords;
     private int _queuedRecords;
@@ -106,6 +107,12 @@ internal sealed partial class MatrixActor
 
     private void Fetch(IEnumerable<string> capabilities)
     {
+        _fetches.Add(capabilities);
+        StartReads();
+    }
+
+    private void StartReads()
+    {
         if (_services.Traffic.IsExhausted)
         {
             return;
@@ -114,10 +121,9 @@ internal sealed partial class MatrixActor
         var (now, requestBytes) = (_services.Time.GetUtcNow(), ExchangeBudget.GetRequestBytes(_services.Network));
 
         // A key discloses its capability to index peers, so only public capabilities are read.
-        var due = capabilities.Where(c => _state.Index.GetAudience(c).IsPublic && _pulls.TryBegin(c, requestBytes, now));
-        foreach (var batch in due.Chunk(MatrixExchangeLimits.CandidatesPerSearch))
+        while (_fetches.BeginRead(c => _state.Index.GetAudience(c).IsPublic && _pulls.TryBegin(c, requestBytes, now)) is { } batch)
         {
-            var query = new IndexQuery([.. batch.Select(MatrixRecords.GetKey)], batch.Length * MatrixExchangeLimits.MaxFetchBytes)
+            var query = new IndexQuery([.. batch.Select(MatrixRecords.GetKey)], batch.Count * MatrixExchangeLimits.MaxFetchBytes)
             {
                 KnownIds = [.. batch.SelectMany(_pulls.GetKnownIds)],
             };
@@ -148,6 +154,9 @@ internal sealed partial class MatrixActor
                 Merge(record, read!.Value);
             }
         }
+
+        _fetches.EndRead();
+        StartReads();
     }
 
     private void Merge(SignedEnvelope record, (string Capability, Model.OutcomeSums Sums) read)

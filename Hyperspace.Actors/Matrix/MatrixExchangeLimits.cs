@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Indexing;
+
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>The limits on publishing and fetching public success and failure counts (sums).</summary>
@@ -26,6 +28,15 @@ internal static class MatrixExchangeLimits
 
     /// <summary>The number of top hits per search for which other authors' sums are fetched.</summary>
     public const int CandidatesPerSearch = 5;
+
+    /// <summary>The maximum number of concurrent reads. A burst of searches would otherwise overload the index peers, and make writes time out too.</summary>
+    public const int MaxConcurrentReads = 2;
+
+    /// <summary>The maximum number of capabilities in one read. The IDs of all their known records fit in one request.</summary>
+    public const int MaxCapabilitiesPerRead = IndexLimits.MaxKnownIds / MaxRecordsPerCapability;
+
+    /// <summary>The maximum number of capabilities that wait for a read. Further capabilities are fetched by a later search.</summary>
+    public const int MaxQueuedCapabilities = 256;
 
     /// <summary>The maximum size of the sums that one read returns for a capability, in bytes.</summary>
     public const int MaxFetchBytes = 16 * 1024;
