@@ -81,7 +81,7 @@ internal sealed class Publications(IndexNode node)
                 record.Replicas = write.CountReplicas(entry);
 
                 // Repeating a whole term list for one weak shard is expensive, and index peers copy records among themselves.
-                record.Replicas = !isSmall && record.Replicas > 0 ? Math.Max(record.Replicas, IndexLimits.MinServers) : record.Replicas;
+                record.Replicas = entry.IsTermList && !isSmall && record.Replicas > 0 ? Math.Max(record.Replicas, IndexLimits.MinServers) : record.Replicas;
                 record.Failures = record.Replicas < Math.Min(peers.Count, IndexLimits.MinServers) ? Math.Min(record.Failures + 1, 8) : 0;
                 record.RetryAt = record.Failures == 0 ? now : now + TimeSpan.FromSeconds(Math.Pow(4, record.Failures - 1));
                 record.RepublishAt = now + (interval * Math.Max(1, counts[entry.Envelope.Type] / (double)IndexLimits.MaxRepublishedPerType));

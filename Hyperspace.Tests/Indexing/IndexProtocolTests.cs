@@ -220,6 +220,23 @@ public class IndexProtocolTests
     }
 
     [Fact]
+    public void Write_that_reached_only_the_farthest_replica_is_retried()
+    {
+        using var network = new IndexNetwork(16, 2);
+        var (author, overloaded) = (network.Peers[^1], network.GetClosestServers(Key)[..(IndexLimits.Replicas - 1)]);
+        overloaded.ForEach(server => server.IsSilent = true);
+        network.Publish(author, Key);
+        overloaded.ForEach(server => server.IsSilent = false);
+        Assert.Equal(1, network.GetClosestServers(Key).Sum(server => server.Node.Store.Count));
+        Assert.Empty(network.Get(network.Peers[^2], Key));
+
+        network.Now += TimeSpan.FromSeconds(1);
+        network.WriteDue(author);
+
+        Assert.Single(network.Get(network.Peers[^2], Key));
+    }
+
+    [Fact]
     public void Flood_from_one_address_block_displaces_only_its_own_records()
     {
         using var network = new IndexNetwork(0, 40);
