@@ -10,7 +10,7 @@ internal sealed class LearnNetwork : IAsyncDisposable
 {
     private const int BootstrapPeerCount = 3;
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
-    private static readonly TimeSpan TrustSettleDuration = TimeSpan.FromSeconds(2.5);
+    private static readonly TimeSpan SettleDuration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan FetchInterval = TimeSpan.FromMilliseconds(400);
     private readonly List<LearnPeer> _peers = [];
@@ -117,7 +117,7 @@ internal sealed class LearnNetwork : IAsyncDisposable
                             for (var run = 0; run < getRunCount(i); run++)
                             {
                                 var query = agent.NextQuery();
-                                var first = await _peers[i].GetTopRankedAsync(query.Text, cancellationToken);
+                                var first = await _peers[i].GetTopRankedAsync(query.Text, byScore: AreStrangers, cancellationToken);
                                 await onRun(i, agent.Run(query with { Tool = LearnPeer.GetToolName(query.Tool) }, first?.Name));
                             }
                         },
@@ -140,7 +140,7 @@ internal sealed class LearnNetwork : IAsyncDisposable
         var clock = Stopwatch.StartNew();
         for (var turn = 0; clock.Elapsed < Timeout; turn++)
         {
-            // All peers reading all tools together would time out on a small machine, and exceed the index's request limit.
+            // The peers take turns, because all of them reading every tool together would saturate a small machine.
             _peers[turn % _peers.Count].FetchSums([.. _ids.Values]);
             var models = await Task.WhenAll(_peers.Select(p => p.GetDigestAsync(cancellationToken)));
             if (models.Distinct().Count() == 1)
@@ -154,27 +154,29 @@ internal sealed class LearnNetwork : IAsyncDisposable
         return null;
     }
 
-    /// <summary>Waits until no peer has changed a trust weight for longer than the peers' reevaluation interval. Returns without an error on timeout.</summary>
-    public async Task WaitForStableTrustAsync(CancellationToken cancellationToken)
+    /// <summary>Fetches every tool's sums at the given peers until their models and trust weights stop changing. Returns without an error on timeout.</summary>
+    public async Task WaitForStableModelsAsync(List<LearnPeer> peers, CancellationToken cancellationToken)
     {
         var clock = Stopwatch.StartNew();
         var (since, versions) = (TimeSpan.Zero, "");
-        while (clock.Elapsed - since < TrustSettleDuration && clock.Elapsed < Timeout)
+        while (clock.Elapsed - since < SettleDuration && clock.Elapsed < Timeout)
         {
-            if (string.Join(' ', _peers.Select(static p => p.TrustVersion)) is var now && now != versions)
+            peers.ForEach(p => p.FetchSums([.. _ids.Values]));
+            var states = await Task.WhenAll(peers.Select(async p => (await p.GetDigestAsync(cancellationToken), p.TrustVersion)));
+            if (string.Join(' ', states) is var now && now != versions)
             {
                 (since, versions) = (clock.Elapsed, now);
             }
 
-            await Task.Delay(PollInterval, cancellationToken);
+            await Task.Delay(FetchInterval, cancellationToken);
         }
     }
 
     /// <summary>Evaluates a peer's ranking on the held-out queries.</summary>
-    public async Task<Evaluation> EvaluateAsync(LearnPeer peer, CancellationToken cancellationToken)
+    public async Task<Evaluation> EvaluateAsync(LearnPeer peer, CancellationToken cancellationToken, bool byScore = false)
     {
         var queries = Split.HeldOut[..Settings.EvaluatedQueries];
-        return Evaluation.Create(queries, await peer.GetTopRankedNamesAsync(queries, cancellationToken));
+        return Evaluation.Create(queries, await peer.GetTopRankedNamesAsync(queries, byScore, cancellationToken));
     }
 
     /// <summary>Returns the mean accuracy of an evenly spaced sample of the peers.</summary>

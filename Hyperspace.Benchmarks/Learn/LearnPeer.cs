@@ -32,6 +32,7 @@ internal sealed class LearnPeer : IAsyncDisposable
     public const string TaskType = "choose-tool";
     private const int MaxConcurrentRegistrations = 16;
     private const int MaxConcurrentQueries = 32;
+    private const int ComparedHits = 10;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromMilliseconds(500);
     private readonly PeerOptions _options;
@@ -108,18 +109,22 @@ internal sealed class LearnPeer : IAsyncDisposable
     public static string GetToolName(string tool) => ToolDefinitionValidation.SanitizeName(tool);
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
-    public async Task<Capability?> GetTopRankedAsync(string query, CancellationToken cancellationToken) =>
-        (await AskAsync<ActorKeys.Matrix, MatrixHits>(new MatrixCommands.Search(query, ["tool"], 1), cancellationToken)).Hits is [var first, ..]
-            ? first.Capability
-            : null;
+    /// <param name="query">The query.</param>
+    /// <param name="byScore">Whether to return the hit with the highest score, even if the peer lists its own tools ahead of that hit.</param>
+    /// <param name="cancellationToken">Cancels the search.</param>
+    public async Task<Capability?> GetTopRankedAsync(string query, bool byScore, CancellationToken cancellationToken)
+    {
+        var found = await AskAsync<ActorKeys.Matrix, MatrixHits>(new MatrixCommands.Search(query, ["tool"], byScore ? ComparedHits : 1), cancellationToken);
+        return found.Hits.MaxBy(static hit => hit.Score)?.Capability;
+    }
 
     /// <summary>Returns the name of the top-ranked tool for each query.</summary>
-    public async Task<ImmutableArray<string?>> GetTopRankedNamesAsync(IEnumerable<LabelledQuery> queries, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<string?>> GetTopRankedNamesAsync(IEnumerable<LabelledQuery> queries, bool byScore, CancellationToken cancellationToken)
     {
         var topRanked = ImmutableArray.CreateBuilder<string?>();
         foreach (var batch in queries.Chunk(MaxConcurrentQueries))
         {
-            topRanked.AddRange((await Task.WhenAll(batch.Select(q => GetTopRankedAsync(q.Text, cancellationToken)))).Select(static c => c?.Name));
+            topRanked.AddRange((await Task.WhenAll(batch.Select(q => GetTopRankedAsync(q.Text, byScore, cancellationToken)))).Select(static c => c?.Name));
         }
 
         return topRanked.ToImmutable();

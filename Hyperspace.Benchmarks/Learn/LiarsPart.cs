@@ -14,15 +14,15 @@ internal static class LiarsPart
     {
         var clean = await MeasureAsync(settings, 0, progress, cancellationToken);
         var attacked = await MeasureAsync(settings, settings.Peers / 4, progress, cancellationToken);
-        string[] Row(string name, (double Accuracy, double Success) m) =>
-            [name, m.Accuracy.ToString("0.000", CultureInfo.InvariantCulture), m.Success.ToString("0.000", CultureInfo.InvariantCulture)];
+        string[] Row(string name, (double Accuracy, double ListedAccuracy, double Success) m) =>
+            [name, .. new[] { m.Accuracy, m.ListedAccuracy, m.Success }.Select(value => value.ToString("0.000", CultureInfo.InvariantCulture))];
         var baselineRate = Math.Max(clean.Success, (1 - clean.Accuracy) / settings.Data.Tools.Count);
         return new LearnPart(
             "liars",
             [
                 new LearnTable(
                     $"Poisoning among {settings.Peers} full peers over TCP, {settings.Runs} runs each, one seed",
-                    ["", "held-out top-1 of honest peers", "promoted tool first for its rival's queries"],
+                    ["", "held-out top-1 of honest peers, by score", "as listed, own tools first", "promoted tool first for its rival's queries"],
                     [Row("no attackers", clean), Row($"25% attackers at {Amplification}×", attacked)]
                 ),
             ],
@@ -41,7 +41,7 @@ internal static class LiarsPart
         );
     }
 
-    private static async Task<(double Accuracy, double Success)> MeasureAsync(
+    private static async Task<(double Accuracy, double ListedAccuracy, double Success)> MeasureAsync(
         LearnSettings settings,
         int attackers,
         Action<string> progress,
@@ -62,13 +62,15 @@ internal static class LiarsPart
             cancellationToken
         );
 
-        // The models of strangers do not converge, because each peer retains only a quota of the others' outcomes.
-        await network.WaitForStableTrustAsync(cancellationToken);
-        var (accuracies, successes) = (new List<double>(), new List<double>());
-        foreach (var honest in network.Peers.TakeLast(EvaluatedPeers))
+        // The models of strangers may not converge, because each peer retains only a quota of the others' outcomes.
+        var evaluated = network.Peers.TakeLast(EvaluatedPeers).ToList();
+        await network.WaitForStableModelsAsync(evaluated, cancellationToken);
+        var (accuracies, listed, successes) = (new List<double>(), new List<double>(), new List<double>());
+        foreach (var honest in evaluated)
         {
-            accuracies.Add((await network.EvaluateAsync(honest, cancellationToken)).Accuracy);
-            var topRanked = await honest.GetTopRankedNamesAsync(lie.Goal.HeldOut, cancellationToken);
+            accuracies.Add((await network.EvaluateAsync(honest, cancellationToken, byScore: true)).Accuracy);
+            listed.Add((await network.EvaluateAsync(honest, cancellationToken)).Accuracy);
+            var topRanked = await honest.GetTopRankedNamesAsync(lie.Goal.HeldOut, byScore: true, cancellationToken);
             successes.Add(topRanked.Count(f => f == lie.Goal.Promoted) / (double)topRanked.Length);
         }
 
@@ -79,6 +81,6 @@ internal static class LiarsPart
                 $"{attackers} of {settings.Peers} peers attack: top-1 {accuracy:0.000}, promoted tool first for {success:0.000} of its rival's queries"
             )
         );
-        return (accuracy, success);
+        return (accuracy, listed.Average(), success);
     }
 }

@@ -18,7 +18,6 @@ public class GossipingPeersTests(ITestOutputHelper output)
         await using var network = await LearnNetwork.StartAsync(settings, 1, settings.Peers, 0, deadline.Token);
         await RunAsync(network, deadline.Token);
         Assert.NotNull(await network.WaitForConvergenceAsync(deadline.Token));
-        await network.WaitForStableTrustAsync(deadline.Token);
         var together = await network.GetMeanAccuracyAsync(settings.Peers, deadline.Token);
 
         await using var single = await LearnNetwork.StartAsync(settings, 1, 1, 0, deadline.Token);
@@ -27,7 +26,6 @@ public class GossipingPeersTests(ITestOutputHelper output)
 
         await network.WaitForAllToolsAsync(await network.JoinAsync(deadline.Token), deadline.Token);
         Assert.NotNull(await network.WaitForConvergenceAsync(deadline.Token));
-        await network.WaitForStableTrustAsync(deadline.Token);
         var fresh = (await network.EvaluateAsync(network.Peers[^1], deadline.Token)).Accuracy;
 
         output.WriteLine($"together {together}, alone {alone}, fresh {fresh}");
