@@ -96,6 +96,7 @@ internal sealed partial class PeerConnection
             }
 
             _session.ConfirmReceipt();
+            _deferredBytes = 0;
             flush = BeginFlush();
         }
 

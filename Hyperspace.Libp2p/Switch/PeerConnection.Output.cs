@@ -1,4 +1,5 @@
 using Hyperspace.Libp2p.Noise;
+using Hyperspace.Libp2p.Traffic;
 
 namespace Hyperspace.Libp2p.Switch;
 
@@ -34,6 +35,9 @@ internal sealed partial class PeerConnection
     private TaskCompletionSource? _drained;
     private bool _flushing;
     private long _flushedAt;
+
+    // The pending bytes that do not start a flush. They are sent with the next frame, path check or tick.
+    private int _deferredBytes;
 
     /// <summary>
     /// Writes all data, waiting as needed for the remote peer's receive window and for space in the send buffer. If this is the last write, sends FIN
@@ -107,9 +111,20 @@ internal sealed partial class PeerConnection
         }
     }
 
+    /// <summary>
+    /// Returns whether a stream's FIN can share a later packet. The remote peer does not wait for the FIN of a background request that it has completed, and a
+    /// separate packet would be a quarter of the request's traffic.
+    /// </summary>
+    private bool CanDeferFin(PeerStream stream) =>
+        stream is { State: { Inbound: false, ReadClosed: true }, Traffic: { IsOpenRequest: true, Kind: not TrafficKind.Call } }
+        && _pending.Length == _deferredBytes
+        && IsUsable
+        && !IsLoopback
+        && !IsRelayed;
+
     private bool BeginFlush()
     {
-        if (_flushing || _fault is not null || _pending.Length == 0)
+        if (_flushing || _fault is not null || _pending.Length == _deferredBytes)
         {
             return false;
         }
@@ -163,7 +178,7 @@ internal sealed partial class PeerConnection
 
                     (batch, _pending, _spare) = (_pending, _spare, _pending);
                     Meter.CountFrames(batch.Length, _sentDataBytes, isSent: true, IsRelayed);
-                    _sentDataBytes = 0;
+                    (_sentDataBytes, _deferredBytes) = (0, 0);
                     for (var i = 0; i < WritersPerFlush; i++)
                     {
                         WakeNextWriter();

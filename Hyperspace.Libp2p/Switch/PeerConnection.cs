@@ -258,7 +258,9 @@ internal sealed partial class PeerConnection
             {
                 if (!s.State.IsRemoved)
                 {
+                    var canDefer = connection.CanDeferFin(s);
                     connection._session.CloseWrite(s.State);
+                    connection._deferredBytes = canDefer ? connection._pending.Length : 0;
                 }
 
                 connection._session.Discard(s.State, connection.Now);
@@ -342,6 +344,7 @@ internal sealed partial class PeerConnection
                         : SwitchLimits.KeepAliveInterval
                 );
                 isUnresponsive = IsResponseOverdue();
+                _deferredBytes = 0;
                 flush = BeginFlush();
                 if (IsDrained())
                 {
