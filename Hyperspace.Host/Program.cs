@@ -50,7 +50,8 @@ if (parsed.Errors.Count > 0)
     return CommonOptions.ReportFailure(parsed, usage, args.Contains(CommonOptions.Json.Name));
 }
 
-if (Console.IsOutputRedirected)
+// The start command prints only plain lines, so it skips the terminal detection.
+if (Console.IsOutputRedirected && args is not [StartCommand.Name, ..])
 {
     // The output is not a terminal, so do not wrap lines.
     AnsiConsole.Profile.Width = Print.UnlimitedWidth;
