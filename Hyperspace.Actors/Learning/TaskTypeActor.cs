@@ -27,7 +27,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private static readonly Refusal ChildFailed = new(
         ErrorCodes.JournalFailed,
-        "The actor that manages this task type is restarting after a failure. Try again shortly."
+        "The learning service for this task type is restarting after a failure. Try again shortly."
     );
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 

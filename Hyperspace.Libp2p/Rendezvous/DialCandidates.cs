@@ -128,6 +128,6 @@ internal enum CandidateOutcome
     /// <summary>The peer supports the neighbor protocol.</summary>
     Neighbor,
 
-    /// <summary>The peer completed Identify without the neighbor protocol.</summary>
+    /// <summary>The peer is reachable, but its Identify response does not list the protocol that neighbors must support.</summary>
     Impostor,
 }

@@ -253,7 +253,7 @@ internal sealed partial class CircleRecords(
     /// <summary>Lets <see cref="SyncClient"/> make encrypted calls within one circle.</summary>
     private sealed class EncryptedRpc(CircleRecords records, string circleId) : IRpc
     {
-        public void Handle(string method, RpcHandler handler) => throw new NotSupportedException("This client only makes calls.");
+        public void Handle(string method, RpcHandler handler) => throw new NotSupportedException("EncryptedRpc cannot handle incoming calls.");
 
         public async IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
             PeerId peer,

@@ -8,7 +8,7 @@ internal sealed class AuthorSums
     /// <summary>The success and failure counts, ordered by capability id.</summary>
     public IReadOnlyDictionary<string, OutcomeSums> Sums => _sums;
 
-    /// <summary>The total number of outcomes in the sums.</summary>
+    /// <summary>The author's total number of successes and failures, across all capabilities.</summary>
     public ulong Outcomes { get; private set; }
 
     /// <summary>The approximate memory used by the author's counts, in the units of <see cref="OutcomeSums.Size"/>.</summary>

@@ -109,5 +109,5 @@ internal sealed partial class ChannelRpc
     }
 
     private static RpcException ChannelListUnavailable() =>
-        new(RpcStatus.Unavailable, "The actor that tracks this peer's payment channels did not respond. Try again.");
+        new(RpcStatus.Unavailable, "This peer's service for tracking payment channels did not respond. Try again.");
 }

@@ -146,7 +146,7 @@ internal sealed partial class PayeeChannelActor
         }
         catch (AskTimeoutException)
         {
-            return new Refusal(ErrorCodes.Timeout, "The actor that tracks this peer's payment channels did not respond in time. Try again.");
+            return new Refusal(ErrorCodes.Timeout, "This peer's service for tracking payment channels did not respond in time. Try again.");
         }
     }
 

@@ -126,7 +126,7 @@ internal sealed partial class PayerChannelActor
         catch (AskTimeoutException)
         {
             return new OpenFailed(
-                new Refusal(ErrorCodes.Timeout, "The actor that tracks this peer's payment channels did not respond in time. Nothing was signed. Try again."),
+                new Refusal(ErrorCodes.Timeout, "This peer's service for tracking payment channels did not respond in time. Nothing was signed. Try again."),
                 IsRefusedByPayee: false
             );
         }

@@ -68,14 +68,14 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
 
     protected override void PostStop()
     {
-        RefuseWaiting(new Refusal(ErrorCodes.Internal, "The channel actor stopped before the voucher was signed. Try again."));
+        RefuseWaiting(new Refusal(ErrorCodes.Internal, "The payment service stopped before the voucher was signed. Try again."));
         foreach (var waiting in (List<IActorRef>[])[_openWaiters, _topUpWaiters, _closeWaiters])
         {
             ReplyToAll(
                 waiting,
                 new Refusal(
                     ErrorCodes.Internal,
-                    "The channel actor stopped before it could report the result. The operation will continue. Check the channel again shortly."
+                    "The payment service stopped before it could report the result. The operation will continue. Check the channel again shortly."
                 )
             );
         }
@@ -85,7 +85,7 @@ internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelSt
             ReplyToWaiters(requestId, UnknownStatus(requestId));
         }
 
-        RefusePostponed(new Refusal(ErrorCodes.Internal, "The channel actor stopped before the operation started. Try again."));
+        RefusePostponed(new Refusal(ErrorCodes.Internal, "The payment service stopped before the operation started. Try again."));
         base.PostStop();
     }
 

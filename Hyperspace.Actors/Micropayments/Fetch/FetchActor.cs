@@ -78,7 +78,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             replyTo.Tell(
                 new Refusal(
                     ErrorCodes.PaymentPending,
-                    "The actor that manages HTTP requests stopped, so it cannot return the response. The request itself is still running. "
+                    "The peer's fetch service stopped before it could return the response. The request itself is still running. "
                         + "Retry with the same idempotency key. You will not be charged twice."
                 )
             );

@@ -28,7 +28,7 @@ internal sealed class ChannelWatcher(
     private const int MaxConcurrentReads = 4;
     private const int MaxConcurrentQueries = 64;
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
-    private static readonly Refusal TimedOut = new(ErrorCodes.Timeout, "The channel's actor did not respond.");
+    private static readonly Refusal TimedOut = new(ErrorCodes.Timeout, "The payment channel did not respond.");
 
     private readonly ConcurrentDictionary<ChannelId, Watched> _channels = new();
 

@@ -297,7 +297,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         error.Code switch
         {
             ErrorCodes.PaymentRequired => new HyperspaceException(
-                "The tool has a price that was not quoted yet. Nothing was paid. Call find_tools to get the price, then call the tool again.",
+                "This tool is not free, and you have not looked up its price. Nothing was paid. Call find_tools to get the price, then call the tool again.",
                 error.Code,
                 error
             ),
