@@ -6,6 +6,12 @@ namespace Hyperspace.Actors.Tasks.Execution;
 /// <summary>Decides what happens after a step fails: either another worker retries it, or the whole task fails.</summary>
 internal static class StepRetryPolicy
 {
+    /// <summary>The delay before the first retry of a step.</summary>
+    public static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The maximum delay between retries.</summary>
+    public static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
+
     // The worker did not start the step or is temporarily unavailable. These errors do not count as failures of the step.
     private static readonly FrozenSet<string> DeclinedCodes = FrozenSet.ToFrozenSet(
         [
@@ -53,4 +59,7 @@ internal static class StepRetryPolicy
     /// <summary>Returns whether a step has failed permanently, either with a fatal error or because it has used all its tries.</summary>
     public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) =>
         outcome is StepOutcome.Fatal or StepOutcome.Denied || failures >= maxTries;
+
+    /// <summary>Returns the delay before the next retry: twice the current delay, up to <see cref="MaxBackoff"/>.</summary>
+    public static TimeSpan GetNextBackoff(TimeSpan backoff) => backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
 }

@@ -22,8 +22,6 @@ internal sealed partial record TaskExecution
 
     private static readonly TimeSpan RetryDiscoveryTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan WorkerDiscoveryTimeout = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
 
     /// <summary>The steps that are searching for a worker, calling a worker, or waiting for a retry. The collection is empty once the task has ended.</summary>
     private ImmutableDictionary<string, ActiveStep> ActiveSteps { get; init; } = ImmutableDictionary<string, ActiveStep>.Empty;
@@ -159,7 +157,7 @@ internal sealed partial record TaskExecution
 
     private TaskExecution OnStepEnded(TaskEvents.StepEnded ended) =>
         !IsOverdue && ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step
-            ? Route(step, ended.End == StepOutcome.Declined ? active : active with { Backoff = InitialBackoff })
+            ? Route(step, ended.End == StepOutcome.Declined ? active : active with { Backoff = StepRetryPolicy.InitialBackoff })
             : WithoutActive(ended.StepId);
 
     private TaskExecution OnResult(StepState step, StepResult result, DateTimeOffset now)
@@ -232,7 +230,7 @@ internal sealed partial record TaskExecution
         Emit(new TaskEffects.RouteReplacement(step, ActiveSteps[step.Step.Id].Declined.Union(step.FailedWorkers).Add(step.Worker!.Value), isUnsent));
 
     private TaskExecution ScheduleRetry(string stepId, ActiveStep active) =>
-        WithActive(stepId, active with { Backoff = active.Backoff * 2 < MaxBackoff ? active.Backoff * 2 : MaxBackoff })
+        WithActive(stepId, active with { Backoff = StepRetryPolicy.GetNextBackoff(active.Backoff) })
             .Emit(new TaskEffects.ScheduleRetry(stepId, active.Backoff));
 
     // Returns null for a late reply to an earlier attempt or to an ended task.
@@ -246,7 +244,7 @@ internal sealed partial record TaskExecution
     /// <summary>The retry and progress state of a step.</summary>
     private sealed record ActiveStep
     {
-        public TimeSpan Backoff { get; init; } = InitialBackoff;
+        public TimeSpan Backoff { get; init; } = StepRetryPolicy.InitialBackoff;
 
         public ImmutableHashSet<ToolId> Declined { get; init; } = [];
 

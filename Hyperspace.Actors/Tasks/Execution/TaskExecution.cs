@@ -167,7 +167,9 @@ internal sealed partial record TaskExecution(TaskId Id)
             null => (this with { Funding = FundingPhase.Funded }).Emit(new TaskEffects.ReplyToRunCallers(null)).Continue(now),
 
             // After a restart no caller is waiting for the error, so retry the funding.
-            { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } when !hasRunCallers => unfunded.Emit(new TaskEffects.ScheduleContinue(MaxBackoff)),
+            { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } when !hasRunCallers => unfunded.Emit(
+                new TaskEffects.ScheduleContinue(StepRetryPolicy.MaxBackoff)
+            ),
             _ => unfunded.Emit(new TaskEffects.ReplyToRunCallers(refusal)).Persist(new TaskEvents.Ended(WorkStatus.Failed, refusal, now)),
         };
     }
@@ -225,7 +227,7 @@ internal sealed partial record TaskExecution(TaskId Id)
             SessionSpent = settlement?.Spent,
         };
         return settlement is null
-            ? next.Emit(new TaskEffects.ScheduleContinue(MaxBackoff))
+            ? next.Emit(new TaskEffects.ScheduleContinue(StepRetryPolicy.MaxBackoff))
             : next.Persist(new TaskEvents.Settled(settlement.Spent, settlement.MayBeRefunded));
     }
 
