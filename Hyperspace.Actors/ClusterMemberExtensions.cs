@@ -24,7 +24,7 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors;
 
 /// <summary>
-/// Extension methods that host a cluster member (ADR-0060). A peer can run as several processes, one of which is the leader. A member is one of the other
+/// Extension methods that host a cluster member (ADR-0066). A peer can run as several processes, one of which is the leader. A member is one of the other
 /// processes, and handles a share of the peer's sessions, channels and inbound calls.
 /// </summary>
 public static class ClusterMemberExtensions

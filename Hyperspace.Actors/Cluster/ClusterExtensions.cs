@@ -15,7 +15,7 @@ using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Actors.Cluster;
 
-/// <summary>Extension methods that make a process the leader or a member of a cluster (ADR-0060).</summary>
+/// <summary>Extension methods that make a process the leader or a member of a cluster (ADR-0066).</summary>
 internal static class ClusterExtensions
 {
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(20);

@@ -18,7 +18,7 @@ namespace Hyperspace.Host.Process;
 
 /// <summary>
 /// Lets a follower process take on part of the leader's work. The follower reads the leader's address from the database and joins the leader's Akka cluster.
-/// After a failover, it joins the new leader's cluster (ADR-0060).
+/// After a failover, it joins the new leader's cluster (ADR-0066).
 /// </summary>
 /// <param name="options">This process's options, which must include a database and a listen address.</param>
 /// <param name="log">The member's logging settings.</param>

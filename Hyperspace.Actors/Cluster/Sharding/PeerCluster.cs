@@ -6,7 +6,7 @@ using Akka.Cluster;
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// A process's view of its Akka cluster (ADR-0060). The leader process creates the cluster and is called the gateway. The other processes are members. The
+/// A process's view of its Akka cluster (ADR-0066). The leader process creates the cluster and is called the gateway. The other processes are members. The
 /// cluster shuts down when the gateway stops being the leader. This type is thread-safe.
 /// </summary>
 /// <param name="gateway">The gateway's address, or null if this process is the gateway.</param>
