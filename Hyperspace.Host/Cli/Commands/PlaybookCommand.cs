@@ -107,7 +107,7 @@ internal static class PlaybookCommand
             $"Exported {Count((int)result["lessons"]!, "lesson")} to {Path.Combine((string)result["folder"]!, "SKILL.md")}.",
             omitted > 0 ? $"Omitted {Count(omitted, "lower-ranked lesson")}. To include more, pass a higher --limit." : null,
             privateLessons > 0 ? $"The skill includes {Count(privateLessons, "private lesson")}. To export a single audience, pass --audience." : null,
-            circleLessons > 0 ? $"The skill includes {Count(circleLessons, "circle lesson")}. Do not commit the skill to a public repository." : null,
+            circleLessons > 0 ? $"The skill includes {Count(circleLessons, "circle lesson")}. Share the skill only with those who may read them." : null,
         ];
         return string.Join('\n', lines.OfType<string>());
 
