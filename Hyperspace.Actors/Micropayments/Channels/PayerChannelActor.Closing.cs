@@ -14,7 +14,7 @@ internal sealed partial class PayerChannelActor
 
     private void RegisterCloseHandlers()
     {
-        Command(AfterReconciliation<PayerChannelCommands.Close>(Close));
+        Command<PayerChannelCommands.Close>(CloseUnlessClosed);
         Command<CloseReplied>(OnClose);
         Command<ReplacedCloseReplied>(OnClose);
         Command<RefundsQueried>(OnRefundsQueried);
@@ -113,6 +113,19 @@ internal sealed partial class PayerChannelActor
         catch (AskTimeoutException)
         {
             return Pending;
+        }
+    }
+
+    // A close can complete in the background just before its retry arrives.
+    private void CloseUnlessClosed(PayerChannelCommands.Close close)
+    {
+        if (State.GetHistory().Channels.FirstOrDefault(channel => channel.ChannelId == close.ChannelId) is { Phase: ChannelPhase.Closed } closed)
+        {
+            CommitAndReply(null, closed);
+        }
+        else
+        {
+            AfterReconciliation<PayerChannelCommands.Close>(Close)(close);
         }
     }
 

@@ -135,14 +135,6 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
 
     private async Task<Dto.Channel> CloseAsync(Dto.MicropaymentsChannelClose request, CancellationToken cancellationToken)
     {
-        if (
-            (await GetTotalsAsync(cancellationToken)).Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is
-            { Phase: ChannelPhase.Closed } closed
-        )
-        {
-            return ApiResults.From(closed);
-        }
-
         var (key, _) = await ResolveChannelKeyAsync(request.ChannelId, cancellationToken);
         return ApiResults.From(
             await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(

@@ -482,10 +482,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
         await PayAndServeAsync("d", 3_300);
         await _payer.RestartAsync();
         Assert.Equal([ChannelPhase.Closed, ChannelPhase.Open], (await TotalsAsync(_payer)).Paying.Select(c => c.Phase));
-        Assert.Equal(
-            ErrorCodes.ChannelNotFound,
-            (await Payer.Ask<Refusal>(new PayerChannelCommands.Close(ChannelPair.Key, first.ChannelId), EngineFixture.Timeout)).Code
-        );
+        Assert.Equal(closed, await Payer.Ask<PayerChannelView>(new PayerChannelCommands.Close(ChannelPair.Key, first.ChannelId), EngineFixture.Timeout));
     }
 
     [Theory]
