@@ -47,7 +47,11 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         Receive<ClusterEvent.MemberRemoved>(OnRemoved);
 
         // The member's regions have stopped by now, so a last message sent to them may have been lost.
-        Receive<ClusterEvent.MemberLeft>(_ => _cluster.NotifyMemberRemoved());
+        Receive<ClusterEvent.MemberLeft>(left =>
+        {
+            _cluster.Outbound.DrainMember(left.Member.Address);
+            _cluster.NotifyMemberRemoved();
+        });
         Receive<RemovalPropagated>(_ => _cluster.NotifyMemberRemoved());
         Receive<Shutdown>(_ =>
         {

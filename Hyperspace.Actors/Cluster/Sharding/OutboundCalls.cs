@@ -36,10 +36,14 @@ internal sealed class OutboundCalls
     /// <summary>Adds the worker actor of a member that has joined.</summary>
     public void AddMember(IActorRef worker) => ImmutableInterlocked.Update(ref _members, members => members.Add(worker));
 
+    /// <summary>Stops sending new calls to a member that is leaving.</summary>
+    public void DrainMember(Address process) =>
+        ImmutableInterlocked.Update(ref _members, members => members.RemoveAll(worker => worker.Path.Address == process));
+
     /// <summary>Removes a member and fails the calls that it was serving.</summary>
     public void RemoveMember(Address process)
     {
-        ImmutableInterlocked.Update(ref _members, members => members.RemoveAll(worker => worker.Path.Address == process));
+        DrainMember(process);
         Fail(target => target.Path.Address == process);
     }
 
