@@ -16,7 +16,7 @@ namespace Hyperspace.Actors.Persistence.Postgres;
 /// <summary>Configures Akka.Persistence.Sql as the journals and snapshot stores listed in <see cref="Journals"/>.</summary>
 internal static class PostgresJournals
 {
-    // One commit at a time gives the largest batches. Parameters let the server reuse prepared statements.
+    // One commit at a time gives the largest batches. With parameters, a multi-row insert truncates the tags, which carry paid outcomes.
     private static string Settings =>
         Journals.CreateConfig<PostgresJournal, PostgresSnapshots>(journal =>
             $$"""
@@ -27,7 +27,7 @@ internal static class PostgresJournals
                 tag-write-mode = Csv
                 parallelism = 1
                 buffer-size = 32768
-                prefer-parameters-on-multirow-insert = on
+                prefer-parameters-on-multirow-insert = off
                 circuit-breaker.max-failures = 10
                 default {
                   schema-name = hyperspace
