@@ -182,6 +182,20 @@ public class PostgresJournalTests(PostgresServer server, ITestOutputHelper outpu
     }
 
     [ThoroughFact]
+    public async Task Outcomes_stay_whole_in_a_multi_row_insert()
+    {
+        await using var peer = await PeerAsync();
+        var outcomes = Enumerable.Range(1, 3).Select(i => new PaidOutcome("buyer", $"{i}", new byte[i * 100_000])).ToList();
+        var events = outcomes.Select(IPersistentRepresentation (o, i) => new Persistent(new CountedNumber(1) { Outcome = o }, i + 1, @"a'b\c"));
+        var journal = Akka.Persistence.Persistence.Instance.Apply(peer.Engine.System).JournalFor(Journals.Payments);
+        await journal.Ask<WriteMessagesSuccessful>(to => new WriteMessages([new AtomicWrite(events.ToImmutableList())], to, 0), EngineFixture.Timeout, default);
+        foreach (var outcome in outcomes)
+        {
+            Assert.Equal(outcome.Content, await PaidOutcomes.For(peer.Engine.System).FindAsync("buyer", outcome.RequestId));
+        }
+    }
+
+    [ThoroughFact]
     public async Task Warm_up_writes_nothing()
     {
         await using var peer = await PeerAsync();
