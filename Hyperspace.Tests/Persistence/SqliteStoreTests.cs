@@ -45,6 +45,32 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Read_after_disposal_fails_without_reopening_the_file()
+    {
+        _store.Dispose();
+
+        await Assert.ThrowsAsync<ObjectDisposedException>(IdsAsync);
+        Assert.Empty(_directory.GetFiles());
+    }
+
+    [Fact]
+    public async Task Disposal_waits_for_a_running_read_and_closes_its_connection()
+    {
+        var (started, finish) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var read = _store.ReadAsync(_ => started.TrySetResult() && finish.Task.Wait(HangGuard.Timeout));
+        await started.Task;
+        var disposal = Task.Run(_store.Dispose);
+        await Eventually.TrueAsync(async () => await Record.ExceptionAsync(IdsAsync) is ObjectDisposedException);
+        Assert.False(disposal.IsCompleted);
+
+        finish.SetResult();
+        await Task.WhenAll(read, disposal);
+
+        // SQLite deletes the write-ahead log when the last connection closes.
+        Assert.Equal("notes.db", Assert.Single(_directory.GetFiles()).Name);
+    }
+
+    [Fact]
     public async Task Uncontended_write_runs_inline_and_a_contended_write_is_queued()
     {
         var here = Environment.CurrentManagedThreadId;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
@@ -22,6 +23,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
     // Concurrent recoveries beyond this number open temporary connections.
     private const int MaxPooledReaders = 2;
     private readonly ConcurrentBag<SqliteStatements> _readers = [];
+    private readonly InFlightCalls _reads = new();
 
     // A log that is synced on every commit checkpoints quickly, so it needs no background checkpoints.
     private readonly SqliteCheckpoints? _checkpoints = isSynced ? null : new(open);
@@ -76,10 +78,11 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
         return write.Committed.Task;
     }
 
-    /// <summary>Executes a query on the thread pool.</summary>
+    /// <summary>Executes a query on the thread pool. The task fails with <see cref="ObjectDisposedException"/> if the store is disposed first.</summary>
     public Task<T> ReadAsync<T>(Func<SqliteStatements, T> query) =>
         Task.Run(() =>
         {
+            using var read = _reads.TryBegin() ?? throw new ObjectDisposedException(nameof(SqliteStore));
             var reader = _readers.TryTake(out var free) ? free : open();
             try
             {
@@ -98,9 +101,11 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
             }
         });
 
-    /// <summary>Waits for all queued writes to complete and closes the file.</summary>
+    /// <summary>Waits for running reads and all queued writes to complete, and closes the file.</summary>
     public void Dispose()
     {
+        // A read that outlived the store would reopen the file after the peer has released its data directory.
+        _reads.StopAsync(Timeout.InfiniteTimeSpan, _time).GetAwaiter().GetResult();
         lock (_queue)
         {
             _isDisposed = true;
