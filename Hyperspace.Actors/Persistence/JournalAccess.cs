@@ -37,9 +37,7 @@ public static class JournalAccess
 
     /// <summary>Opens a running peer's journal for retention.</summary>
     internal static JournalTables OpenTables(ActorSystem system, PeerOptions options, string journal) =>
-        options.Database is { } database
-            ? new PostgresJournalTables(system, journal, database)
-            : new SqliteJournalTables(system, journal, GetFilePath(options, journal));
+        options.Database is { } database ? new PostgresJournalTables(system, journal, database) : new SqliteJournalTables(system, journal);
 
     /// <summary>Returns the size of each PostgreSQL table in bytes. The result is empty if the peer has no database or cannot reach it.</summary>
     internal static IReadOnlyList<(string Name, long Bytes)> MeasureDatabase(PeerOptions options) =>

@@ -65,13 +65,21 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
         await TryAsync("journal", () => SweepAsync(Journals.Default, _default, cutoffs.Traces, cutoffs.ConfiguredTraces, cancellationToken))
             .ConfigureAwait(false);
         await TryAsync("payments", () => SweepAsync(Journals.Payments, _payments, cutoffs.Ledger, cutoffs.Ledger, cancellationToken)).ConfigureAwait(false);
-        foreach (var tables in _shrunk)
+        foreach (var tables in _shrunk.ToList())
         {
-            await TryAsync("vacuum", () => tables.ReclaimAsync(cancellationToken)).ConfigureAwait(false);
+            await TryAsync("vacuum", () => ReclaimAsync(tables)).ConfigureAwait(false);
         }
 
-        _shrunk.Clear();
         return _error;
+
+        // A journal whose space was not reclaimed stays listed for the next sweep.
+        async Task ReclaimAsync(JournalTables tables)
+        {
+            if (await tables.TryReclaimAsync(cancellationToken).ConfigureAwait(false))
+            {
+                _shrunk.Remove(tables);
+            }
+        }
     }
 
     private async Task TryAsync(string subject, Func<Task> work)

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.State;
@@ -13,6 +14,7 @@ using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Clusters;
 using Microsoft.Extensions.DependencyInjection;
+using Npgsql;
 
 namespace Hyperspace.Tests.Retention;
 
@@ -110,12 +112,22 @@ public class RetentionTests
         await pair.InvokeAsync(active, -2);
         var bytes = await GetBytesAsync();
 
-        await pair.PassAsync(TimeSpan.FromDays(2));
+        await using (database is null ? null : await BeginSnapshotAsync(database))
+        {
+            await pair.PassAsync(TimeSpan.FromDays(2));
+        }
+
         await Assert.ThrowsAsync<CommandException>(() => GetTraceAsync(idle));
         await Assert.ThrowsAsync<CommandException>(() => buyer.CallAsync("recursive.get", new { taskId = task }));
         Assert.DoesNotContain(task, (await buyer.CallAsync("recursive.list")).ToJsonString(), StringComparison.Ordinal);
         Assert.Equal(active, (string?)Assert.Single((await buyer.CallAsync("state.list")).AsArray())!["id"]);
-        Assert.True(await GetBytesAsync() < bytes - (database is null ? 800_000 : 50_000), "The space was not returned.");
+        if (database is not null)
+        {
+            // The snapshot kept the deleted rows, so a later sweep must reclaim them. Autovacuum can delay that sweep too.
+            await Eventually.TrueAsync(SweepAndCheckSizeAsync, what: "the space is reclaimed");
+        }
+
+        Assert.InRange(await GetBytesAsync(), 1, bytes - (database is null ? 800_000 : 50_000));
         Assert.NotEqual(runSession, await run.GetSessionIdAsync(default));
         await CallFirstInDefaultSessionAsync("late");
 
@@ -148,6 +160,12 @@ public class RetentionTests
         await WaitForTextAsync("Check the wind first.", "lessons.list", new { });
         await WaitForTextAsync((string)exemplar["trajectoryId"]!, "selfImproving.query", new { taskType = "flight" });
 
+        async Task<bool> SweepAndCheckSizeAsync()
+        {
+            await buyer.SweepAsync();
+            return await GetBytesAsync() < bytes - 50_000;
+        }
+
         Task WaitForTextAsync(string text, string method, object parameters) =>
             Eventually.TrueAsync(async () => (await buyer.CallAsync(method, parameters)).ToJsonString().Contains(text, StringComparison.Ordinal));
 
@@ -171,6 +189,15 @@ public class RetentionTests
             // Time that is skipped before a process's first sweep counts as downtime.
             await pair.PassAsync(TimeSpan.Zero);
         }
+    }
+
+    /// <summary>Opens a transaction that sees the current rows until its connection is disposed, as a backup does.</summary>
+    private static async Task<NpgsqlConnection> BeginSnapshotAsync(DatabaseOptions database)
+    {
+        var connection = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(database.Url, isPooled: false));
+        await using var begin = connection.Command("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1");
+        await begin.ExecuteNonQueryAsync();
+        return connection;
     }
 
     private static async Task AuditAsync(AgingPeer peer)

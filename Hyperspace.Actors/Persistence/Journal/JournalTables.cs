@@ -119,8 +119,8 @@ internal abstract class JournalTables(Serialization serialization, string events
             ($"DELETE FROM {snapshots} WHERE persistence_id = $1 AND sequence_number <= $2", [id, last])
         );
 
-    /// <summary>Returns the space of deleted rows to the file system.</summary>
-    public abstract Task ReclaimAsync(CancellationToken cancellationToken);
+    /// <summary>Returns the space of deleted rows to the file system. Returns false if another transaction prevented it.</summary>
+    public abstract Task<bool> TryReclaimAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the size of the reusable free space inside the journal, in bytes.</summary>
     public abstract Task<long> GetFreeBytesAsync();

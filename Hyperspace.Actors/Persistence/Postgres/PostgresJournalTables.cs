@@ -16,6 +16,9 @@ internal sealed class PostgresJournalTables(ActorSystem system, string journal, 
     // The approximate size of a row and its index entries, without the payload.
     private const int RowBytes = 350;
 
+    // The size of a table with a single row, including its indexes.
+    private const int MinTableBytes = 65_536;
+
     private readonly string _connection = PostgresConnection.BuildConnectionString(database.Url, term: database.Term);
     private readonly (string Name, string Payload)[] _tables =
     [
@@ -23,24 +26,34 @@ internal sealed class PostgresJournalTables(ActorSystem system, string journal, 
         (PostgresSchema.GetSnapshotTable(journal), "snapshot"),
     ];
 
-    public override async Task ReclaimAsync(CancellationToken cancellationToken)
+    public override async Task<bool> TryReclaimAsync(CancellationToken cancellationToken)
     {
         await using var connection = await PostgresConnection
             .OpenAsync(PostgresConnection.BuildConnectionString(database.Url, isPooled: false), cancellationToken)
             .ConfigureAwait(false);
         await RunAsync("SET lock_timeout = '500ms'").ConfigureAwait(false);
+        var isComplete = true;
         foreach (var table in _tables)
         {
-            var (total, live) = await MeasureAsync(table).ConfigureAwait(false);
             try
             {
-                await RunAsync($"VACUUM {(live <= MaxRewrittenBytes && live < total / 2 ? "FULL " : "")}{table.Name}").ConfigureAwait(false);
+                var rewrites = await NeedsRewriteAsync(table).ConfigureAwait(false);
+                await RunAsync($"VACUUM {(rewrites ? "FULL " : "")}{table.Name}").ConfigureAwait(false);
+
+                // VACUUM succeeds without removing the rows that an older transaction can still see.
+                isComplete &= !rewrites || !await NeedsRewriteAsync(table).ConfigureAwait(false);
             }
             catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.LockNotAvailable)
             {
-                // A backup or autovacuum holds the table. Autovacuum makes the space reusable, and the next deletion tries again.
+                // A backup or autovacuum holds the table.
+                isComplete = false;
             }
         }
+
+        return isComplete;
+
+        async Task<bool> NeedsRewriteAsync((string, string) table) =>
+            await MeasureAsync(table).ConfigureAwait(false) is { Live: <= MaxRewrittenBytes } size && size.Total > MinTableBytes + 2 * size.Live;
 
         async Task RunAsync(string sql)
         {

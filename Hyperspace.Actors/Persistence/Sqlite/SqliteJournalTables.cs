@@ -1,22 +1,22 @@
 using System.Data.Common;
 using Akka.Actor;
 using Hyperspace.Actors.Persistence.Journal;
+using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>Reads and deletes the rows of a SQLite journal for retention.</summary>
-internal sealed class SqliteJournalTables(ActorSystem system, string journal, string path) : JournalTables(system.Serialization, "journal", "snapshot", "x''")
+internal sealed class SqliteJournalTables(ActorSystem system, string journal) : JournalTables(system.Serialization, "journal", "snapshot", "x''")
 {
     // Rewriting a file locks it, and a write fails after SqliteJournals.LockTimeoutSeconds. A larger file is rewritten at the next start.
     private const long MaxRewrittenBytes = 20_000_000;
 
     private readonly SqliteStore _store = SqliteJournals.GetStore(system, journal);
 
-    public override async Task ReclaimAsync(CancellationToken cancellationToken)
+    public override async Task<bool> TryReclaimAsync(CancellationToken cancellationToken)
     {
-        using var file = SqliteFile.Open(path);
-        file.EnableShrinking(MaxRewrittenBytes);
-        for (var before = long.MaxValue; file.GetFreeBytes() is > 0 and var free && free < before; before = free)
+        await MaintainAsync(file => file.EnableShrinking(MaxRewrittenBytes)).ConfigureAwait(false);
+        for (var before = long.MaxValue; await GetFreeBytesAsync().ConfigureAwait(false) is > 0 and var free && free < before; before = free)
         {
             cancellationToken.ThrowIfCancellationRequested();
             await _store
@@ -29,7 +29,16 @@ internal sealed class SqliteJournalTables(ActorSystem system, string journal, st
                 .ConfigureAwait(false);
         }
 
-        file.TruncateLog(0);
+        await MaintainAsync(file => file.TruncateLog(0)).ConfigureAwait(false);
+        return true;
+
+        // These statements cannot run in the writer's transaction.
+        Task MaintainAsync(Action<SqliteConnection> maintain) =>
+            _store.ReadAsync(file =>
+            {
+                maintain(file.Connection);
+                return true;
+            });
     }
 
     public override async Task<long> GetFreeBytesAsync() => (await QueryAsync(SqliteFile.FreeBytesQuery, row => row.GetInt64(0)).ConfigureAwait(false))[0];

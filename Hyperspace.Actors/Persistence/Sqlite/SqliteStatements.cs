@@ -9,6 +9,9 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
     private readonly Dictionary<string, SqliteWriteStatement> _writes = new(StringComparer.Ordinal);
     private SqliteTransaction? _transaction;
 
+    /// <summary>The connection, for statements that are not cached.</summary>
+    public SqliteConnection Connection => connection;
+
     /// <summary>
     /// Begins a transaction for the cached statements. Always use this method, because cached statements cannot run in a transaction that was started directly
     /// on the connection.
