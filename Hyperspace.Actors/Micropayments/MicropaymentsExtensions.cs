@@ -109,16 +109,19 @@ public static class MicropaymentsExtensions
             )
             .WithShardedEntities<ActorKeys.PayeeChannels>(
                 "payee-channels",
-                (_, registry, resolver) =>
+                (system, registry, resolver) =>
                 {
-                    var identity = resolver.GetService<PeerIdentity>();
+                    var (identity, time) = (resolver.GetService<PeerIdentity>(), resolver.GetService<TimeProvider>());
                     var payee = new PayeeContext(
                         new(identity.PeerId.ToString()),
                         AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),
                         Escrows.Get(resolver),
                         resolver.GetService<DailyQuotas>(),
-                        resolver.GetService<TimeProvider>()
-                    );
+                        time
+                    )
+                    {
+                        Leases = PeerCluster.For(system) is null ? null : new(process => PeerCluster.IsAlive(system, process), time),
+                    };
                     return id => ActorProps.Create(() => new PayeeChannelActor(new ChannelId(id), payee, registry));
                 },
                 EntityExtensions.CreateIdExtractor<IPayeeChannelMessage>(message => message.ChannelId.Value)

@@ -247,8 +247,7 @@ public sealed record VoucherAccepted(ChannelId ChannelId, string RequestId, Amou
 /// <summary>A cluster process's claim to run a paid call. The claim is persisted with the voucher, so the channel can move while the call runs.</summary>
 /// <param name="Process">The ID of the process that runs the call. The call is lost if that process leaves the cluster.</param>
 /// <param name="Deadline">The time after which the call is lost if no outcome has been reported.</param>
-/// <param name="ChannelHost">The ID of the process that hosted the channel when the call was paid. The channel sets this value.</param>
-public sealed record CallLease(long Process, DateTimeOffset Deadline, long ChannelHost = 0);
+public sealed record CallLease(long Process, DateTimeOffset Deadline);
 
 /// <summary>Confirms that the price of a failed request was refunded.</summary>
 /// <param name="ChannelId">The channel ID.</param>

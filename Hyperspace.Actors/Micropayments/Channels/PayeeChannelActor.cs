@@ -19,6 +19,9 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="Time">The time provider.</param>
 internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Terms, IEscrows Escrows, DailyQuotas Quotas, TimeProvider Time)
 {
+    /// <summary>The validator of paid calls' leases, or null if the peer is not a cluster.</summary>
+    public CallLeaseValidator? Leases { get; init; }
+
     /// <summary>Returns this peer's payment terms that match a channel's token, escrow and chain. Returns the preferred terms if none match.</summary>
     public PaymentTerms GetMatchingTerms(ChannelTerms terms) =>
         Escrows.Find(terms) is { Domain: not ChannelDomain.Legacy } escrow
@@ -97,11 +100,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     // Any peer can query a nonexistent channel, so such an entity is passivated quickly.
     protected override void OnRecovered()
     {
-        var system = Context.System;
-        var host = PeerCluster.GetProcessId(system) is { } process
-            ? new ChannelHost(process, run => _payee.Time.GetUtcNow() < run.Deadline && PeerCluster.IsAlive(system, run.Process))
-            : null;
-        UpdateTransientState(state => state with { IsRecovered = true, Host = host });
+        UpdateTransientState(state => state with { IsRecovered = true, IsLeaseValid = _payee.Leases is { } leases ? leases.IsValid : null });
         Context.SetReceiveTimeout(State.Terms is null ? UnknownChannelTimeout : IdleTimeout);
         _reportedLostMicro = State.Escrow.LostMicro;
         ReleaseCredit();
@@ -228,11 +227,18 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
             decision.Event,
             () => sender.Tell(reply),
             refusal =>
+            {
+                if (decision.Event is PayeeChannelEvents.VoucherTaken { Run: { } lease })
+                {
+                    _payee.Leases?.Revoke(lease);
+                }
+
                 sender.Tell(
                     reply is VoucherAccepted && refusal is Refusal { } failure
                         ? new VoucherRefused(State.ChannelId, failure.Code, failure.Message, null)
                         : refusal
-                )
+                );
+            }
         );
     }
 

@@ -238,18 +238,9 @@ internal static class PayeeChannelJournal
         };
     }
 
-    private static Journal.CallLease? ToMessage(CallLease? run) =>
-        run is null
-            ? null
-            : new()
-            {
-                Process = run.Process,
-                DeadlineTicks = run.Deadline.UtcTicks,
-                ChannelHost = run.ChannelHost,
-            };
+    private static Journal.CallLease? ToMessage(CallLease? run) => run is null ? null : new() { Process = run.Process, DeadlineTicks = run.Deadline.UtcTicks };
 
-    private static CallLease? ToRecord(Journal.CallLease? m) =>
-        m is null ? null : new(m.Process, new DateTimeOffset(m.DeadlineTicks, TimeSpan.Zero), m.ChannelHost);
+    private static CallLease? ToRecord(Journal.CallLease? m) => m is null ? null : new(m.Process, new DateTimeOffset(m.DeadlineTicks, TimeSpan.Zero));
 
     private static PayeeChannelSnapshot ToRecord(Journal.PayeeSnapshot m) => ToRecord(m, m.Terms.IsEmpty ? null : ChannelTerms.Parser.ParseFrom(m.Terms));
 

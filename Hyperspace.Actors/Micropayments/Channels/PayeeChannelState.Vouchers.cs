@@ -97,7 +97,7 @@ internal sealed partial record PayeeChannelState
         )
         {
             ForRun = accept.IsForToolRun,
-            Run = accept.Run is null || Host is null ? null : accept.Run with { ChannelHost = Host.Process },
+            Run = accept.Run,
             Tool = accept.Tool,
         };
         return new PayeeDecision(taken, Apply(taken).CreateAcceptedReply(accept.RequestId, repeated: false, wasDelivered: false));

@@ -89,8 +89,8 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
     /// <summary>Whether journal recovery has completed. This value is not persisted.</summary>
     public bool IsRecovered { get; init; }
 
-    /// <summary>The cluster as this channel's process sees it, or null if there is no cluster. This value is not persisted.</summary>
-    public ChannelHost? Host { get; init; }
+    /// <summary>Returns whether the call of a lease may still be running. Null if there is no cluster. This value is not persisted.</summary>
+    public Func<CallLease, bool>? IsLeaseValid { get; init; }
 
     private Currency Currency => Terms is null ? Currency.Usdc : Currency.Parse(Terms.Currency);
 
@@ -211,12 +211,11 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
     /// <summary>Whether any calls paid over this channel are still running.</summary>
     public bool HasRunningCalls => Requests.OldestFirst.Any(r => IsRunning(r.Value));
 
-    // A channel that restarted without moving had a failed write, so a call that it finds in its journal may never have started.
     private bool IsRunning(PayeeRequest? request) =>
         request switch
         {
             not { ForRun: true, IsDelivered: false } => false,
-            { Run: { } run } when Host is not null => (request.IsPaidSinceRecovery || run.ChannelHost != Host.Process) && Host.IsValid(run),
+            { Run: { } run } when IsLeaseValid is not null => IsLeaseValid(run),
             _ => request.IsPaidSinceRecovery,
         };
 
@@ -264,8 +263,3 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
 
     private Amount ToAmount(ulong micro) => new(micro, Currency);
 }
-
-/// <summary>The cluster process that hosts a channel.</summary>
-/// <param name="Process">The process's ID.</param>
-/// <param name="IsValid">Returns whether a lease's process is alive and its deadline has not passed.</param>
-internal sealed record ChannelHost(long Process, Func<CallLease, bool> IsValid);

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Micropayments;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Channels;
 
@@ -7,27 +8,49 @@ namespace Hyperspace.Tests.Micropayments.Channels;
 public class CallLeaseTests
 {
     private const long Runner = 1;
-    private const long FirstHost = 2;
-    private const long SecondHost = 3;
+    private const long OtherProcess = 2;
     private static readonly CallLease Lease = new(Runner, DateTimeOffset.UnixEpoch.AddTicks(1));
 
     [Theory]
-    [InlineData(SecondHost, true, true)]
-    [InlineData(SecondHost, false, false)]
-    [InlineData(FirstHost, true, false)]
-    public void Recovered_call_is_running_only_if_its_channel_moved_and_its_lease_is_valid(long host, bool isValid, bool isRunning)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Recovered_call_is_running_while_its_lease_is_valid(bool isValid)
     {
-        var view = Recover(host, isValid).ToView("a");
-        Assert.Equal((isRunning, !isRunning), (view.RequestRunning, view.RequestLost));
+        var view = Recover(isValid).ToView("a");
+        Assert.Equal((isValid, !isValid), (view.RequestRunning, view.RequestLost));
+    }
+
+    [Fact]
+    public void Lease_ends_with_its_process_its_deadline_or_its_revocation()
+    {
+        var time = new FakeTimeProvider(DateTimeOffset.UnixEpoch);
+        var leases = new CallLeaseValidator(process => process == Runner, time);
+        var later = Lease with { Deadline = Lease.Deadline.AddMinutes(1) };
+        Assert.Equal((true, true, false), (leases.IsValid(Lease), leases.IsValid(later), leases.IsValid(Lease with { Process = OtherProcess })));
+
+        leases.Revoke(Lease);
+        Assert.Equal((false, true), (leases.IsValid(Lease), leases.IsValid(later)));
+
+        time.SetUtcNow(later.Deadline);
+        Assert.False(leases.IsValid(later));
+    }
+
+    [Fact]
+    public void Oldest_revocation_is_forgotten_at_the_limit()
+    {
+        var leases = new CallLeaseValidator(_ => true, new FakeTimeProvider(DateTimeOffset.UnixEpoch));
+        var revoked = Enumerable.Range(0, CallLeaseValidator.MaxRevoked + 1).Select(process => Lease with { Process = process }).ToList();
+        revoked.ForEach(leases.Revoke);
+        Assert.Equal([revoked[0]], revoked.Where(leases.IsValid));
     }
 
     [Theory]
     [InlineData(Runner, 0, true, false)]
     [InlineData(Runner, 1, false, false)]
-    [InlineData(SecondHost, 0, false, true)]
+    [InlineData(OtherProcess, 0, false, true)]
     public void Only_the_original_attempt_may_start_the_tool_after_a_move(long process, int laterTicks, bool mayStart, bool isElsewhere)
     {
-        var decision = Recover(SecondHost, isValid: true).Decide(Accept(new CallLease(process, Lease.Deadline.AddTicks(laterTicks))));
+        var decision = Recover(isValid: true).Decide(Accept(new CallLease(process, Lease.Deadline.AddTicks(laterTicks))));
         var accepted = Assert.IsType<VoucherAccepted>(decision.Reply);
         Assert.Null(decision.Event);
         Assert.Equal((mayStart, isElsewhere), (!accepted.WasPaidBeforeRecovery, accepted.IsRunningElsewhere));
@@ -38,7 +61,7 @@ public class CallLeaseTests
     [InlineData(900, false)]
     public void Retry_may_start_the_tool_only_while_the_lease_covers_the_run(int laterSeconds, bool mayStart)
     {
-        var open = ChannelPair.OpenPayee with { IsRecovered = true, Host = new(FirstHost, _ => true) };
+        var open = ChannelPair.OpenPayee with { IsRecovered = true, IsLeaseValid = _ => true };
         var retry = open.Apply(open.Decide(Accept(Lease)).Event!).Decide(Accept(Lease with { Deadline = Lease.Deadline.AddSeconds(laterSeconds) }));
         Assert.Equal(mayStart, !Assert.IsType<VoucherAccepted>(retry.Reply).WasPaidBeforeRecovery);
     }
@@ -46,11 +69,11 @@ public class CallLeaseTests
     private static PayeeChannelCommands.Accept Accept(CallLease lease) => ChannelPair.Accept("a", 100, 100) with { IsForToolRun = true, Run = lease };
 
     // The lease passes through both the event format and the snapshot format.
-    private static PayeeChannelState Recover(long host, bool isValid)
+    private static PayeeChannelState Recover(bool isValid)
     {
-        var paid = (ChannelPair.OpenPayee with { Host = new(FirstHost, _ => true) }).Decide(Accept(Lease)).Event!;
+        var paid = ChannelPair.OpenPayee.Decide(Accept(Lease)).Event!;
         var snapshot = (PayeeChannelSnapshot)Reread(new PayeeChannelSnapshot(ChannelPair.OpenPayee.Apply(Reread(paid))));
-        return snapshot.State with { IsRecovered = true, Host = new(host, _ => isValid) };
+        return snapshot.State with { IsRecovered = true, IsLeaseValid = _ => isValid };
     }
 
     private static object Reread(object value) =>
