@@ -28,7 +28,7 @@ internal sealed class RecordReplicator(MemoryServices services)
     /// </param>
     public sealed record ReplicationResult(int ReplicaCount, int PublicReplicaCount, Task<bool> Completion, Refusal? Refusal);
 
-    /// <summary>Returns the other peers that can store this peer's records of a vnode.</summary>
+    /// <summary>Returns the other peers that can replicate one partition (vnode) of this peer's memory records.</summary>
     public ReplicaTargets GetTargets(ReplicaPlacement placement, int vnode, RecordRoute route)
     {
         var onRing = placement.Ring.PreferenceList(vnode).Where(peer => peer != services.LocalPeerId);

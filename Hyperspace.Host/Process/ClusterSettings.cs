@@ -9,7 +9,7 @@ namespace Hyperspace.Host.Process;
 
 /// <summary>
 /// The settings that must be equal in all processes of a cluster, so that every process offers a buyer the same terms. A new leader reads them from the
-/// database and publishes them to its members. They therefore stay constant during a term.
+/// database and publishes them to its members. The settings therefore change only when the leader changes.
 /// </summary>
 internal static partial class ClusterSettings
 {

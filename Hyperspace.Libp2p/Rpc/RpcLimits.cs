@@ -42,7 +42,7 @@ public static class RpcLimits
     /// <summary>The time for which a callee remembers a call id.</summary>
     public static readonly TimeSpan CallIdRetention = TimeSpan.FromMinutes(2);
 
-    /// <summary>The maximum number of new circuits that a callee requests for one response frame.</summary>
+    /// <summary>The maximum number of times that a call moves to a new relay circuit because a response frame does not fit in the current one.</summary>
     public const int MaxMovesPerFrame = 8;
 
     /// <summary>

@@ -33,6 +33,6 @@ internal static class ModelRequestLimits
     /// <summary>The maximum time that a request waits for a backend. It then fails with status 429.</summary>
     public static readonly TimeSpan QueueTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>The time for which a seller that failed ranks below all other sellers.</summary>
+    /// <summary>The time after a failure during which a seller is ranked last.</summary>
     public static readonly TimeSpan FailureCooldown = TimeSpan.FromSeconds(30);
 }

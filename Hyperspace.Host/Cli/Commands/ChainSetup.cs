@@ -56,7 +56,7 @@ internal sealed class ChainSetup
         return command;
     }
 
-    /// <summary>Returns whether the command line changes a URL.</summary>
+    /// <summary>Returns whether the command line sets the chain's RPC URL or facilitator URL.</summary>
     public bool HasUrls(ParseResult parsed) => parsed.GetValue(_selection.RpcUrl) is not null || parsed.GetValue(_facilitatorUrl) is not null;
 
     /// <summary>Checks the selected chain and its escrow, then saves the chain and applies it to the running peer.</summary>

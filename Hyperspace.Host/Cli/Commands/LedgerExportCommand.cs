@@ -44,7 +44,7 @@ internal static partial class LedgerExportCommand
             }
         );
 
-    /// <summary>Writes all pages as CSV, or as one JSON object per line. Returns whether earlier entries were compacted.</summary>
+    /// <summary>Writes all pages as CSV, or as one JSON object per line. Returns true if retention has replaced old entries with totals.</summary>
     internal static async Task<bool> WriteAsync(Func<string?, Task<LedgerLinePage>> readPage, TextWriter output, bool json)
     {
         var first = await readPage(null);
