@@ -89,7 +89,7 @@ public static class PeerExtensions
         services.AddNetwork(time => new Dictionary<string, TopicValidator>
         {
             [Topics.CapabilitiesPrefix] = CapabilityDigests.Topic.CreateValidator(time),
-            [Topics.TrajectoriesPrefix] = TrajectoryTopicValidator.Topic.CreateValidator(time),
+            [Topics.TrajectoriesPrefix] = RunAndLessonValidator.Topic.CreateValidator(time),
             [Topics.Reputation] = Ratings.Topic.CreateValidator(time),
             [Topics.Memory] = RingRecords.Topic.CreateValidator(time),
             [Topics.TasksPrefix] = TaskOffers.Topic.CreateValidator(time),

@@ -34,7 +34,7 @@ public static class LearningExtensions
     /// <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>,
     /// <see cref="PeerOptions"/>, <see cref="IRpc"/>, <see cref="ISwitch"/>, <see cref="IIndex"/>, <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>,
     /// <see cref="ITrafficBudget"/>, <see cref="PublicTools"/> and <see cref="LessonCatalog"/>. The caller must also register
-    /// <see cref="TaskTypeRecords.Kinds"/>, and <see cref="TrajectoryTopicValidator"/> for the gossip topics that start with
+    /// <see cref="TaskTypeRecords.Kinds"/>, and <see cref="RunAndLessonValidator"/> for the gossip topics that start with
     /// <see cref="Topics.TrajectoriesPrefix"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)

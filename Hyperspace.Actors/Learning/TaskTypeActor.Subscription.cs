@@ -142,7 +142,7 @@ internal sealed partial class TaskTypeActor
     private void OnGossip(GossipReceived message)
     {
         var now = _services.Trajectories.Time.GetUtcNow();
-        if (message.Topic != _topic || TrajectoryTopicValidator.Topic.GetRecord(message, now) is not { } envelope)
+        if (message.Topic != _topic || RunAndLessonValidator.Topic.GetRecord(message, now) is not { } envelope)
         {
             // The topic validator normally rejects such messages and lowers the forwarder's score.
             _log.Debug("Dropped an invalid message from {0} on {1}.", message.From, message.Topic);

@@ -26,7 +26,7 @@ public class TaskTypeActorTests
 
         var published = await peer.Sent<GossipCommands.Publish>();
         Assert.Equal(Topic, published.Topic);
-        Assert.True(TrajectoryTopicValidator.Validate(published.Topic, published.Data, Runs.Now, out var reason), reason);
+        Assert.True(RunAndLessonValidator.Validate(published.Topic, published.Data, Runs.Now, out var reason), reason);
         var envelope = SignedEnvelope.Open(published.Data, Runs.Now, out _)!;
         Assert.Equal((recorded.TrajectoryId, peer.Identity.PeerId), (envelope.Id, envelope.Author));
 
@@ -82,13 +82,13 @@ public class TaskTypeActorTests
     {
         foreach (var (name, bytes) in BadMessages())
         {
-            Assert.False(TrajectoryTopicValidator.Validate(Topic, bytes, Runs.Now, out var reason), name);
+            Assert.False(RunAndLessonValidator.Validate(Topic, bytes, Runs.Now, out var reason), name);
             Assert.NotEmpty(reason);
         }
 
-        Assert.True(TrajectoryTopicValidator.Validate(Topic, Runs.Sealed(1, 1).Bytes, Runs.Now, out _));
-        Assert.True(TrajectoryTopicValidator.Validate(Topic, Runs.Delta(1, "a", 1, 0).Bytes, Runs.Now, out _));
-        Assert.False(TrajectoryTopicValidator.Validate("hyperspace/other/docs-lookup", Runs.Sealed(1, 1).Bytes, Runs.Now, out _));
+        Assert.True(RunAndLessonValidator.Validate(Topic, Runs.Sealed(1, 1).Bytes, Runs.Now, out _));
+        Assert.True(RunAndLessonValidator.Validate(Topic, Runs.Delta(1, "a", 1, 0).Bytes, Runs.Now, out _));
+        Assert.False(RunAndLessonValidator.Validate("hyperspace/other/docs-lookup", Runs.Sealed(1, 1).Bytes, Runs.Now, out _));
     }
 
     [ThoroughFact]

@@ -15,7 +15,7 @@ public sealed class MessageTooLargeException(ulong announced, int limit)
     : MessageFramingException($"Message too large: the length prefix is {announced} bytes; the maximum is {limit}.");
 
 /// <summary>Reads and writes uvarint length-prefixed messages, the framing that most libp2p protocols use.</summary>
-public static class LengthPrefixed
+public static class MessageFraming
 {
     private const int InitialBufferSize = 64 * 1024;
 

@@ -1,8 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
-using Google.Protobuf;
 using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 
@@ -95,54 +93,4 @@ internal sealed class VoucherDomain(string name, ulong chainId, ReadOnlySpan<byt
         };
 
     private readonly record struct Key(string Name, ulong ChainId, UInt128 EscrowHigh, uint EscrowLow);
-}
-
-/// <summary>Signs vouchers with this peer's wallet.</summary>
-internal sealed class VoucherSigner(IWallet wallet)
-{
-    /// <summary>The signer's 20-byte address.</summary>
-    public ReadOnlyMemory<byte> Address => wallet.Address;
-
-    /// <summary>Signs a voucher for a channel, given the channel's terms and the cumulative amount paid.</summary>
-    public Voucher Sign(ChannelTerms terms, ulong cumulativeMicro)
-    {
-        Span<byte> id = stackalloc byte[ChannelIds.Size];
-        Span<byte> digest = stackalloc byte[Keccak256.Size];
-        ChannelIds.Write(terms, id);
-        VoucherDomain.FromTerms(terms).WriteDigest(id, cumulativeMicro, digest);
-        return new Voucher
-        {
-            ChannelId = ByteString.CopyFrom(id),
-            CumulativeMicro = cumulativeMicro,
-            Signature = ByteString.CopyFrom(wallet.SignDigest(digest)),
-        };
-    }
-}
-
-/// <summary>Verifies the vouchers of one channel by recovering the signer from the signature. Verification needs no network access.</summary>
-/// <param name="channelId">The 32-byte channel ID.</param>
-/// <param name="terms">The channel's terms.</param>
-/// <param name="library">The secp256k1 implementation, or null to use the default.</param>
-internal sealed class VoucherVerifier(ReadOnlyMemory<byte> channelId, ChannelTerms terms, ISecp256k1? library = null)
-{
-    private readonly VoucherDomain _domain = VoucherDomain.FromTerms(terms);
-    private readonly byte[] _signer = ChannelIds.GetSigner(terms).ToArray();
-    private readonly ISecp256k1 _library = library ?? Secp256k1.Library;
-
-    /// <summary>Returns whether a voucher belongs to the channel with the specified terms and was signed by that channel's authorized signer.</summary>
-    public static bool IsSigned(ChannelTerms terms, Voucher voucher, ISecp256k1? library = null) =>
-        new VoucherVerifier(ChannelIds.Compute(terms), terms, library).IsSigned(voucher);
-
-    /// <summary>Returns whether a voucher belongs to this channel and was signed by the channel's authorized signer.</summary>
-    public bool IsSigned(Voucher voucher)
-    {
-        if (!voucher.ChannelId.Span.SequenceEqual(channelId.Span))
-        {
-            return false;
-        }
-
-        Span<byte> digest = stackalloc byte[Keccak256.Size];
-        _domain.WriteDigest(channelId.Span, voucher.CumulativeMicro, digest);
-        return _library.IsSignedBy(_signer, digest, voucher.Signature.Span);
-    }
 }

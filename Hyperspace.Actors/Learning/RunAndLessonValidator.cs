@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.PubSub;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>Validates messages on <c>hyperspace/trajectories/{taskType}</c>, so that invalid messages are neither delivered nor forwarded.</summary>
-public static class TrajectoryTopicValidator
+public static class RunAndLessonValidator
 {
     /// <summary>Validates and parses the messages on gossip topics that start with <see cref="Topics.TrajectoriesPrefix"/>.</summary>
     public static RecordTopic<SignedEnvelope> Topic { get; } = new(Read);

@@ -1,0 +1,62 @@
+namespace Hyperspace.Contracts;
+
+/// <summary>The type identifiers of signed envelopes.</summary>
+public static class EnvelopeTypes
+{
+    /// <summary>The type name of a signed message (envelope) that contains a <c>CapabilityRecord</c>.</summary>
+    public const string Capabilities = "hyperspace.capabilities";
+
+    /// <summary>The envelope type for a <c>CapabilityDigest</c> payload.</summary>
+    public const string CapabilityDigest = "hyperspace.capability-digest";
+
+    /// <summary>The envelope type for a <c>CapabilityTerms</c> payload.</summary>
+    public const string CapabilityTerms = "hyperspace.capability-terms";
+
+    /// <summary>The envelope type for a <c>Trajectory</c> payload.</summary>
+    public const string Trajectory = "hyperspace.trajectory";
+
+    /// <summary>The type name of a signed message (envelope) that contains an <c>ExemplarCredits</c> record.</summary>
+    public const string ExemplarCredits = "hyperspace.exemplar-credits";
+
+    /// <summary>The envelope type for a <c>PlaybookDelta</c> payload.</summary>
+    public const string PlaybookDelta = "hyperspace.playbook-delta";
+
+    /// <summary>The envelope type for a <c>MatrixDelta</c> payload.</summary>
+    public const string MatrixDelta = "hyperspace.matrix-delta";
+
+    /// <summary>The envelope type for a <c>Rating</c> payload.</summary>
+    public const string Rating = "hyperspace.rating";
+
+    /// <summary>The envelope type for a <c>ServiceReceipt</c> payload.</summary>
+    public const string ServiceReceipt = "hyperspace.service-receipt";
+
+    /// <summary>The envelope type for a <c>CallRefund</c> payload.</summary>
+    public const string Refund = "hyperspace.refund";
+
+    /// <summary>The envelope type for a <c>Settlement</c> payload.</summary>
+    public const string Settlement = "hyperspace.settlement";
+
+    /// <summary>The envelope type for a <c>MemoryItem</c> payload.</summary>
+    public const string Memory = "hyperspace.memory";
+
+    /// <summary>The envelope type for a <c>MemoryForget</c> payload.</summary>
+    public const string MemoryForget = "hyperspace.memory-forget";
+
+    /// <summary>The envelope type for a <c>MemoryReplace</c> payload.</summary>
+    public const string MemoryReplace = "hyperspace.memory-replace";
+
+    /// <summary>The envelope type for a <c>MemoryRing</c> payload.</summary>
+    public const string MemoryRing = "hyperspace.memory-ring";
+
+    /// <summary>The envelope type for a <c>MemoryTerms</c> payload.</summary>
+    public const string MemoryTerms = "hyperspace.memory-terms";
+
+    /// <summary>The envelope type for a <c>CircleEntry</c> payload.</summary>
+    public const string CircleEntry = "hyperspace.circle-entry";
+
+    /// <summary>The envelope type for a <c>MemberProfile</c> payload.</summary>
+    public const string MemberProfile = "hyperspace.member-profile";
+
+    /// <summary>The envelope type for a <c>TaskOffer</c> payload.</summary>
+    public const string TaskOffer = "hyperspace.task-offer";
+}
