@@ -26,17 +26,11 @@ internal static class AuthorTrustRules
     /// </summary>
     public static readonly TimeSpan RecoveryTime = TimeSpan.FromDays(1);
 
-    /// <summary>The age at which a recorded call or a rating counts half as much as a new one.</summary>
-    public static readonly TimeSpan HalfLife = TimeSpan.FromDays(30);
-
     private const double Z = 1;
     private const double HighConfidenceZ = 2.5;
     private const double MinEvidenceOfLying = 16;
     private const double MinEvidenceToRecover = 64;
     private const double MinReference = 0.1;
-
-    /// <summary>Returns the fraction of its original weight, from 0 to 1, that evidence of the given age still has.</summary>
-    public static double GetDecayFactor(TimeSpan age) => Math.Pow(0.5, Math.Max(0, age / HalfLife));
 
     /// <summary>
     /// Returns true if a remote peer's published results agree with this peer's observations less often than random guesses would. The difference must be

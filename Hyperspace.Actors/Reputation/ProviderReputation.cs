@@ -13,7 +13,7 @@ internal static class ProviderReputation
     /// </summary>
     public static (Tally Calls, Tally Ratings, Tally Replays) GetEvidence(PeerEvidence record, double earned, Tally ratings, DateTimeOffset now) =>
         (
-            (record.Calls * AuthorTrustRules.GetDecayFactor(now - record.CallsUpdatedAt)).CappedAt(MaxCallEvidence),
+            (record.Calls * EvidenceDecay.GetFactor(now - record.CallsUpdatedAt)).CappedAt(MaxCallEvidence),
             ratings.CappedAt(MaxRatingEvidence),
             record.LieDetectedAt is not null && earned == 0 ? new Tally(0, MaxReplayEvidence) : new Tally(earned * MaxReplayEvidence, 0)
         );

@@ -179,7 +179,7 @@ internal sealed record RatingBook
             List<RatingEntry> multiCall = [.. entries.Values.Where(e => e.IsMultiCall)];
             foreach (var entry in entries.Values.Where(e => !e.IsMultiCall))
             {
-                var decay = AuthorTrustRules.GetDecayFactor(now - entry.RatedAt);
+                var decay = EvidenceDecay.GetFactor(now - entry.RatedAt);
                 var value = multiCall.Where(rating => rating.Covers(entry)).Append(entry).MaxBy(rating => rating.Precedence)!.Value;
                 good += decay * Math.Max(0, value);
                 bad += decay * Math.Max(0, -value);

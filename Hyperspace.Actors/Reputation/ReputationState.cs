@@ -237,7 +237,7 @@ internal sealed class ReputationState
                 CallRecorded call => With(call.PeerId, p =>
                         p with
                         {
-                            Calls = (p.Calls * AuthorTrustRules.GetDecayFactor(call.At - p.CallsUpdatedAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
+                            Calls = (p.Calls * EvidenceDecay.GetFactor(call.At - p.CallsUpdatedAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
                             CallsUpdatedAt = call.At,
                             PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),
                         }
@@ -282,7 +282,7 @@ internal sealed class ReputationState
         {
             if (receipts[i].Payee == rating.Ratee && IsInScope(receipts[i], rating.Scope, rating.RatedId))
             {
-                moved += (against - receipts[i].FailureWeight) * AuthorTrustRules.GetDecayFactor(record.CallsUpdatedAt - receipts[i].PaidAt);
+                moved += (against - receipts[i].FailureWeight) * EvidenceDecay.GetFactor(record.CallsUpdatedAt - receipts[i].PaidAt);
                 receipts[i] = receipts[i] with { FailureWeight = against };
             }
         }

@@ -158,7 +158,7 @@ public sealed class AuthorTrustRulesTests
 
         Assert.True(Table(state).GetReputation("good") > 0.9);
         Assert.True(Table(state).GetReputation("bad") < 0.1);
-        Assert.True(Table(state, AuthorTrustRules.HalfLife * 6).GetReputation("bad") > 0.3);
+        Assert.True(Table(state, EvidenceDecay.HalfLife * 6).GetReputation("bad") > 0.3);
         Assert.Equal(20, state.GetEvidence("good").PaidCalls);
         Assert.Null(state.Decide(new ReputationCommands.CallCompleted("me", true), Start));
         Assert.Equal(MinReputationFilter.Unknown, Table(state).GetReputation("nobody"));

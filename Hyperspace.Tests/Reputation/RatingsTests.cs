@@ -122,7 +122,7 @@ public sealed class RatingsTests
         // The payee sets the receipt's date, so that date must not affect the weight of a rating.
         Assert.Equal(0.5, Book([("p", Rated("a", 2_000_000)), ("p", Rated("b", 2_000_000))]).GetWeightedTally(_ => 0.5, Now).Against);
         Assert.Equal(0.25, Book([("p", Rated("a", 500_000))]).GetWeightedTally(_ => 0.5, Now).Against);
-        Assert.Equal(0.25, Book([("p", Rated("a", 2_000_000))]).GetWeightedTally(_ => 0.5, Now + AuthorTrustRules.HalfLife).Against, 9);
+        Assert.Equal(0.25, Book([("p", Rated("a", 2_000_000))]).GetWeightedTally(_ => 0.5, Now + EvidenceDecay.HalfLife).Against, 9);
     }
 
     [Fact]

@@ -149,7 +149,7 @@ internal sealed partial class ChannelRpc(
     private async Task<ChannelStanding> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {
         var now = new HybridTime((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), 0);
-        var record = CallRefunds.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, view.RequestCost, receipt: null, now);
+        var record = RefundRecords.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, view.RequestCost, receipt: null, now);
         await AskAsync<CallRefunded>(
                 new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, view.RequestCost, record.Bytes.ToArray())
                 {

@@ -317,7 +317,7 @@ internal sealed partial class PayerChannelActor
     }
 
     private PayerChannelEvents.Refunded? ValidateRefund(string requestId, ByteString record, SessionId? sessionId, ulong? totalMicro = null) =>
-        CallRefunds.Read(record.Memory, State.ChannelKey, _payer.Identity.PeerId, requestId) is { } refund
+        RefundRecords.Read(record.Memory, State.ChannelKey, _payer.Identity.PeerId, requestId) is { } refund
             ? State.Decide(refund, record, sessionId, totalMicro)
             : null;
 

@@ -201,7 +201,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         bool isUndeliverable = false
     ) =>
         peer.Options.RefundsFailedCalls || isUndeliverable
-            ? CallRefunds.Seal(peer.Identity, payer, channelId, requestId, price, receipt, peer.Clock.Next())
+            ? RefundRecords.Seal(peer.Identity, payer, channelId, requestId, price, receipt, peer.Clock.Next())
             : null;
 
     /// <summary>Returns the maximum run duration of a tool.</summary>

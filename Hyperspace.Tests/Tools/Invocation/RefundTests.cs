@@ -110,7 +110,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         }
 
         CallRefund? Refund(ToolOutcome outcome) =>
-            CallRefunds.Read(outcome.Refund.Memory, new ChannelKey(payee.PeerId.ToString(), Currency.Usdc), cheat.Identity.PeerId, $"r{calls - 1}");
+            RefundRecords.Read(outcome.Refund.Memory, new ChannelKey(payee.PeerId.ToString(), Currency.Usdc), cheat.Identity.PeerId, $"r{calls - 1}");
     }
 
     [Fact]

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>
 /// Creates and verifies refund records. A refund record is a payee's signed statement that it refunded the price of a failed call. This type does no I/O.
 /// </summary>
-internal static class CallRefunds
+internal static class RefundRecords
 {
     /// <summary>The maximum size of a refund envelope, in bytes.</summary>
     public const int MaxBytes = 1024;
