@@ -9,6 +9,8 @@ namespace Hyperspace.Host.Process;
 /// </summary>
 internal sealed class FollowerServices : IAsyncDisposable
 {
+    // Cluster heartbeats run on the thread pool, which grows very slowly while the CPU is busy. A burst of first calls blocks its threads in the JIT compiler.
+    private const int MinWorkerThreads = 32;
     private readonly JitWarmUp _warmUp;
     private readonly ClusterMember? _member;
 
@@ -17,6 +19,8 @@ internal sealed class FollowerServices : IAsyncDisposable
         _warmUp = new JitWarmUp(options.Database?.Status, warn);
         if (options.Database is { Cluster: not null } shared)
         {
+            ThreadPool.GetMinThreads(out var workers, out var completionPorts);
+            ThreadPool.SetMinThreads(Math.Max(workers, MinWorkerThreads), completionPorts);
             _member = shared.Listen is null ? null : new ClusterMember(options, log, warn);
         }
     }
