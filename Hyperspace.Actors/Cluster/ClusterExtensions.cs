@@ -175,7 +175,8 @@ internal static class ClusterExtensions
                   waiting-for-state-timeout = 500ms
                   coordinator-state { write-majority-plus = 0, read-majority-plus = 0 }
                   updating-state-timeout = 500ms
-                  distributed-data { durable.keys = [], majority-min-cap = 0 }
+                  # Only the gateway reads this state, so members need no frequent gossip.
+                  distributed-data { durable.keys = [], majority-min-cap = 0, gossip-interval = 60s }
                 }
               }
             }

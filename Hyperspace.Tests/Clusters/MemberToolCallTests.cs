@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Akka.Actor;
+using Akka.DistributedData;
 using Akka.Event;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
@@ -48,6 +49,21 @@ public class MemberToolCallTests(PostgresServer server)
         Assert.Equal(earned + (2 * LocalCluster.Price), await gateway.SumAsync("payee", "spent"));
         await Eventually.TrueAsync(() => reported.Any(call => call.Tool == "docs") && reported.Any(call => !call.Ok));
         Assert.True((await gateway.CallAsync("ledger.audit"))["ok"]!.GetValue<bool>());
+    }
+
+    // Akka's digests depend on the order of a map's entries, and the order of string keys differs between processes.
+    [ThoroughFact]
+    public async Task Replicated_entries_have_an_order_that_does_not_depend_on_the_process()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var member = await cluster.JoinAsync();
+        await cluster.WaitForReplicationAsync(member);
+        var replica = DistributedData.Get(cluster.Gateway.System);
+
+        var buckets = await Task.WhenAll((await replica.GetKeysAsync()).Select(id => replica.GetAsync(new LWWDictionaryKey<int, byte[]>(id))));
+
+        Assert.Contains(buckets, bucket => bucket.Count > 1);
+        Assert.All(buckets, bucket => Assert.Equal(bucket.Keys.Order(), bucket.Keys));
     }
 
     [ThoroughFact]

@@ -2,23 +2,23 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.DistributedData;
 using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Bucket = Akka.DistributedData.LWWDictionary<string, byte[]>;
+using Bucket = Akka.DistributedData.LWWDictionary<int, byte[]>;
 
 namespace Hyperspace.Actors.Cluster.Sharding;
 
 /// <summary>
-/// A map that the leader writes and every member reads locally. The entries are hashed into last-writer-wins maps in Akka.DistributedData, and a change sends
+/// A map that the leader writes and every member reads locally. The entries are spread over last-writer-wins maps in Akka.DistributedData, and a change sends
 /// only the affected buckets. A header lists each bucket's version, so a member knows when it has received a whole change.
 /// </summary>
+/// <remarks>Buckets have integer keys, because Akka resends a map with string keys forever (findings/akka-maps-with-string-keys-never-stop-gossiping.sh).</remarks>
 /// <param name="name">The prefix of the map's DistributedData keys.</param>
 /// <param name="batchDelay">How long the leader collects changes before it sends them.</param>
 internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
 {
     private const int BucketCount = 32;
     private const int Header = BucketCount;
-    private const string VersionKey = "";
+    private const int VersionKey = 0;
     private long _version;
 
     /// <summary>In the leader, the number of changes so far. In a member, the number of those changes that have been applied.</summary>
@@ -26,7 +26,7 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
 
     /// <summary>Starts replication in the leader. Returns the action to call after each change, and before the change is acknowledged.</summary>
     /// <param name="system">The leader's actor system.</param>
-    /// <param name="getEntries">Returns the current entries. Must be thread-safe. Keys must be unique and not empty, and values must be known types.</param>
+    /// <param name="getEntries">Returns the current entries. Must be thread-safe. Keys must be unique, and values must be known types.</param>
     public Action Publish(ActorSystem system, Func<IEnumerable<(string Key, object Value)>> getEntries)
     {
         var writer = system.ActorOf(ActorProps.Create(() => new WriterActor(this, batchDelay, getEntries)), $"replicated-{name}");
@@ -37,8 +37,7 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
     public void Subscribe(ActorSystem system, Action<IReadOnlyList<object>> apply) =>
         system.ActorOf(ActorProps.Create(() => new ReaderActor(this, apply)), $"replicated-{name}");
 
-    private LWWDictionaryKey<string, byte[]>[] CreateKeys() =>
-        [.. Enumerable.Range(0, Header + 1).Select(i => new LWWDictionaryKey<string, byte[]>($"{name}-{i}"))];
+    private LWWDictionaryKey<int, byte[]>[] CreateKeys() => [.. Enumerable.Range(0, Header + 1).Select(i => new LWWDictionaryKey<int, byte[]>($"{name}-{i}"))];
 
     private sealed record Modified(long Version);
 
@@ -47,9 +46,10 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
     private sealed class WriterActor : HandlerActor, IWithTimers
     {
         private static readonly WriteAll Consistency = new(TimeSpan.FromSeconds(1));
-        private readonly LWWDictionaryKey<string, byte[]>[] _keys;
+        private readonly LWWDictionaryKey<int, byte[]>[] _keys;
         private readonly long[] _versions = new long[Header + 1];
-        private Dictionary<string, byte[]> _written = [];
+        private readonly Dictionary<string, (int Id, byte[] Value)> _written = [];
+        private int _lastId = VersionKey;
 
         public WriterActor(ReplicatedMap map, TimeSpan batchDelay, Func<IEnumerable<(string Key, object Value)>> getEntries)
         {
@@ -72,34 +72,45 @@ internal sealed class ReplicatedMap(string name, TimeSpan batchDelay)
 
         private void Write(Dictionary<string, byte[]> entries)
         {
-            var changed = entries
-                .Keys.Union(_written.Keys)
-                .Where(key => !entries.GetValueOrDefault(key).AsSpan().SequenceEqual(_written.GetValueOrDefault(key)));
-            foreach (var bucket in changed.GroupBy(key => (int)(Fnv1a.Hash(key) % BucketCount)))
+            var changes = new List<(int Key, byte[]? Value)>();
+            foreach (var key in _written.Keys.Except(entries.Keys).ToList())
             {
-                var version = BitConverter.GetBytes(_versions[bucket.Key] = _versions[Header]);
-                Update(bucket.Key, [(VersionKey, version), .. bucket.Select(key => (key, entries.GetValueOrDefault(key)))]);
+                _written.Remove(key, out var removed);
+                changes.Add((removed.Id, null));
+            }
+
+            foreach (var (key, value) in entries)
+            {
+                var exists = _written.TryGetValue(key, out var previous);
+                if (!exists || !value.AsSpan().SequenceEqual(previous.Value))
+                {
+                    changes.Add(_written[key] = (exists ? previous.Id : ++_lastId, value));
+                }
+            }
+
+            foreach (var bucket in changes.GroupBy(change => change.Key % BucketCount))
+            {
+                Update(bucket.Key, [(VersionKey, BitConverter.GetBytes(_versions[bucket.Key] = _versions[Header])), .. bucket]);
             }
 
             Update(Header, [(VersionKey, MemoryMarshal.AsBytes(_versions.AsSpan()).ToArray())]);
-            _written = entries;
         }
 
-        private void Update(int index, (string Key, byte[]? Value)[] changes)
+        private void Update(int index, (int Key, byte[]? Value)[] changes)
         {
             var self = Akka.Cluster.Cluster.Get(Context.System).SelfUniqueAddress;
             DistributedData
                 .Get(Context.System)
                 .Replicator.Tell(Dsl.Update(_keys[index], Bucket.Empty, Consistency, bucket => changes.Aggregate(bucket, Apply)));
 
-            Bucket Apply(Bucket bucket, (string Key, byte[]? Value) change) =>
+            Bucket Apply(Bucket bucket, (int Key, byte[]? Value) change) =>
                 (change.Value is null ? bucket.Remove(self, change.Key) : bucket.SetItem(self, change.Key, change.Value)).ResetDelta();
         }
     }
 
     private sealed class ReaderActor : HandlerActor
     {
-        private readonly LWWDictionaryKey<string, byte[]>[] _keys;
+        private readonly LWWDictionaryKey<int, byte[]>[] _keys;
         private readonly (long Version, object[]? Values)[] _buckets = new (long, object[]?)[BucketCount];
         private long[] _header = new long[Header + 1];
 
