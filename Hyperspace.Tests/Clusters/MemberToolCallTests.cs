@@ -3,9 +3,11 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.DistributedData;
 using Akka.Event;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 using Microsoft.AspNetCore.Builder;
@@ -49,6 +51,23 @@ public class MemberToolCallTests(PostgresServer server)
         Assert.Equal(earned + (2 * LocalCluster.Price), await gateway.SumAsync("payee", "spent"));
         await Eventually.TrueAsync(() => reported.Any(call => call.Tool == "docs") && reported.Any(call => !call.Ok));
         Assert.True((await gateway.CallAsync("ledger.audit"))["ok"]!.GetValue<bool>());
+    }
+
+    [ThoroughFact]
+    public async Task Unanswered_request_is_resent_repeatedly_after_a_member_is_removed()
+    {
+        await using var cluster = await LocalCluster.StartAsync(server);
+        var (member, received) = (await cluster.JoinAsync(), new ConcurrentQueue<PayeeChannelCommands.Get>());
+        var unresponsive = cluster.Gateway.System.ActorOf(ActorProps.Create(() => new Collector<PayeeChannelCommands.Get>(received)));
+        using var stop = new CancellationTokenSource();
+        var request = unresponsive.AskEntityAsync<object>(new PayeeChannelCommands.Get(new("0x01"), null), TimeSpan.FromMinutes(5), null, stop.Token);
+
+        await member.LeaveAsync();
+
+        // The leave, the removal and the disconnection account for only three resends.
+        await Eventually.TrueAsync(() => received.Count > 5);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
     }
 
     // Akka's digests depend on the order of a map's entries, and the order of string keys differs between processes.

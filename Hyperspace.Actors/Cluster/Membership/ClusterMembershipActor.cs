@@ -18,6 +18,8 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     /// <summary>The actor's name under <c>/user</c> in every process.</summary>
     public const string Name = "members";
 
+    // A busy shard coordinator can still direct a resent request to the removed member, so the resend is repeated.
+    private const int RemovalRepeats = 6;
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
     // Longer than akka.remote.retry-gate-closed-for.
@@ -52,7 +54,14 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
             _cluster.Outbound.DrainMember(left.Member.Address);
             _cluster.NotifyMemberRemoved();
         });
-        Receive<RemovalPropagated>(_ => _cluster.NotifyMemberRemoved());
+        Receive<RemovalPropagated>(propagated =>
+        {
+            _cluster.NotifyMemberRemoved();
+            if (propagated.Repeats > 0)
+            {
+                Timers.StartSingleTimer(nameof(RemovalRepeats), new RemovalPropagated(propagated.Repeats - 1), RemovalPropagationDelay * 2);
+            }
+        });
         Receive<Shutdown>(_ =>
         {
             _isShuttingDown = true;
@@ -158,7 +167,7 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         _downed.Remove(removed.Member.Address);
         RemoveWorker(removed.Member.Address);
         _cluster.Inbound.CancelCallsFrom(removed.Member.Address);
-        Timers.StartSingleTimer(removed.Member.UniqueAddress, new RemovalPropagated(), RemovalPropagationDelay);
+        Timers.StartSingleTimer(removed.Member.UniqueAddress, new RemovalPropagated(RemovalRepeats), RemovalPropagationDelay);
     }
 
     /// <summary>
@@ -174,5 +183,5 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
         await Task.WhenAll(others).ConfigureAwait(false);
     }
 
-    private sealed record RemovalPropagated;
+    private sealed record RemovalPropagated(int Repeats = 0);
 }

@@ -59,8 +59,8 @@ internal sealed class PeerCluster(Address? gateway, TimeProvider time) : Setup
     public ConcurrentDictionary<IActorRef, bool> EntitiesWithPendingEvents { get; } = new();
 
     /// <summary>
-    /// A task that completes the next time a member leaves or is removed from the cluster. The task completes only after that member's shards have become
-    /// available in other processes. Any messages that were sent to the removed member may have been lost.
+    /// A task that completes the next time a member leaves or is removed from the cluster, and once per second for a few seconds afterward. Any messages
+    /// that were sent to the removed member may have been lost.
     /// </summary>
     public Task NextRemoval => Volatile.Read(ref _removal).Task;
 
