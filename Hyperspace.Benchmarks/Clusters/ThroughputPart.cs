@@ -7,7 +7,7 @@ using Hyperspace.Tests.Loop;
 namespace Hyperspace.Benchmarks.Clusters;
 
 /// <summary>
-/// Measures paid MCP calls from buyers on three other peers to a seller on SQLite, and to sellers with one, two and three processes on PostgreSQL. All
+/// Measures paid MCP calls from buyers on three other peers to a seller on SQLite, and to sellers with one and three processes on PostgreSQL. All
 /// sellers run from the start and are measured in alternation, because the same seller's result can vary by up to 40% within a minute.
 /// </summary>
 internal sealed class ThroughputPart(LocalPostgres server, Action<string> progress)
@@ -16,11 +16,14 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
     private const int Payers = 3;
     private const int Processes = 3;
     private const int Rounds = 10;
+
+    // The runtime recompiles hot code by call count, so a fixed duration would be too short on a slow machine.
+    private const int WarmUpCalls = 12_000;
     private const decimal Budget = 900;
     private static readonly TimeSpan TurnDuration = TimeSpan.FromSeconds(3);
 
-    // The runtime recompiles the hot code during this time.
-    private static readonly TimeSpan WarmUpDuration = TimeSpan.FromSeconds(15);
+    // Zero is the seller on SQLite.
+    private static readonly int[] ProcessCounts = [0, 1, Processes];
 
     private readonly Dictionary<PaidPair, ClusterProcesses> _clusters = [];
 
@@ -30,9 +33,9 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         var (sellers, started) = (new List<PaidPair>(), new Stack<IAsyncDisposable>());
         try
         {
-            for (var count = 0; count <= Processes; count++)
+            foreach (var count in ProcessCounts)
             {
-                progress($"starting seller {count + 1} of {Processes + 1}");
+                progress($"starting seller {sellers.Count + 1} of {ProcessCounts.Length}");
                 var database = count == 0 ? null : await server.CreateDatabaseAsync();
                 var settings = database is null ? new() { ["HYPERSPACE_MAX_CREDIT"] = "1000" } : ClusterProcesses.CreateEnvironment(database);
                 sellers.Add(await PaidPair.StartAsync(side => side == "payee" ? settings : new Dictionary<string, string>()));
@@ -47,11 +50,10 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                 }
             }
 
-            var medians = await MeasureInterleavedAsync(sellers, cancellationToken);
+            var medians = ProcessCounts.Zip(await MeasureInterleavedAsync(sellers, cancellationToken)).ToDictionary();
             const string BaselineName = "one process on SQLite";
             return new FigureReport([
-                .. Enumerable
-                    .Range(1, Processes)
+                .. ProcessCounts[1..]
                     .Select(count => new Figure(
                         $"paid calls, {Buyers} concurrent, process count {count} on PostgreSQL",
                         medians[count].PerSecond,
@@ -59,8 +61,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                         medians[0].PerSecond,
                         BaselineName
                     )),
-                .. Enumerable
-                    .Range(1, Processes)
+                .. ProcessCounts[1..]
                     .Select(count => new Figure(
                         $"leader CPU time per call, process count {count} on PostgreSQL",
                         medians[count].GatewayMs,
@@ -90,7 +91,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
             progress(round == 0 ? "warming up" : $"round {round} of {Rounds}");
             foreach (var (seller, turns) in sellers.Zip(rates))
             {
-                turns.Add(await CallAsync(seller, round == 0 ? WarmUpDuration : TurnDuration, cancellationToken));
+                turns.Add(await CallAsync(seller, round == 0 ? (_, calls) => calls < WarmUpCalls : (elapsed, _) => elapsed < TurnDuration, cancellationToken));
             }
         }
 
@@ -103,7 +104,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
         static double Median(IEnumerable<double> turns) => turns.Skip(1).Order().ElementAt(Rounds / 2);
     }
 
-    private async Task<Rate> CallAsync(PaidPair pair, TimeSpan duration, CancellationToken cancellationToken)
+    private async Task<Rate> CallAsync(PaidPair pair, Func<TimeSpan, int, bool> shouldContinue, CancellationToken cancellationToken)
     {
         var membersBefore = await GetMemberCpuMsAsync();
         var (clock, completed, before) = (Stopwatch.StartNew(), 0, LoopScenario.GetCpuMs(pair.Payee));
@@ -115,7 +116,7 @@ internal sealed class ThroughputPart(LocalPostgres server, Action<string> progre
                     // Each buyer has its own session, because a shared session would reach the step limit.
                     var payer = pair.Payers[buyer % Payers];
                     var session = await pair.BeginAsync(Budget, payer);
-                    while (clock.Elapsed < duration)
+                    while (shouldContinue(clock.Elapsed, Volatile.Read(ref completed)))
                     {
                         cancellationToken.ThrowIfCancellationRequested();
                         var call = new JsonObject
