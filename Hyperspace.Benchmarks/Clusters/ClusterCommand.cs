@@ -16,6 +16,10 @@ internal static class ClusterCommand
                 "A checkout with a release build of an older commit, or a folder that contains its hyperspace.dll. "
                 + "The processes alternate between the two builds.",
         };
+        var build = new Option<DirectoryInfo?>("--build")
+        {
+            Description = "The build to inject faults into, such as the folder created by build.fsx -- pack (default: this build).",
+        };
         var tools = new Option<bool>("--tools")
         {
             Description = "Measure only the throughput of a single-threaded, CPU-bound MCP server when run by one process and by two.",
@@ -33,6 +37,7 @@ internal static class ClusterCommand
         {
             minutes,
             baseline,
+            build,
             tools,
             throughput,
             http,
@@ -40,10 +45,17 @@ internal static class ClusterCommand
         command.SetAction(
             async (parsed, cancellationToken) =>
             {
-                var baselineProgram = parsed.GetValue(baseline) is { } folder ? BuildLocator.FindProgram(folder) : null;
-                if (baselineProgram is null && parsed.GetValue(baseline) is { } empty)
+                var (hasBaseline, folder) = (parsed.GetValue(baseline) is not null, parsed.GetValue(baseline) ?? parsed.GetValue(build));
+                if (hasBaseline && parsed.GetValue(build) is not null)
                 {
-                    Console.Error.WriteLine($"No release build of Hyperspace.Host was found in {empty}.");
+                    Console.Error.WriteLine("--baseline cannot be combined with --build.");
+                    return 2;
+                }
+
+                var program = folder is null ? null : BuildLocator.FindProgram(folder);
+                if (folder is not null && program is null)
+                {
+                    Console.Error.WriteLine($"No release build of Hyperspace.Host was found in {folder}.");
                     return 1;
                 }
 
@@ -61,7 +73,7 @@ internal static class ClusterCommand
                         parsed.GetValue(tools) ? await new SharedToolsPart(server).RunAsync(cancellationToken)
                         : parsed.GetValue(http) ? await new HttpSalesPart(server).RunAsync(cancellationToken)
                         : parsed.GetValue(throughput) ? await new ThroughputPart(server, progress).RunAsync(cancellationToken)
-                        : await new ClusterScenario(server, progress, baselineProgram).RunAsync(
+                        : await new ClusterScenario(server, progress, hasBaseline ? program : null) { Program = program }.RunAsync(
                             TimeSpan.FromMinutes(parsed.GetValue(minutes)),
                             cancellationToken
                         );

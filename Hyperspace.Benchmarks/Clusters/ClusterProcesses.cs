@@ -157,7 +157,7 @@ internal sealed class ClusterProcesses : IAsyncDisposable
             Bootstrap: string.Join(',', _pair.Payers.Select(payer => payer.Listen))
         )
         {
-            Program = slot.IsBaseline ? _baselineProgram : null,
+            Program = _baselineProgram is null || slot.IsBaseline ? _pair.PayeeProgram : null,
             Environment = _createEnvironment?.Invoke() ?? CreateEnvironment(_database),
             StartTimeout = Timeout.InfiniteTimeSpan,
         };

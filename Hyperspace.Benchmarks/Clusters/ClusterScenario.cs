@@ -44,13 +44,16 @@ internal sealed class ClusterScenario(LocalPostgres server, Action<string> progr
     /// <summary>The interval between faults, during which the workloads run and a restarted follower warms up.</summary>
     public TimeSpan FaultInterval { get; init; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>The program of the peer's processes, or null for the current build. Ignored if there is a baseline.</summary>
+    public string? Program { get; init; }
+
     /// <summary>Injects faults until the duration has elapsed and every kind of fault has occurred at least once.</summary>
     public async Task<FigureReport> RunAsync(TimeSpan duration, CancellationToken cancellationToken)
     {
         var database = await server.CreateDatabaseAsync();
         await using var pair = await PaidPair.StartAsync(
             side => side == "payee" ? ClusterProcesses.CreateEnvironment(database) : new Dictionary<string, string> { ["HYPERSPACE_MAX_CREDIT"] = "1000" },
-            baselineProgram
+            baselineProgram ?? Program
         );
         await pair.AddPayersAsync(Payers - 1);
         await Task.WhenAll(pair.Payers.Select(pair.OfferAsync));

@@ -19,12 +19,14 @@ internal sealed class PaidPair : IAsyncDisposable
 
     private readonly List<ChildPeer> _otherPayers = [];
     private readonly Func<string, IReadOnlyDictionary<string, string>>? _environment;
-    private readonly string? _payeeProgram;
 
     private PaidPair(CountingTool tool, Func<string, IReadOnlyDictionary<string, string>>? environment, string? payeeProgram) =>
-        (Tool, _environment, _payeeProgram) = (tool, environment, payeeProgram);
+        (Tool, _environment, PayeeProgram) = (tool, environment, payeeProgram);
 
     public CountingTool Tool { get; }
+
+    /// <summary>The payee's program, or null if the payee runs the current build.</summary>
+    public string? PayeeProgram { get; }
 
     public ChildPeer Payer { get; private set; } = null!;
 
@@ -104,7 +106,7 @@ internal sealed class PaidPair : IAsyncDisposable
             new ChildPeerOptions("payee", PayeeData, Listen: $"/ip4/127.0.0.1/tcp/{_payeePort}", IsFaultInjectionEnabled: true)
             {
                 Environment = EnvironmentOf("payee"),
-                Program = _payeeProgram,
+                Program = PayeeProgram,
             },
             CancellationToken.None
         );
@@ -244,7 +246,7 @@ internal sealed class PaidPair : IAsyncDisposable
     // An older build has no trust settings. The benchmark that starts one lifts the limits for strangers instead.
     private Task TrustAsync(ChildPeer payer) =>
         Task.WhenAll(
-            _payeeProgram is null ? TestCircles.TrustAsync(Payee.Api, payer.PeerId) : Task.CompletedTask,
+            PayeeProgram is null ? TestCircles.TrustAsync(Payee.Api, payer.PeerId) : Task.CompletedTask,
             TestCircles.TrustAsync(payer.Api, Payee.PeerId)
         );
 
