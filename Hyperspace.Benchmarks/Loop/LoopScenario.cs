@@ -18,6 +18,9 @@ internal static class LoopScenario
     private const int ConcurrentPaidCallers = 64;
     private const int PaidCallsPerCaller = 100;
 
+    // Older builds wait a second in every search, during which the JIT compiler catches up. Every build gets the same pause.
+    private static readonly TimeSpan DiscoveryPause = TimeSpan.FromSeconds(1);
+
     /// <summary>The names of the parts that can be measured individually. Startup time is always measured.</summary>
     public static readonly IReadOnlyList<string> PartNames = [Idle, "calls", "sessions", Gossip];
 
@@ -113,10 +116,10 @@ internal static class LoopScenario
         var local = await RegisterAsync(caller, "local-search", documents, 0, cancellationToken);
         var figures = new List<Figure>(await MeasureInvokeAsync(caller, "tool.invoke, local, free", local, cancellationToken));
         var free = await RegisterAsync(provider, "free-search", documents, 0, cancellationToken);
-        await DiscoverAsync(caller, free, cancellationToken);
+        await Task.WhenAll(DiscoverAsync(caller, free, cancellationToken), Task.Delay(DiscoveryPause, cancellationToken));
         figures.AddRange(await MeasureInvokeAsync(caller, "tool.invoke, remote, free", free, cancellationToken));
         var priced = await RegisterAsync(provider, "priced-search", documents, 0.0001m, cancellationToken);
-        await DiscoverAsync(caller, priced, cancellationToken);
+        await Task.WhenAll(DiscoverAsync(caller, priced, cancellationToken), Task.Delay(DiscoveryPause, cancellationToken));
         figures.AddRange(await MeasureInvokeAsync(caller, "tool.invoke, remote, paid by voucher", priced, cancellationToken));
         figures.Add(await MeasurePaidThroughputAsync(caller, priced, PaidCallsPerCaller, cancellationToken));
         return figures;
