@@ -10,15 +10,6 @@ internal static class MemoryLimits
     /// </summary>
     public const int VnodeCount = 750;
 
-    /// <summary>The number of replicas of each partition (vnode) of the distributed memory. Each replica is on a different peer.</summary>
-    public const int ReplicationFactor = 3;
-
-    /// <summary>
-    /// The number of peers, other than the author, that must have a note on disk before the write is acknowledged. The note then survives the loss of one of
-    /// those peers.
-    /// </summary>
-    public const int WriteQuorum = 2;
-
     /// <summary>
     /// The maximum number of peers in an author's ring. The members usually also store the ring record, so a reader can reuse the connections that it
     /// opened to fetch that record.

@@ -157,7 +157,7 @@ internal sealed class NetworkRecall(MemoryServices services)
         {
             var others = ring.Ring.Members.Except([.. neighbors, services.LocalPeerId]).ToList();
             var covered = ring.Ring.Members.Count - others.Count;
-            var wanted = Math.Max(1, ring.Ring.Members.Count - (MemoryLimits.ReplicationFactor - 1)) - covered;
+            var wanted = Math.Max(1, ring.Ring.Members.Count - (ReplicationLimits.ReplicationFactor - 1)) - covered;
             var ringRequest = request.Clone();
             ringRequest.Author = ring.Author.ToString();
             List<PeerId> peers = [.. others.Where(services.Ring.IsUsable).OrderBy(services.Network.GetHedgeDelay)];
@@ -193,7 +193,7 @@ internal sealed class NetworkRecall(MemoryServices services)
             GetDelay = peer =>
                 services.Network.EstimateRoundTrip(peer) * LastNeighborRoundTrips is var delay && delay > MinNeighborWait ? delay : MinNeighborWait,
         };
-        var required = Math.Max(MemoryLimits.WriteQuorum, peers.Count - (MemoryLimits.WriteQuorum - 1));
+        var required = Math.Max(ReplicationLimits.WriteQuorum, peers.Count - (ReplicationLimits.WriteQuorum - 1));
         await reads.RunAsync(peers.Count, required, waitUntilLate: true, token).ConfigureAwait(false);
         return [.. reads.Results.Select(read => read.Result).OfType<PeerResult>()];
     }
@@ -268,7 +268,7 @@ internal sealed class NetworkRecall(MemoryServices services)
     /// <summary>Divides document counts by the replication factor, because each note was counted once per replica.</summary>
     private static DocumentCounts CountOnce(DocumentCounts counts)
     {
-        static long Divide(long count) => (count + MemoryLimits.ReplicationFactor - 1) / MemoryLimits.ReplicationFactor;
+        static long Divide(long count) => (count + ReplicationLimits.ReplicationFactor - 1) / ReplicationLimits.ReplicationFactor;
         return new DocumentCounts(Divide(counts.Count), Divide(counts.Length), Array.ConvertAll(counts.DocumentFrequencies, Divide));
     }
 

@@ -41,11 +41,11 @@ internal sealed class RecordReplicator(MemoryServices services)
             _ => throw new ArgumentOutOfRangeException(nameof(route)),
         };
         var isOwnCopyAReplica = route == RecordRoute.Ring ? placement.Ring.IsReplica(services.LocalPeerId, vnode) : services.HostsReplicas;
-        return new ReplicaTargets(peers, Math.Min(peers.Count, MemoryLimits.ReplicationFactor - (isOwnCopyAReplica ? 1 : 0)));
+        return new ReplicaTargets(peers, Math.Min(peers.Count, ReplicationLimits.ReplicationFactor - (isOwnCopyAReplica ? 1 : 0)));
     }
 
     /// <summary>
-    /// Writes records to the replicas of a vnode, and returns once <see cref="MemoryLimits.WriteQuorum"/> peers have them or no peer is left. Unresponsive
+    /// Writes records to the replicas of a vnode, and returns once <see cref="ReplicationLimits.WriteQuorum"/> peers have them or no peer is left. Unresponsive
     /// peers are skipped. The next fallback peer is added when a replica fails or is late.
     /// </summary>
     public Task<ReplicationResult> PutAsync(int vnode, RecordRoute route, IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
@@ -65,7 +65,7 @@ internal sealed class RecordReplicator(MemoryServices services)
 
         async Task<ReplicationResult> AcknowledgeAsync()
         {
-            await writes.RunAsync(wanted, Math.Min(wanted, MemoryLimits.WriteQuorum), waitUntilLate: false, cancellationToken).ConfigureAwait(false);
+            await writes.RunAsync(wanted, Math.Min(wanted, ReplicationLimits.WriteQuorum), waitUntilLate: false, cancellationToken).ConfigureAwait(false);
             var copies = writes.Results.Where(write => write.Result is null).ToLookup(write => services.IsTrusted(write.Peer));
             var refusal = writes.Results.Select(write => write.Result).LastOrDefault(refusal => refusal is { Code: not ErrorCodes.PeerUnreachable });
             return new ReplicationResult(copies[true].Count(), copies[false].Count(), CompleteAsync(), copies[true].Count() < wanted ? refusal : null);

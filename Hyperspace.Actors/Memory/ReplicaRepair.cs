@@ -26,7 +26,9 @@ internal sealed class ReplicaRepair(MemoryServices services)
     private readonly ConcurrentDictionary<(PeerId Peer, ulong Theirs, ulong Offered), bool> _verified = new();
 
     // A stranger chooses its ring, and the members can report the notes as missing in every check.
-    private readonly ExchangeBudget _strangerBytes = new(MemoryLimits.ReplicationFactor * (services.Options.MaxStrangerBytes ?? StrangerLimits.MaxNoteBytes));
+    private readonly ExchangeBudget _strangerBytes = new(
+        ReplicationLimits.ReplicationFactor * (services.Options.MaxStrangerBytes ?? StrangerLimits.MaxNoteBytes)
+    );
     private readonly Lock _gate = new();
 
     /// <summary>Repairs an author's records. Returns whether each of them now has the wanted number of copies.</summary>

@@ -28,7 +28,7 @@ internal static class LatencyPart
         var sessions = texts.Take(notes).Chunk(NotesPerSession).Select((some, i) => ($"s{i}", (IReadOnlyList<string>)some)).ToList();
         var isDataReused = keep is not null && Directory.Exists(Path.Combine(keep.FullName, "peer0"));
         await using var peers = await MemoryPeers.StartAsync(Peers, directories => NoteSeeder.WriteAsync(directories, sessions), keep, cancellationToken);
-        await peers.WaitUntilSettledAsync(cancellationToken, notes * MemoryLimits.ReplicationFactor);
+        await peers.WaitUntilSettledAsync(cancellationToken, notes * ReplicationLimits.ReplicationFactor);
         progress($"{notes:N0} notes loaded");
         var storesPerSecond = isDataReused ? (double?)null : await StoreAsync(peers, texts[notes..], cancellationToken);
         using var file = CreateIndex(texts);

@@ -30,7 +30,7 @@ internal static class NoteSeeder
             var scope = MemoryScope.ForSharedNotes(author.PeerId.ToString(), new(sessions[i].Session), Audience.Public);
             var notes = sessions[i].Notes.Select((text, index) => Seal(author, scope, (ulong)index + 1, sessions[i].Session, text, clock)).ToList();
             var replicaWrites = ring.PreferenceList(scope.Vnode)
-                .Take(MemoryLimits.ReplicationFactor)
+                .Take(ReplicationLimits.ReplicationFactor)
                 .Select(replica => stores[replica].WriteAsync(new(scope.Vnode, notes, [])));
             await Task.WhenAll(replicaWrites.Append(stores[author.PeerId].WriteAsync(new(null, notes, []))));
         });

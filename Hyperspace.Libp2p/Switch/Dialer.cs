@@ -26,7 +26,7 @@ internal sealed class Dialer(
     private readonly SemaphoreSlim _slots = new(options.MaxDials);
 
     /// <summary>The backoff state of recently failed addresses. The switch clears a peer's backoff when it adds a connection to that peer.</summary>
-    public DialBackoff Backoff { get; } =
+    public DialBackoffTable Backoff { get; } =
         new(options.DialBackoff, options.MaxDialBackoff, options.MaxKnownPeers, options.TimeProvider, Random.Shared.NextDouble);
 
     /// <summary>The latest failure of each address that is currently failing.</summary>

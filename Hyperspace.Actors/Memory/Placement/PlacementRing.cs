@@ -23,7 +23,7 @@ internal sealed class PlacementRing(IEnumerable<PeerId> members)
         _preferenceLists[vnode] ??= [.. Members.OrderByDescending(peer => GetWeight(peer, vnode)).Take(MemoryLimits.RingSize)];
 
     /// <summary>Returns whether a peer is a replica of a vnode.</summary>
-    public bool IsReplica(PeerId peer, int vnode) => PreferenceList(vnode).Take(MemoryLimits.ReplicationFactor).Contains(peer);
+    public bool IsReplica(PeerId peer, int vnode) => PreferenceList(vnode).Take(ReplicationLimits.ReplicationFactor).Contains(peer);
 
     private static ulong GetWeight(PeerId peer, int vnode)
     {

@@ -157,13 +157,13 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
                 .Where(vnode => vnode.Value.Count > 0)
                 .ToDictionary();
             var isComplete = await _repair.RunAsync(author, records, ring.Members, GetTargets, cancellationToken).ConfigureAwait(false);
-            if (isComplete && ring.Members.Count >= MemoryLimits.ReplicationFactor && !ring.Members.Contains(self))
+            if (isComplete && ring.Members.Count >= ReplicationLimits.ReplicationFactor && !ring.Members.Contains(self))
             {
                 handedOver.AddRange(records);
             }
 
             ReplicaTargets GetTargets(int vnode, RecordRoute route) =>
-                new([.. ring.PreferenceList(vnode).Where(peer => peer != self)], MemoryLimits.ReplicationFactor - (ring.IsReplica(self, vnode) ? 1 : 0));
+                new([.. ring.PreferenceList(vnode).Where(peer => peer != self)], ReplicationLimits.ReplicationFactor - (ring.IsReplica(self, vnode) ? 1 : 0));
         }
 
         return new Checked(handedOver, null);

@@ -20,7 +20,7 @@ public class DialingTests
     [Fact]
     public void Backoff_doubles_with_each_failure_and_resets_on_success()
     {
-        var backoff = new DialBackoff(InitialBackoff, MaxBackoff, 100, _time, () => 0.999999);
+        var backoff = new DialBackoffTable(InitialBackoff, MaxBackoff, 100, _time, () => 0.999999);
         Assert.Equal(TimeSpan.Zero, backoff.GetRemainingDelay(_peer, At(1)));
         foreach (var seconds in (int[])[1, 2, 4, 8])
         {
@@ -39,7 +39,7 @@ public class DialingTests
     [Property]
     public bool Jittered_backoff_is_between_half_and_the_full_delay_and_never_exceeds_the_maximum(byte failures, ushort draw)
     {
-        var backoff = new DialBackoff(InitialBackoff, MaxBackoff, 100, _time, () => 0);
+        var backoff = new DialBackoffTable(InitialBackoff, MaxBackoff, 100, _time, () => 0);
         var n = Math.Max(1, (int)failures);
         var wait = backoff.ComputeDelay(n, draw / 65536.0);
         var whole = TimeSpan.FromSeconds(Math.Min(MaxBackoff.TotalSeconds, Math.Pow(2, n - 1)));
@@ -49,7 +49,7 @@ public class DialingTests
     [Fact]
     public void Number_of_tracked_failures_is_limited()
     {
-        var backoff = new DialBackoff(InitialBackoff, MaxBackoff, 3, _time, () => 0);
+        var backoff = new DialBackoffTable(InitialBackoff, MaxBackoff, 3, _time, () => 0);
         for (var port = 1; port <= 5; port++)
         {
             backoff.RecordFailure(_peer, At(port));

@@ -6,7 +6,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// Tracks the dial backoff for each address of each peer. The delay doubles with each failure, up to a maximum. Each delay is randomly reduced by up to half,
 /// so that many peers do not retry simultaneously. When the table is full, the oldest failure is evicted.
 /// </summary>
-internal sealed class DialBackoff(TimeSpan initialBackoff, TimeSpan maxBackoff, int maxEntries, TimeProvider time, Func<double> random)
+internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBackoff, int maxEntries, TimeProvider time, Func<double> random)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(PeerId Peer, Multiaddr Address), LinkedListNode<Entry>> _index = [];
