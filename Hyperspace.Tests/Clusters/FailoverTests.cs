@@ -181,7 +181,21 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
         IdentityStore.LoadOrCreate(other, TimeProvider.System);
         Assert.Contains("contains the keys of peer", await RefusalAsync(other, ClusterName), StringComparison.Ordinal);
         Assert.Contains("Pass --cluster shop", await RefusalAsync(own, "shoe"), StringComparison.Ordinal);
-        Assert.Contains($"process {Environment.ProcessId}", await RefusalAsync(own, null), StringComparison.Ordinal);
+        Assert.Contains("Pass --cluster shop", await RefusalAsync(own, null), StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Second_process_of_a_peer_without_a_cluster_is_rejected()
+    {
+        using var directory = new TemporaryDirectories();
+        var options = new PeerOptions { DataDirectory = directory.Next(), Database = new DatabaseOptions(PostgresServer.Parse(await server.CreateAsync())) };
+        await using var peer = await PeerProcess.StartAsync(options, 0, default);
+        var second = options with { DataDirectory = directory.Next() };
+        ClusterKeys.Read(options.DataDirectory).WriteTo(second.DataDirectory);
+
+        var error = await Assert.ThrowsAsync<CommandException>(() => PeerProcess.StartAsync(second, 0, default));
+
+        Assert.Contains($"process {Environment.ProcessId}", error.Message, StringComparison.Ordinal);
     }
 
     [ThoroughFact]

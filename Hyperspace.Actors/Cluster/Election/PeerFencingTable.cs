@@ -55,9 +55,11 @@ internal static class PeerFencingTable
             );
         }
 
-        if (database.Cluster is { } given && cluster != given)
+        // A process without the cluster's name would ignore the shared settings, which include the spending limits.
+        if (cluster != database.Cluster)
         {
-            throw new DatabaseException($"{url} belongs to cluster '{cluster}', not '{given}'. Pass --cluster {cluster}.");
+            var given = database.Cluster is null ? "but no cluster name was given" : $"not '{database.Cluster}'";
+            throw new DatabaseException($"{url} belongs to cluster '{cluster}', {given}. Pass --cluster {cluster}.");
         }
     }
 
