@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 
@@ -51,6 +52,15 @@ public class ClusterSettingsTests
         Assert.Null(chain.Escrow);
         Assert.Contains("chain 8453", Assert.Throws<CommandException>(() => ClusterSettings.Apply(Defaults, published)).Message, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("00:01:30", "90s")]
+    [InlineData("01:10:00", "70m")]
+    [InlineData("01:00:00", "1h")]
+    [InlineData("7.00:00:00", "7d")]
+    [InlineData("20", "20")]
+    public void Stored_value_is_shown_in_the_form_that_its_option_accepts(string stored, string shown) =>
+        Assert.Equal(shown, ClusterSettingsCommand.Format(stored));
 
     private static PeerOptions WithChain(string chain) => Defaults with { Chains = ChainsFile.Parse($$"""{"chains": [{{chain}}]}""", "test") };
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
@@ -33,7 +34,10 @@ internal static class ClusterSettingsCommand
                 try
                 {
                     var stored = await SettingsTable.MergeAsync(database.Url, changes, overwrite: true, cancellationToken);
-                    Print.Fields(new JsonObject(stored.Select(s => KeyValuePair.Create(s.Key, (JsonNode?)s.Value))), parsed.GetValue(CommonOptions.Json));
+                    Print.Fields(
+                        new JsonObject(stored.Select(s => KeyValuePair.Create(s.Key, (JsonNode?)Format(s.Value)))),
+                        parsed.GetValue(CommonOptions.Json)
+                    );
                 }
                 catch (DatabaseException e)
                 {
@@ -49,4 +53,10 @@ internal static class ClusterSettingsCommand
             }
         );
     }
+
+    /// <summary>Converts a stored value to the form that its option accepts.</summary>
+    internal static string Format(string stored) =>
+        stored.Contains(':', StringComparison.Ordinal) && TimeSpan.TryParseExact(stored, "c", CultureInfo.InvariantCulture, out var duration)
+            ? DepositCommandOptions.FormatDuration(duration)
+            : stored;
 }

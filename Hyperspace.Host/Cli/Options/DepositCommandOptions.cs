@@ -44,6 +44,13 @@ internal sealed class DepositCommandOptions
             MaxWithdrawDelay = ParseDuration(Settings.Resolve(parsed, _maxDelay, "MAX_WITHDRAW_DELAY", "7d")),
         };
 
+    /// <summary>Formats a whole number of seconds in the form that the options accept, such as 90s or 7d.</summary>
+    public static string FormatDuration(TimeSpan duration) =>
+        duration.Seconds != 0 ? $"{(long)duration.TotalSeconds}s"
+        : duration.Minutes != 0 ? $"{(long)duration.TotalMinutes}m"
+        : duration.Hours != 0 ? $"{(long)duration.TotalHours}h"
+        : $"{duration.Days}d";
+
     private static TimeSpan ParseDuration((string Text, string Source) setting)
     {
         TimeSpan? unit = setting.Text switch
