@@ -177,7 +177,7 @@ internal static class PostgresConnection
                     $"The schema upgrade of {url} timed out after one minute because another program, such as pg_dump, is reading the tables. "
                         + $"Restart this process when that program has finished.",
                 PostgresException error => $"The database {url} returned an error: {error.MessageText} ({error.SqlState}).",
-                _ => $"Cannot connect to the database {url}. Check that the server is running and that the host and port in --database are correct. "
+                _ => $"Cannot connect to the database {url}. Check that the server is running and that the URL's host, port and sslmode match it. "
                     + $"Reason: {GetInnermostMessage(e)}",
             },
             e

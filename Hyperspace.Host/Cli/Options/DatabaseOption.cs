@@ -33,8 +33,8 @@ internal sealed class DatabaseOption
         new("--cluster-listen")
         {
             Description =
-                "The HOST:PORT that the other cluster processes connect to, to share the peer's work and API. Also uses the next port; 'off' "
-                + "disables listening. Requires --cluster (default: free ports on the private network that leads to the database). "
+                "The HOST:PORT that the other cluster processes connect to, to share the peer's work and API. 'off' "
+                + "disables listening. Requires --cluster (default: a free port on the private network that leads to the database). "
                 + "[env: HYPERSPACE_CLUSTER_LISTEN]",
         };
 
