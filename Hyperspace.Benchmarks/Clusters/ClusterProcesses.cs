@@ -167,5 +167,5 @@ internal sealed class ClusterProcesses : IAsyncDisposable
 
     /// <summary>Reads the process table, excluding killed processes, which stay in the table for a while.</summary>
     private async Task<IReadOnlyList<ProcessInfo>> ReadProcessesAsync() =>
-        [.. (await ProcessInfo.ListAsync(LocalPostgres.Parse(_database), default)).Where(process => !_terminated.Contains(process.ProcessId))];
+        [.. (await LocalPostgres.ListProcessesAsync(_database)).Where(process => !_terminated.Contains(process.ProcessId))];
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Demo;
@@ -41,7 +40,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
                 new ChildPeerOptions("second", second) { Environment = environment, StartTimeout = Timeout.InfiniteTimeSpan },
                 end.Token
             );
-            await Eventually.PollAsync(() => ProcessInfo.ListAsync(LocalPostgres.Parse(database), default), members => members.Any(member => member.IsMember));
+            await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(database), members => members.Any(member => member.IsMember));
             await Task.Delay(WarmUpDelay, cancellationToken);
             await MeasureThroughputAsync(peer, tools, cancellationToken);
             var both = await MeasureThroughputAsync(peer, tools, cancellationToken);

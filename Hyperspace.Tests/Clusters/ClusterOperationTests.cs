@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using AkkaRemote;
-using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Cli.Backups;
@@ -81,7 +80,7 @@ public class ClusterOperationTests(PostgresServer server)
                 await WaitForLogAsync(leader, "Dropped a remote message for akka.ssl.tcp://hyperspace@localhost");
             }
 
-            await Eventually.PollAsync(() => ProcessInfo.ListAsync(PostgresServer.Parse(url), default), all => all.Any(p => p.JoinProblem is not null), 180);
+            await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(url), all => all.Any(p => p.JoinProblem is not null), 180);
             var doctor = await Cli.RunAsync(null, "doctor", "--data", first);
             Assert.Matches($"Process {follower.Id} on .* cannot join the cluster.*192.0.2.1", doctor.Output);
             Assert.Contains(log, line => line.Contains("Running as a follower", StringComparison.Ordinal));

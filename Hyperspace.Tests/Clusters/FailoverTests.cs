@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.Sqlite;
@@ -43,7 +42,7 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
             await SucceedsAsync("cluster", "import", keys, "--data", data);
             var options = new ChildPeerOptions($"payee {i}", data, Bootstrap: pair.Payer.Listen) { Environment = shared };
             standing.Add(ChildPeer.StartAsync(options, CancellationToken.None));
-            await Eventually.PollAsync(() => ProcessInfo.ListAsync(PostgresServer.Parse(url), default), members => members.Count == i + 1);
+            await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(url), members => members.Count == i + 1);
         }
 
         Assert.DoesNotContain(standing, peer => peer.IsCompleted);
@@ -124,7 +123,7 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
             await using var successor = await standing;
             await PostgresServer.RunAsync("kill", "-CONT", $"{hanging.ProcessId}");
             var members = await Eventually.PollAsync(
-                () => ProcessInfo.ListAsync(PostgresServer.Parse(url), default),
+                () => LocalPostgres.ListProcessesAsync(url),
                 members => members is [{ IsLeader: true }, { IsLeader: false } other] && other.ProcessId == hanging.ProcessId
             );
             Assert.Equal(successor.ProcessId, members[0].ProcessId);

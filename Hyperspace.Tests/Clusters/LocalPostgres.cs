@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Tests.Loop;
 using Npgsql;
@@ -59,6 +60,22 @@ public class LocalPostgres
         await connection.OpenAsync();
         await using var command = new NpgsqlCommand(sql, connection);
         return (T)(await command.ExecuteScalarAsync())!;
+    }
+
+    /// <summary>Lists a peer's processes. Retries a timeout, because the server accepts connections slowly while many processes start.</summary>
+    internal static async Task<IReadOnlyList<ProcessInfo>> ListProcessesAsync(string url)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await ProcessInfo.ListAsync(Parse(url), default);
+            }
+            catch (DatabaseException e) when (attempt < 10 && e.InnerException?.InnerException is TimeoutException)
+            {
+                // The failed attempt has already waited.
+            }
+        }
     }
 
     /// <summary>Parses a database URL in the same way as the product.</summary>

@@ -63,7 +63,7 @@ public class McpWorkerProcessTests(PostgresServer server, McpServersFixture part
                     }
                 );
 
-            Task<IReadOnlyList<ProcessInfo>> MembersAsync() => ProcessInfo.ListAsync(PostgresServer.Parse(url), default);
+            Task<IReadOnlyList<ProcessInfo>> MembersAsync() => LocalPostgres.ListProcessesAsync(url);
 
             var other = (await Eventually.PollAsync(MembersAsync, members => members.Any(member => member.IsMember), 180))[1].ProcessId;
             await pair.UntilAsync("a call runs on the follower", async () =>
