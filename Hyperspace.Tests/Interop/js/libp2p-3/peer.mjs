@@ -27,8 +27,12 @@ const [{ run }, { createLibp2p }, { tcp }, { webSockets }, { noise }, { yamux },
 // js-libp2p 3: streams are event targets with send(), onDrain() and async iteration; close() closes the writable end first.
 const duplex = stream => ({
   source: (async function * () {
+    // The stream's iterator follows events, so past events are taken from the stream's state. Buffered data arrives as one chunk.
+    const isComplete = stream.remoteWriteStatus === 'closed'
+    if (isComplete && stream.readBufferLength === 0) return
     for await (const chunk of stream) {
       yield chunk.subarray()
+      if (isComplete) return
     }
   })(),
   write: async chunk => {
