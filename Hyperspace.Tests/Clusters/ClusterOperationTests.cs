@@ -37,6 +37,15 @@ public class ClusterOperationTests(PostgresServer server)
         Assert.Equal((7UL, 2_500_000UL), (used.MaxCreditMicro, used.DailyLimitMicro));
     }
 
+    [ThoroughFact]
+    public async Task Status_of_an_unused_database_suggests_starting_a_process()
+    {
+        using var directories = new TemporaryDirectories();
+        var status = await Cli.RunAsync(null, "cluster", "status", "--database", await server.CreateAsync(), "--data", directories.Next());
+        Assert.Equal(1, status.ExitCode);
+        Assert.Matches(@"^No process is running on the database postgres://ada@\S+\. Start one with 'hyperspace start'\.", status.Output);
+    }
+
     [Fact]
     public async Task Wrong_akka_host_is_rejected_before_the_election()
     {

@@ -141,6 +141,10 @@ internal static class ClusterCommand
                 {
                     Console.Out.WriteLine(rows.ToJsonString(JsonText.Plain));
                 }
+                else if (members.Count == 0)
+                {
+                    Console.Out.WriteLine($"No process is running on the database {options.Url}. Start one with 'hyperspace start'.");
+                }
                 else
                 {
                     Print.Table(rows, ["state", "host", "process", "listen", "calls", "served", "since"]);
