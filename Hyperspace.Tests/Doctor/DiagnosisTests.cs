@@ -43,6 +43,15 @@ public sealed class DiagnosisTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Start_command_omits_detach_if_the_configured_database_was_never_reached()
+    {
+        var url = Clusters.LocalPostgres.Parse($"postgres://ada@127.0.0.1:{FreePort()}/peer");
+        var findings = await DiagnoseAsync(Options() with { Database = new DatabaseOptions(url) });
+        Assert.Equal(["peer", "database"], findings.Select(finding => finding.Part));
+        Assert.Contains("'hyperspace start --data", findings[0].Remedy, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Clock_skew_of_an_hour_is_detected_from_other_peers()
     {
         var clock = new FakeTimeProvider(TimeProvider.System.GetUtcNow() + TimeSpan.FromMinutes(60.5));

@@ -39,7 +39,7 @@ internal sealed class StoppedPeerDiagnosis(
     {
         if (!Directory.Exists(dataDirectory) && !File.Exists(dataDirectory))
         {
-            return Findings.ToDiagnosis(_checked, [CreateNotRunningFinding($"No peer has ever been started on {dataDirectory}.")]);
+            return Findings.ToDiagnosis(_checked, [CreateNotRunningFinding($"No peer has ever been started on {dataDirectory}.", hasDatabase: false)]);
         }
 
         _checked.Add("permission");
@@ -77,15 +77,16 @@ internal sealed class StoppedPeerDiagnosis(
         _checked.AddRange(["disk", "keys", "journals", "settings"]);
         List<Finding?> findings =
         [
-            CreateNotRunningFinding($"No peer is running on {dataDirectory}{DescribeLastLogError()}."),
             DirectoryFindings.CheckDisk(dataDirectory, freeSpace(dataDirectory)),
             DirectoryFindings.CheckKeys(dataDirectory, stores),
             .. DirectoryFindings.CheckJournals(dataDirectory, stores),
         ];
         DiskUse? disk = null;
+        var hasDatabase = DirectoryFindings.HasDatabase(dataDirectory);
         try
         {
             var (options, port) = settings();
+            hasDatabase |= options.Database is not null;
             disk = StorageReport.ToDiskUse(new PeerStorage(options, () => stores).Measure(), options.Retention);
             findings.Add(StorageReport.CheckLimit(disk));
             findings.AddRange([.. await CheckDatabaseAndPortsAsync(options, port, cancellationToken), .. await CheckNetworkAsync(options, cancellationToken)]);
@@ -106,19 +107,16 @@ internal sealed class StoppedPeerDiagnosis(
             findings.Add(Findings.FromMessage("settings", e.Message, "Correct the setting and start the peer again."));
         }
 
-        return Findings.ToDiagnosis(_checked, findings) with
-        {
-            Disk = disk,
-        };
+        findings.Insert(0, CreateNotRunningFinding($"No peer is running on {dataDirectory}{DescribeLastLogError()}.", hasDatabase));
+        return Findings.ToDiagnosis(_checked, findings) with { Disk = disk };
     }
 
-    private Finding CreateNotRunningFinding(string problem) =>
+    private Finding CreateNotRunningFinding(string problem, bool hasDatabase) =>
         Findings.Broken(
             "peer",
             problem,
             // A cluster process may become a follower, so it cannot use --detach.
-            $"Start the peer with 'hyperspace start {(DirectoryFindings.HasDatabase(dataDirectory) ? "" : "--detach ")}--data {dataDirectory}', or "
-                + $"specify another directory with --data."
+            $"Start the peer with 'hyperspace start {(hasDatabase ? "" : "--detach ")}--data {dataDirectory}', or specify another directory with --data."
         );
 
     private bool IsDirectoryLocked()
