@@ -51,6 +51,30 @@ public sealed class DiagnosisTests : IAsyncLifetime
         Assert.Contains("'hyperspace start --data", findings[0].Remedy, StringComparison.Ordinal);
     }
 
+    [SkippableTheory]
+    [InlineData("config.json")]
+    [InlineData("chains.json")]
+    public async Task Settings_file_is_reported_only_if_other_users_can_reach_and_read_it(string name)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            throw new SkipException(UnixFiles.Missing);
+        }
+
+        var file = Path.Combine(_directory.FullName, name);
+        await File.WriteAllTextAsync(file, "{}");
+        File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.OtherRead);
+        Assert.DoesNotContain(await DiagnoseAsync(Options()), finding => finding.Part == "permission");
+
+        _directory.UnixFileMode |= UnixFileMode.OtherExecute;
+        var exposed = await FindAsync("permission", Options());
+        Assert.Equal(("warning", $"Run: chmod 700 {_directory.FullName}"), (exposed.Severity, exposed.Remedy));
+        Assert.Contains(file, exposed.Problem, StringComparison.Ordinal);
+
+        File.SetUnixFileMode(file, UnixFileMode.UserRead);
+        Assert.DoesNotContain(await DiagnoseAsync(Options()), finding => finding.Part == "permission");
+    }
+
     [Fact]
     public async Task Clock_skew_of_an_hour_is_detected_from_other_peers()
     {

@@ -59,6 +59,13 @@ internal static class DirectoryFindings
         }
     }
 
+    /// <summary>Returns a finding for each settings file that other users can read. Users often create these files with default permissions.</summary>
+    public static IEnumerable<Finding> CheckSettingsPermissions(string directory) =>
+        from name in (string[])[HostFiles.Configuration, HostFiles.Chains]
+        let path = Path.Combine(directory, name)
+        where File.Exists(path) && HasMode(directory, UnixFileMode.OtherExecute) && HasMode(path, UnixFileMode.OtherRead)
+        select Findings.Warning("permission", $"Other users on this machine can read {path}, which may contain secrets.", $"Run: chmod 700 {directory}");
+
     /// <summary>Returns a finding if a key file is missing or unreadable, or null if the keys are valid or have not been created yet.</summary>
     public static Finding? CheckKeys(string directory, StoreManifest stores)
     {
@@ -136,6 +143,8 @@ internal static class DirectoryFindings
 
     /// <summary>Returns whether the peer that uses the given data directory stores its state in PostgreSQL.</summary>
     public static bool HasDatabase(string directory) => File.Exists(Path.Combine(directory, DatabaseOptions.MarkerFileName));
+
+    private static bool HasMode(string path, UnixFileMode mode) => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(mode);
 
     private static string? CheckIntegrity(string path)
     {

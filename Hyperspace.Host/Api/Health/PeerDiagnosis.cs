@@ -65,6 +65,7 @@ internal sealed class PeerDiagnosis(
             [
                 DirectoryFindings.CheckDisk(options.DataDirectory, freeSpace(options.DataDirectory)),
                 DirectoryFindings.CheckWritable(options.DataDirectory),
+                .. DirectoryFindings.CheckSettingsPermissions(options.DataDirectory),
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
                 await notes,
                 .. failing.Select(component => ToFinding(component, isJournalDown)),

@@ -78,6 +78,7 @@ internal sealed class StoppedPeerDiagnosis(
         List<Finding?> findings =
         [
             DirectoryFindings.CheckDisk(dataDirectory, freeSpace(dataDirectory)),
+            .. DirectoryFindings.CheckSettingsPermissions(dataDirectory),
             DirectoryFindings.CheckKeys(dataDirectory, stores),
             .. DirectoryFindings.CheckJournals(dataDirectory, stores),
         ];
