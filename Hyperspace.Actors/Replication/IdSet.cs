@@ -48,10 +48,6 @@ internal sealed class IdSet
         return new IdSet(bytes[..(count * IdBytes)]);
     }
 
-    /// <summary>Creates a set from a buffer of sorted ids, without copying the buffer.</summary>
-    /// <param name="ids">The concatenated 32-byte ids, sorted and distinct. Do not modify the array afterward.</param>
-    public static IdSet FromSorted(byte[] ids) => new(ids);
-
     /// <summary>Returns the union of this set and another set.</summary>
     public IdSet Union(IdSet other)
     {

@@ -13,12 +13,6 @@ internal sealed record A2aError(int Code, HttpStatusCode Status, string Name, st
 {
     public static readonly A2aError TaskNotFound = new(-32001, HttpStatusCode.NotFound, "NOT_FOUND", "TASK_NOT_FOUND");
     public static readonly A2aError TaskNotCancelable = new(-32002, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "TASK_NOT_CANCELABLE");
-    public static readonly A2aError PushNotificationNotSupported = new(
-        -32003,
-        HttpStatusCode.BadRequest,
-        "FAILED_PRECONDITION",
-        "PUSH_NOTIFICATION_NOT_SUPPORTED"
-    );
     public static readonly A2aError UnsupportedOperation = new(-32004, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "UNSUPPORTED_OPERATION");
     public static readonly A2aError ContentTypeNotSupported = new(-32005, HttpStatusCode.BadRequest, "INVALID_ARGUMENT", "CONTENT_TYPE_NOT_SUPPORTED");
     public static readonly A2aError VersionNotSupported = new(-32009, HttpStatusCode.BadRequest, "FAILED_PRECONDITION", "VERSION_NOT_SUPPORTED");
