@@ -84,7 +84,7 @@ public sealed class RoundTripTests : IAsyncLifetime
         _time.Advance(RoundTrip);
         _link.Down.Deliver(thenHold: true);
         await dial;
-        var (writes, bytes) = (_link.Up.Writes, _link.Up.WrittenBytes);
+        var writes = _link.Up.WriteSizes.Count;
 
         await using var stream = await _caller.Switch.OpenStreamAsync(_callee.PeerId, [RpcService.ProtocolId]);
         for (var i = 0; i < 20; i++)
@@ -92,12 +92,12 @@ public sealed class RoundTripTests : IAsyncLifetime
             await stream.WriteAsync(new byte[50]);
         }
 
-        Assert.Equal(writes, _link.Up.Writes);
+        Assert.Equal(writes, _link.Up.WriteSizes.Count);
         _time.ReleaseBatches();
-        await Eventually.TrueAsync(() => _link.Up.WrittenBytes > bytes + 1000);
+        await Eventually.TrueAsync(() => _link.Up.WriteSizes.Count > writes);
 
-        // Identify may add a packet.
-        Assert.InRange(_link.Up.Writes - writes, 1, 3);
+        // Later packets are not counted, because identify sends concurrently.
+        Assert.InRange(_link.Up.WriteSizes[writes], 20 * 50, int.MaxValue);
     }
 
     [Theory]

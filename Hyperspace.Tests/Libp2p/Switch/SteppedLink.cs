@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Hyperspace.Libp2p.Transports;
 
@@ -20,9 +21,9 @@ internal sealed class SteppedLink
         private readonly Lock _gate = new();
         private readonly Pipe _pipe = new(new PipeOptions(pauseWriterThreshold: 0, resumeWriterThreshold: 0, useSynchronizationContext: false));
         private readonly List<byte[]> _held = [];
+        private readonly ConcurrentQueue<int> _writeSizes = new();
         private bool _isHolding;
         private bool _isClosed;
-        private int _writes;
         private long _writtenBytes;
         private long _deliveredBytes;
         private long _processedBytes;
@@ -32,7 +33,8 @@ internal sealed class SteppedLink
         /// <summary>Whether the receiver has processed all delivered bytes and is reading again.</summary>
         public bool IsIdle => Interlocked.Read(ref _processedBytes) == Interlocked.Read(ref _deliveredBytes);
 
-        public int Writes => Volatile.Read(ref _writes);
+        /// <summary>The size of each write so far, in bytes.</summary>
+        public IReadOnlyList<int> WriteSizes => _writeSizes.ToArray();
 
         public long WrittenBytes => Interlocked.Read(ref _writtenBytes);
 
@@ -54,7 +56,7 @@ internal sealed class SteppedLink
             lock (_gate)
             {
                 _held.Add(bytes);
-                Interlocked.Increment(ref _writes);
+                _writeSizes.Enqueue(bytes.Length);
                 Interlocked.Add(ref _writtenBytes, bytes.Length);
                 if (!_isHolding)
                 {
