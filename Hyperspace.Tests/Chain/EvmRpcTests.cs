@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Chain;
 
@@ -103,10 +104,7 @@ public sealed class EvmRpcTests
 
         public ScriptedNode(Func<string, string?> answer, ulong chainId = 808080)
         {
-            using var probe = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
-            probe.Start();
-            var port = ((IPEndPoint)probe.LocalEndpoint).Port;
-            probe.Stop();
+            var port = PaidPair.FreePort();
             _listener.Prefixes.Add($"http://127.0.0.1:{port}/");
             _listener.Start();
             Options = new ChainOptions

@@ -11,6 +11,7 @@ using Hyperspace.Host.Process;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Tests.Loop;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Time.Testing;
@@ -45,7 +46,7 @@ public sealed class DiagnosisTests : IAsyncLifetime
     [Fact]
     public async Task Start_command_omits_detach_if_the_configured_database_was_never_reached()
     {
-        var url = Clusters.LocalPostgres.Parse($"postgres://ada@127.0.0.1:{FreePort()}/peer");
+        var url = Clusters.LocalPostgres.Parse($"postgres://ada@127.0.0.1:{PaidPair.FreePort()}/peer");
         var findings = await DiagnoseAsync(Options() with { Database = new DatabaseOptions(url) });
         Assert.Equal(["peer", "database"], findings.Select(finding => finding.Part));
         Assert.Contains("'hyperspace start --data", findings[0].Remedy, StringComparison.Ordinal);
@@ -88,7 +89,7 @@ public sealed class DiagnosisTests : IAsyncLifetime
     public async Task Bootstrap_finding_distinguishes_a_closed_port_a_wrong_peer_id_and_another_service()
     {
         var peer = PeerIdOf(9);
-        var dead = await FindAsync("bootstrap", Options(At(FreePort(), peer)));
+        var dead = await FindAsync("bootstrap", Options(At(PaidPair.FreePort(), peer)));
         Assert.EndsWith(
             $"Cannot reach the bootstrap peer /ip4/127.0.0.1/tcp/{dead.Problem.Split('/')[4]}/p2p/{peer}: nothing is listening on port "
                 + dead.Problem.Split('/')[4]
@@ -142,7 +143,7 @@ public sealed class DiagnosisTests : IAsyncLifetime
     [Fact]
     public async Task Unreachable_database_is_reported()
     {
-        var database = new DatabaseOptions(Clusters.LocalPostgres.Parse($"postgres://127.0.0.1:{FreePort()}/peer"));
+        var database = new DatabaseOptions(Clusters.LocalPostgres.Parse($"postgres://127.0.0.1:{PaidPair.FreePort()}/peer"));
         Assert.Contains(
             "Cannot connect to the database",
             (await FindAsync("database", Options() with { Database = database })).Problem,
@@ -237,7 +238,7 @@ public sealed class DiagnosisTests : IAsyncLifetime
             }));
         var wrong = await ChainStatus.ReadAsync(Chain(new Uri(site.Urls.First() + "/secret-key")), new byte[20], HangGuard.Timeout, default);
         Assert.Equal("The node configured for chain 8453 (base) serves chain 1 instead. Correct the RPC URL.", ChainFindings.FromStatus(wrong, "0x")!.Problem);
-        var down = await ChainStatus.ReadAsync(Chain(new Uri($"http://127.0.0.1:{FreePort()}/secret-key")), new byte[20], HangGuard.Timeout, default);
+        var down = await ChainStatus.ReadAsync(Chain(new Uri($"http://127.0.0.1:{PaidPair.FreePort()}/secret-key")), new byte[20], HangGuard.Timeout, default);
         var finding = ChainFindings.FromStatus(down, "0x")!;
         Assert.Equal(("broken", "The node for chain 8453 (base) is unreachable (ConnectionError)."), (finding.Severity, finding.Problem));
         Assert.Contains("no funds for gas", ChainFindings.FromStatus(new ChainStatus("base", null, HasGas: false), "0x12")!.Problem, StringComparison.Ordinal);
@@ -260,13 +261,6 @@ public sealed class DiagnosisTests : IAsyncLifetime
 
     private static Multiaddr At(int port, Hyperspace.Libp2p.PeerId peer) =>
         Multiaddr.Parse(string.Create(CultureInfo.InvariantCulture, $"/ip4/127.0.0.1/tcp/{port}")).WithPeer(peer);
-
-    private static int FreePort()
-    {
-        using var socket = new TcpListener(IPAddress.Loopback, 0);
-        socket.Start();
-        return ((IPEndPoint)socket.LocalEndpoint).Port;
-    }
 
     private async Task<Multiaddr> StartOtherPeerAsync(TimeProvider time)
     {

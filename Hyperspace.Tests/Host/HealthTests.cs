@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Hosting;
@@ -8,6 +7,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Process;
+using Hyperspace.Tests.Loop;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -34,7 +34,7 @@ public sealed class HealthTests : LongTimeoutTestKit, IAsyncLifetime
     {
         using var journal = new SqliteConnection($"Data Source={Path.Combine(_directory.FullName, "journal.db")};Pooling=False");
         journal.Open();
-        _anonymous.BaseAddress = new Uri($"http://127.0.0.1:{FreePort()}");
+        _anonymous.BaseAddress = new Uri($"http://127.0.0.1:{PaidPair.FreePort()}");
 
         // Startup blocks while this transaction locks the journal file.
         Task<PeerProcess> starting;
@@ -152,13 +152,6 @@ public sealed class HealthTests : LongTimeoutTestKit, IAsyncLifetime
         {
             return default;
         }
-    }
-
-    private static int FreePort()
-    {
-        using var socket = new TcpListener(IPAddress.Loopback, 0);
-        socket.Start();
-        return ((IPEndPoint)socket.LocalEndpoint).Port;
     }
 
     private sealed class StubComponent : ReceiveActor

@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
@@ -12,6 +10,7 @@ using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -54,28 +53,21 @@ public sealed class McpServersFixture : IAsyncLifetime
     internal Task<HttpServer> StartHttpAsync(int? port = null, string transport = "streamableHttp") =>
         HttpServer.StartAsync(
             Node("node_modules/@modelcontextprotocol/server-everything/dist/index.js", transport),
-            port ?? FreePort(),
+            port ?? PaidPair.FreePort(),
             transport == "sse" ? "sse" : "mcp"
         );
 
     /// <summary>Starts modern-server.mjs over HTTP.</summary>
     internal Task<HttpServer> StartModernAsync(string legacy, string? token = null) =>
-        HttpServer.StartAsync(Node("modern-server.mjs", "http", legacy), FreePort(), "mcp", token);
+        HttpServer.StartAsync(Node("modern-server.mjs", "http", legacy), PaidPair.FreePort(), "mcp", token);
 
     /// <summary>Starts odd-server.mjs over HTTP.</summary>
     internal Task<HttpServer> StartOddAsync(params (string Name, string Value)[] settings) =>
-        HttpServer.StartAsync(Node("odd-server.mjs") with { Env = settings.ToDictionary(s => s.Name, s => s.Value) }, FreePort(), "mcp");
+        HttpServer.StartAsync(Node("odd-server.mjs") with { Env = settings.ToDictionary(s => s.Name, s => s.Value) }, PaidPair.FreePort(), "mcp");
 
     /// <summary>Starts account-server.mjs over HTTP, or returns null if node is missing.</summary>
     internal async Task<HttpServer?> StartAccountAsync() =>
-        _missing is null ? await HttpServer.StartAsync(Node("account-server.mjs"), FreePort(), "mcp") : null;
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
-    }
+        _missing is null ? await HttpServer.StartAsync(Node("account-server.mjs"), PaidPair.FreePort(), "mcp") : null;
 
     /// <summary>An HTTP server process that is killed on disposal.</summary>
     internal sealed class HttpServer(Process process, int port, string path) : IAsyncDisposable
