@@ -45,11 +45,15 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         }
     }
 
-    public void Publish(SignedEnvelope record)
+    public void Publish(SignedEnvelope record, Action? onWritten = null)
     {
         var entry = (_kinds.TryGetValue(record.Type, out var kind) ? IndexEntry.Create(record, kind, _time.GetUtcNow()) : null)
             ?? throw new ArgumentException($"The index does not accept this {record.Type} record: it is invalid, expired or not public.", nameof(record));
-        if (_routing.IsEnabled && Locked(Add))
+        if (!_routing.IsEnabled)
+        {
+            onWritten?.Invoke();
+        }
+        else if (Locked(Add))
         {
             _wake[entry.IsTermList ? 1 : 0].Set();
         }
@@ -57,7 +61,7 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         bool Add(DateTimeOffset now)
         {
             _publications.RemoveIfInFuture(entry, now);
-            return _publications.Add(entry);
+            return _publications.Add(entry, onWritten);
         }
     }
 

@@ -24,6 +24,12 @@ internal sealed partial class MatrixActor
     {
         Receive<MatrixMessages.Fetch>(fetch => Fetch(fetch.Capabilities));
         Receive<SumsFetched>(OnSumsFetched);
+        Receive<SumsWritten>(written =>
+        {
+            // Until an index peer has the sums, a restart must publish them again.
+            _state.Store.PutPublished(_localPeerId, written.Capability, written.Outcomes);
+            _commits.Schedule();
+        });
         Receive<SumsStored>(stored =>
         {
             Interlocked.Decrement(ref _queuedRecords);
@@ -89,10 +95,10 @@ internal sealed partial class MatrixActor
         }
 
         var record = MatrixRecords.SealPublicDelta(_services.Identity, sums.ToWire(capability), _services.Clock.Next());
-        _state.Store.PutPublished(_localPeerId, capability, sums.Outcomes);
+        var (self, written) = (Self, new SumsWritten(capability, sums.Outcomes));
 
         // Only committed sums may leave. After a crash, this peer could otherwise sign different sums with the same count.
-        _commits.Schedule(() => _services.Index.Publish(record));
+        _commits.Schedule(() => _services.Index.Publish(record, () => self.Tell(written, ActorRefs.NoSender)));
         return ExchangeBudget.GetRequestBytes(_services.Network) + (ExchangeLimits.PublishedCopies * record.Bytes.Length);
     }
 
@@ -172,4 +178,6 @@ internal sealed partial class MatrixActor
     private sealed record SumsFetched(IReadOnlyList<string> Capabilities, IReadOnlyList<SignedEnvelope> Records, bool IsComplete, string? Failure);
 
     private sealed record SumsStored(SignedEnvelope Record);
+
+    private sealed record SumsWritten(string Capability, ulong Outcomes);
 }

@@ -27,7 +27,10 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
     /// <summary>Reads report their progress and then wait for this task, to simulate slow replicas beside a fast one.</summary>
     public Task Quorum { get; set; } = Task.CompletedTask;
 
-    public void Publish(SignedEnvelope record)
+    /// <summary>Whether publishers are notified that their records were stored.</summary>
+    public bool AcknowledgesWrites { get; set; } = true;
+
+    public void Publish(SignedEnvelope record, Action? onWritten = null)
     {
         var entry = (kinds.FirstOrDefault(kind => kind.EnvelopeType == record.Type) is { } found ? IndexEntry.Create(record, found, time.GetUtcNow()) : null)
             ?? throw new ArgumentException($"The index does not accept this {record.Type} record.", nameof(record));
@@ -37,6 +40,11 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
             {
                 _subscriptions.FindAll(s => s.Type == record.Type).ForEach(s => s.Handler(record));
             }
+        }
+
+        if (AcknowledgesWrites)
+        {
+            onWritten?.Invoke();
         }
 
         Published.Enqueue(record);

@@ -107,7 +107,7 @@ public sealed class RunExchangeTests : IDisposable
     public async Task Reads_return_the_best_runs_first_and_continue_with_the_rest_after_an_hour()
     {
         var runs = Enumerable.Range(0, 4).Select(i => Runs.SealedBy(Runs.Author(2 + i), 1 - (i / 10.0), "goal", new string('x', 15_000))).ToList();
-        runs.ForEach(_index.Publish);
+        runs.ForEach(record => _index.Publish(record));
         Assert.Equal(runs[..2], await PullAsync());
         Assert.False(_exchange.TryBeginPull(Runs.TaskType, isBackground: false));
 

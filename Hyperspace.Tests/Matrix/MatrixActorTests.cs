@@ -122,6 +122,33 @@ public class MatrixActorTests
         Assert.Equal(new MatrixVoteRecorded(3) { Sharing = Public }, await alice.Ask<object>(PublicVote(Sky.Id, Query, 1)));
     }
 
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 2)]
+    public async Task Restart_publishes_older_sums_only_if_no_index_peer_acknowledged_them(bool isAcknowledged, int older)
+    {
+        var mesh = new MatrixMesh { Index = { AcknowledgesWrites = isAcknowledged } };
+        await using var alice = await mesh.JoinAsync(1);
+        List<Capability> tools = [.. Enumerable.Range(0, MatrixExchangeLimits.RepublishedCapabilities + 2).Select(i => Tool($"tool{i}", "Forecasts rain."))];
+        alice.Tell(new MatrixMessages.Offered(Provider, tools, DateTimeOffset.MaxValue));
+        foreach (var tool in tools)
+        {
+            await alice.Ask<MatrixVoteRecorded>(PublicVote(tool.Id, Query, 1));
+        }
+
+        await Eventually.TrueAsync(() => mesh.Index.Published.Count == tools.Count);
+
+        // The response follows a commit, which includes the acknowledgements.
+        await alice.Ask<MatrixVoteRecorded>(PublicVote(tools[^1].Id, Query, 1));
+        await alice.Engine.StopAsync();
+        mesh.Index.Published.Clear();
+        await alice.Engine.StartAgainAsync();
+
+        var expected = tools.TakeLast(MatrixExchangeLimits.RepublishedCapabilities + older).Select(tool => tool.Id).ToHashSet();
+        await Eventually.TrueAsync(() => mesh.Index.Published.Count >= expected.Count);
+        Assert.Equal(expected, mesh.Index.Published.Select(record => MatrixRecords.ReadPublic(record)!.Value.Capability).ToHashSet());
+    }
+
     [Fact]
     public async Task Vote_on_a_local_capability_counts_locally_and_is_not_published()
     {

@@ -10,7 +10,7 @@ internal sealed class MeshIndex(IIndex shared) : IIndex
     /// <summary>Whether requests for records never complete. Searches are not affected.</summary>
     public bool StallsReads { get; set; }
 
-    public void Publish(SignedEnvelope record) => shared.Publish(record);
+    public void Publish(SignedEnvelope record, Action? onWritten = null) => shared.Publish(record, onWritten);
 
     public Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken) =>
         StallsReads ? new TaskCompletionSource<IndexResult<SignedEnvelope>>().Task.WaitAsync(cancellationToken) : shared.GetAsync(query, cancellationToken);

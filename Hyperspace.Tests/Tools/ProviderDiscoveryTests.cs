@@ -279,7 +279,7 @@ public sealed class ProviderDiscoveryTests
     {
         var provider = CreateProvider();
         provider.Offer(tool);
-        provider.Own.TakeIndexUpdates().ToList().ForEach(_index.Publish);
+        provider.Own.TakeIndexUpdates().ToList().ForEach(record => _index.Publish(record));
         return provider;
     }
 

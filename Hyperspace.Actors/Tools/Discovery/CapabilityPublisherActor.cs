@@ -104,7 +104,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         _waiters.Clear();
         if (!Timers.IsTimerActive(nameof(DiscoveryLimits.MinIndexInterval)) && _own.TakeIndexUpdates() is { Count: > 0 } updates)
         {
-            updates.ToList().ForEach(_peer.Index.Publish);
+            updates.ToList().ForEach(record => _peer.Index.Publish(record));
             Timers.StartSingleTimer(nameof(DiscoveryLimits.MinIndexInterval), Due.Instance, DiscoveryLimits.MinIndexInterval);
         }
     }
