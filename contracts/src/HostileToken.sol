@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity 0.8.37;
 
-/// @title A token for tests that attacks who uses it: it takes a fee, or calls back while it is called.
+/// @title A malicious test token that charges a transfer fee or reenters its caller.
 contract HostileToken {
     mapping(address => uint256) public balanceOf;
     uint256 public fee;
     address private target;
     bytes private callback;
 
-    /// What the call back was answered with; its first four bytes are the error, when it was refused.
+    /// The callback's return data. If the callback reverted, the first four bytes are the error selector.
     bytes public answer;
     bool public succeeded;
 
@@ -35,7 +35,7 @@ contract HostileToken {
         return true;
     }
 
-    /// Lets this contract be the payer of a channel: it acts on what anybody says.
+    /// Forwards an arbitrary call, so that this contract can be the payer of a channel.
     function act(address to, bytes calldata data) external {
         (bool ok, bytes memory reason) = to.call(data);
         if (!ok) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity 0.8.37;
 
-/// The part of ERC-20 and EIP-3009 that the escrow asks of a token.
+/// The ERC-20 and EIP-3009 functions that the escrow calls.
 interface IPaymentToken {
     function balanceOf(address owner) external view returns (uint256);
 
@@ -22,10 +22,11 @@ interface IPaymentToken {
     ) external;
 }
 
-/// @title One-way payment channels (draft-evm-session; with another domain name, mppx's sessionLegacy).
-/// A payer puts a deposit in and signs vouchers over the cumulative amount; the payee claims with the highest one. There is
-/// no owner, no fee and no upgrade. A finalized channel keeps its record, so its id, and thus its salt, is never used again.
-/// Tokens that rebase are not supported: what they take away would be missing from somebody else's channel.
+/// @title Escrow for one-way payment channels
+/// @notice Implements draft-evm-session. With a different EIP-712 domain name, it also implements mppx's sessionLegacy.
+/// The payer deposits tokens and signs vouchers for a cumulative amount. The payee claims its payment with the highest voucher.
+/// The contract has no owner, charges no fee and cannot be upgraded. A finalized channel stays in storage, so its ID cannot be reused.
+/// Rebasing tokens are not supported: all channels share one balance, so a negative rebase would drain other channels' deposits.
 contract PaymentEscrow {
     struct Channel {
         bool finalized;
@@ -72,7 +73,7 @@ contract PaymentEscrow {
     error TransferFailed();
     error ZeroDeposit();
 
-    /// What a payee has to answer a close request, in seconds.
+    /// The time that a payee has to claim its payment after a close request, in seconds.
     uint64 public constant CLOSE_GRACE_PERIOD = 15 minutes;
 
     bytes32 public constant VOUCHER_TYPEHASH = keccak256("Voucher(bytes32 channelId,uint128 cumulativeAmount)");
@@ -80,7 +81,7 @@ contract PaymentEscrow {
     bytes32 private constant DOMAIN_TYPEHASH = keccak256("EIP712Domain(string name,string version,uint256 chainId,address verifyingContract)");
     bytes32 private constant VERSION_HASH = keccak256("1");
 
-    // n/2 of secp256k1: a signature with a higher s is the malleable twin of another (EIP-2).
+    // Half the order of secp256k1. Signatures with a higher s value are rejected to prevent malleability (EIP-2).
     uint256 private constant HALF_ORDER = 0x7FFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF5D576E7357A4501DDFE92F46681B20A0;
 
     uint256 private constant FREE = 1;
@@ -92,13 +93,13 @@ contract PaymentEscrow {
     string private name;
     uint256 private entered = FREE;
 
-    /// @param domainName Name of the EIP-712 domain of vouchers; its version is "1".
+    /// @param domainName The EIP-712 domain name for vouchers. The domain version is "1".
     constructor(string memory domainName) {
         name = domainName;
         nameHash = keccak256(bytes(domainName));
     }
 
-    /// Calls to tokens leave the contract: nothing is entered while one is under way.
+    /// Prevents reentrancy during calls to the token contract.
     modifier exclusive() {
         if (entered == ENTERED) revert Reentered();
         entered = ENTERED;
@@ -106,8 +107,8 @@ contract PaymentEscrow {
         entered = FREE;
     }
 
-    /// Opens a channel from the caller, who has approved the deposit.
-    /// @param authorizedSigner Who signs vouchers; zero: the payer.
+    /// Opens a channel with the caller as the payer. The caller must first approve the deposit.
+    /// @param authorizedSigner The address that signs vouchers, or zero if the payer signs them.
     function open(address payee, address token, uint128 deposit, bytes32 salt, address authorizedSigner)
         external
         exclusive
@@ -117,9 +118,9 @@ contract PaymentEscrow {
         pull(token, msg.sender, deposit);
     }
 
-    /// Opens a channel from `from`, on its EIP-3009 receiveWithAuthorization to this contract, whoever sends it. The
-    /// authorization's nonce is the channel's id, so it can fund this channel only; and as only the receiver may use it,
-    /// it cannot be spent on the token past the channel.
+    /// Opens a channel that is funded by an EIP-3009 authorization from `from`. Any account can submit the transaction.
+    /// The authorization cannot fund another channel, because its nonce must be the channel ID. Only this contract can redeem
+    /// the authorization, so nobody can submit it directly to the token.
     function openWithAuthorization(
         address payee,
         address token,
@@ -141,7 +142,7 @@ contract PaymentEscrow {
         requireReceived(token, before, deposit);
     }
 
-    /// Adds to the deposit; a pending close request is cancelled.
+    /// Increases the deposit and cancels any pending close request. Only the payer can call this function.
     function topUp(bytes32 channelId, uint256 additionalDeposit) external exclusive {
         Channel storage channel = live(channelId);
         if (msg.sender != channel.payer) revert NotPayer();
@@ -149,8 +150,8 @@ contract PaymentEscrow {
         pull(channel.token, msg.sender, additionalDeposit);
     }
 
-    /// Adds to the deposit on the payer's EIP-3009 receiveWithAuthorization, whoever sends it. The authorization's nonce is
-    /// topUpNonce(channelId, salt), so it can fund this channel only.
+    /// Increases the deposit with the payer's EIP-3009 authorization and cancels any pending close request. Any account can submit the transaction.
+    /// The authorization cannot fund another channel, because its nonce must be topUpNonce(channelId, salt).
     function topUpWithAuthorization(
         bytes32 channelId,
         uint128 additionalDeposit,
@@ -173,7 +174,7 @@ contract PaymentEscrow {
         requireReceived(token, before, additionalDeposit);
     }
 
-    /// Pays the payee what the voucher says, less what it was paid before.
+    /// Pays the payee the voucher's cumulative amount, minus the amount that is already settled.
     function settle(bytes32 channelId, uint128 cumulativeAmount, bytes calldata signature) external exclusive {
         Channel storage channel = live(channelId);
         if (msg.sender != channel.payee) revert NotPayee();
@@ -183,7 +184,7 @@ contract PaymentEscrow {
         send(channel.token, channel.payee, delta);
     }
 
-    /// Pays the payee as settle does and gives the remainder back to the payer. A payee that claims nothing more needs no voucher.
+    /// Settles the voucher, refunds the remaining deposit and closes the channel. If nothing is left to settle, no signature is required.
     function close(bytes32 channelId, uint128 cumulativeAmount, bytes calldata signature) external exclusive {
         Channel storage channel = live(channelId);
         if (msg.sender != channel.payee) revert NotPayee();
@@ -191,7 +192,7 @@ contract PaymentEscrow {
         finalize(channelId, channel, delta);
     }
 
-    /// Starts the grace period after which the payer may withdraw; asking again does not start it anew.
+    /// Starts the grace period, after which the payer can withdraw. Repeated calls do not restart the period.
     function requestClose(bytes32 channelId) external {
         Channel storage channel = live(channelId);
         if (msg.sender != channel.payer) revert NotPayer();
@@ -200,7 +201,7 @@ contract PaymentEscrow {
         emit CloseRequested(channelId, channel.payer, channel.payee, block.timestamp + CLOSE_GRACE_PERIOD);
     }
 
-    /// Gives the payer what the payee has not claimed in the grace period.
+    /// Refunds the unclaimed deposit to the payer and closes the channel. Reverts until the grace period has ended.
     function withdraw(bytes32 channelId) external exclusive {
         Channel storage channel = live(channelId);
         if (msg.sender != channel.payer) revert NotPayer();
@@ -229,7 +230,7 @@ contract PaymentEscrow {
         return keccak256(abi.encode(payer, payee, token, salt, authorizedSigner, address(this), block.chainid));
     }
 
-    /// The EIP-3009 nonce that binds an authorization to one top-up of one channel.
+    /// Returns the EIP-3009 nonce that binds an authorization to one top-up of one channel.
     function topUpNonce(bytes32 channelId, bytes32 salt) public pure returns (bytes32) {
         return keccak256(abi.encode(channelId, salt));
     }
@@ -242,7 +243,7 @@ contract PaymentEscrow {
         return keccak256(abi.encode(DOMAIN_TYPEHASH, nameHash, VERSION_HASH, block.chainid, address(this)));
     }
 
-    /// EIP-5267.
+    /// Returns the EIP-712 domain (EIP-5267).
     function eip712Domain()
         external
         view
@@ -315,7 +316,7 @@ contract PaymentEscrow {
         if (remainder != 0) send(channel.token, channel.payer, remainder);
     }
 
-    /// The signer of a 65-byte r ‖ s ‖ v with v 27 or 28 and a low s; anything else is refused.
+    /// Recovers the signer from a 65-byte signature (r, s, v). Reverts unless v is 27 or 28 and s is low.
     function recover(bytes32 digest, bytes calldata signature) private pure returns (address signer) {
         if (signature.length != 65) revert InvalidSignature();
         bytes32 r = bytes32(signature[0:32]);
@@ -332,7 +333,7 @@ contract PaymentEscrow {
         requireReceived(token, before, amount);
     }
 
-    // A token that takes a fee would leave less here than the channel promises.
+    // Reject fee-on-transfer tokens, which would leave the deposit underfunded.
     function requireReceived(address token, uint256 before, uint256 amount) private view {
         if (IPaymentToken(token).balanceOf(address(this)) - before != amount) revert TransferFailed();
     }
@@ -341,7 +342,7 @@ contract PaymentEscrow {
         call(token, abi.encodeCall(IPaymentToken.transfer, (to, amount)));
     }
 
-    // Some tokens return nothing instead of true. That there is a contract at the address was shown by balanceOf.
+    // Some tokens return no value instead of true. The earlier balanceOf call proved that the address is a contract.
     function call(address token, bytes memory data) private {
         (bool ok, bytes memory answer) = token.call(data);
         if (!ok || (answer.length != 0 && !abi.decode(answer, (bool)))) revert TransferFailed();

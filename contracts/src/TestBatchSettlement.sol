@@ -161,7 +161,7 @@ contract TestBatchSettlement {
         release(id, config, amount);
     }
 
-    /// EIP-5267.
+    /// Returns the EIP-712 domain (EIP-5267).
     function eip712Domain() external view returns (bytes1, string memory, string memory, uint256, address, bytes32, uint256[] memory) {
         return (0x0f, NAME, "1", block.chainid, address(this), 0, new uint256[](0));
     }
@@ -250,7 +250,7 @@ contract TestBatchSettlement {
         return keccak256(abi.encodePacked(hex"1901", domain, keccak256(encoded)));
     }
 
-    /// An account with code is asked through EIP-1271.
+    /// Signatures of contract accounts are verified through EIP-1271.
     function isSignedBy(address signer, bytes32 hash, bytes calldata signature) private view returns (bool) {
         if (signer.code.length == 0) return isKeyOf(signer, hash, signature);
         (bool ok, bytes memory result) = signer.staticcall(abi.encodeWithSignature("isValidSignature(bytes32,bytes)", hash, signature));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity 0.8.37;
 
-/// @title A token for tests: ERC-20 with EIP-3009, EIP-2612 and 6 decimals, of which anybody may mint any amount.
+/// @title An ERC-20 test token with EIP-3009, EIP-2612 and 6 decimals. Any account can mint any amount.
 contract TestToken {
     event Transfer(address indexed from, address indexed to, uint256 value);
     event Approval(address indexed owner, address indexed spender, uint256 value);
@@ -88,7 +88,7 @@ contract TestToken {
         authorized(TRANSFER_WITH_AUTHORIZATION_TYPEHASH, from, to, value, validAfter, validBefore, nonce, v, r, s);
     }
 
-    /// The signature as r ‖ s ‖ v.
+    /// The overload for a 65-byte signature (r, s, v).
     function transferWithAuthorization(
         address from,
         address to,
@@ -117,7 +117,7 @@ contract TestToken {
         authorized(RECEIVE_WITH_AUTHORIZATION_TYPEHASH, from, to, value, validAfter, validBefore, nonce, v, r, s);
     }
 
-    /// The signature as r ‖ s ‖ v.
+    /// The overload for a 65-byte signature (r, s, v).
     function receiveWithAuthorization(
         address from,
         address to,
