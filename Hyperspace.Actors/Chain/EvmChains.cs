@@ -72,12 +72,12 @@ internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IChai
 
     private static string? DescribeRemoval(ChainOptions old, ChainOptions? next) =>
         next is null ? $"chain {old.Name}"
-        : !IsKept(old.Token.Address, next.Token.Address) || old.Token.Currency != next.Token.Currency ? $"the token of {old.Name}"
-        : !IsKept(old.Escrow, next.Escrow) || !IsKept(old.LegacyEscrow, next.LegacyEscrow) || (old.UsesBatchEscrow && !next.UsesBatchEscrow)
+        : !IsRetained(old.Token.Address, next.Token.Address) || old.Token.Currency != next.Token.Currency ? $"the token of {old.Name}"
+        : !IsRetained(old.Escrow, next.Escrow) || !IsRetained(old.LegacyEscrow, next.LegacyEscrow) || (old.UsesBatchEscrow && !next.UsesBatchEscrow)
             ? $"an escrow of {old.Name}"
         : null;
 
-    private static bool IsKept(ReadOnlyMemory<byte>? old, ReadOnlyMemory<byte>? next) =>
+    private static bool IsRetained(ReadOnlyMemory<byte>? old, ReadOnlyMemory<byte>? next) =>
         old is not { } address || address.Span.SequenceEqual(next.GetValueOrDefault().Span);
 
     private sealed record Snapshot(IReadOnlyList<ChainOptions> Chains, Dictionary<ulong, EvmRpc> Nodes);

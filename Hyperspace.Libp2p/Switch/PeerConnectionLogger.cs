@@ -23,7 +23,7 @@ internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider 
         if (isLogged(peer) && _connected.Add(peer.Peer) && logger.IsEnabled(LogLevel.Information) && _connectedLimiter.TryTake(out var more))
         {
             var agent = peer.AgentVersion is { Length: > 0 } version ? version[..Math.Min(version.Length, MaxAgentLength)] : "unknown agent";
-            LogCame(peer.Peer, inbound ? "inbound from" : "outbound to", address, agent, _connected.Count, more);
+            LogConnected(peer.Peer, inbound ? "inbound from" : "outbound to", address, agent, _connected.Count, more);
         }
     }
 
@@ -32,7 +32,7 @@ internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider 
     {
         if (_connected.Remove(peer) && logger.IsEnabled(LogLevel.Information) && _disconnectedLimiter.TryTake(out var more))
         {
-            LogWent(peer, reason.TrimEnd('.'), _connected.Count, more);
+            LogDisconnected(peer, reason.TrimEnd('.'), _connected.Count, more);
         }
     }
 
@@ -43,16 +43,16 @@ internal sealed partial class PeerConnectionLogger(ILogger logger, TimeProvider 
     {
         if (isLogged(peer) && logger.IsEnabled(LogLevel.Information) && _unreachableLimiter.TryTake(out var more))
         {
-            LogNotReached(peer.Peer, reason.TrimEnd('.'), more);
+            LogUnreachable(peer.Peer, reason.TrimEnd('.'), more);
         }
     }
 
-    [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "{Peer} connected, {How} {Address}: {Agent}; connected peers: {Peers}{More}")]
-    private partial void LogCame(PeerId peer, string how, Multiaddr? address, string agent, int peers, string more);
+    [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "{Peer} connected, {Direction} {Address}: {Agent}; connected peers: {Peers}{More}")]
+    private partial void LogConnected(PeerId peer, string direction, Multiaddr? address, string agent, int peers, string more);
 
     [LoggerMessage(EventId = 1002, Level = LogLevel.Information, Message = "{Peer} disconnected: {Reason}; connected peers: {Peers}{More}")]
-    private partial void LogWent(PeerId peer, string reason, int peers, string more);
+    private partial void LogDisconnected(PeerId peer, string reason, int peers, string more);
 
     [LoggerMessage(EventId = 1003, Level = LogLevel.Information, Message = "{Peer} is unreachable: {Reason}{More}")]
-    private partial void LogNotReached(PeerId peer, string reason, string more);
+    private partial void LogUnreachable(PeerId peer, string reason, string more);
 }

@@ -31,8 +31,8 @@ public class ChainStateTests
         var state = new ChainState();
         var chains = new SingleChain(2);
         var submit = new ChainCommands.Submit("close-1", SingleChain.Id, "0x" + new string('1', 40), "0xabcd");
-        var (happened, _) = state.Decide(submit, chains, DateTimeOffset.UnixEpoch);
-        state = state.Apply(happened!);
+        var (evt, _) = state.Decide(submit, chains, DateTimeOffset.UnixEpoch);
+        state = state.Apply(evt!);
         Assert.Equal((null, null), state.Decide(submit, chains, DateTimeOffset.UnixEpoch));
         Assert.Equal(ErrorCodes.Conflict, state.Decide(submit with { Data = "0xabce" }, chains, DateTimeOffset.UnixEpoch).Refusal!.Code);
         state = state.Apply(new ChainEvents.Rejected("close-1", "no", DateTimeOffset.UnixEpoch));
@@ -235,9 +235,9 @@ public class ChainStateTests
                 "0x" + new string('1', 40),
                 "0x" + id.ToString("x8", System.Globalization.CultureInfo.InvariantCulture)
             );
-            if (_state.Decide(submit, _chains, _now).Event is { } happened)
+            if (_state.Decide(submit, _chains, _now).Event is { } evt)
             {
-                Persist(happened);
+                Persist(evt);
             }
         }
 
@@ -260,9 +260,9 @@ public class ChainStateTests
             }
 
             _state = decision.State;
-            foreach (var happened in decision.Events)
+            foreach (var evt in decision.Events)
             {
-                Persist(happened);
+                Persist(evt);
             }
 
             if (crash == 2)
@@ -305,12 +305,12 @@ public class ChainStateTests
             Assert.Empty(_state.Open);
         }
 
-        private void Restart() => _state = Journal.Aggregate(new ChainState(), (state, happened) => state.Apply(happened));
+        private void Restart() => _state = Journal.Aggregate(new ChainState(), (state, evt) => state.Apply(evt));
 
-        private void Persist(IChainEvent happened)
+        private void Persist(IChainEvent evt)
         {
             // Round-trip through the serialized form, so that data that the journal cannot store is lost.
-            var written = (IChainEvent)ChainJournal.Format.FromBytes(ChainJournal.Format.GetManifest(happened), ChainJournal.Format.ToBytes(happened));
+            var written = (IChainEvent)ChainJournal.Format.FromBytes(ChainJournal.Format.GetManifest(evt), ChainJournal.Format.ToBytes(evt));
             Journal.Add(written);
             _state = _state.Apply(written);
             if (written is ChainEvents.Signed signed)

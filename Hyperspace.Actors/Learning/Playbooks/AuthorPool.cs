@@ -77,12 +77,12 @@ internal sealed class AuthorPool<T>
     private T FindLast()
     {
         var largest = _byAuthor.Values.Max(records => records.Count);
-        return _byAuthor.Values.Where(records => records.Count == largest).Select(records => records.Max!).Max(_rules.KeptFirst)!;
+        return _byAuthor.Values.Where(records => records.Count == largest).Select(records => records.Max!).Max(_rules.RetentionOrder)!;
     }
 
     private AuthorPool<T> Add(T record)
     {
-        var records = _byAuthor.GetValueOrDefault(record.Author) ?? ImmutableSortedSet.Create(_rules.KeptFirst);
+        var records = _byAuthor.GetValueOrDefault(record.Author) ?? ImmutableSortedSet.Create(_rules.RetentionOrder);
         return new(_rules, _records.Add((record.Author, record.Key), record), _byAuthor.SetItem(record.Author, records.Add(record)));
     }
 
@@ -96,5 +96,5 @@ internal sealed class AuthorPool<T>
         );
     }
 
-    private sealed record Rules(int Limit, int MaxPerAuthor, IComparer<T> BestFirst, IComparer<T> KeptFirst);
+    private sealed record Rules(int Limit, int MaxPerAuthor, IComparer<T> BestFirst, IComparer<T> RetentionOrder);
 }

@@ -12,7 +12,7 @@ internal sealed partial record PayerChannelState
 {
     private const string RecoveredPrefix = "recalled-";
     private const string RecoveredMemo = "paid after the backup that this peer was restored from";
-    private const string KeptMemo = "kept by the payee, which had said that less was spent";
+    private const string UnderreportedMemo = "kept by the payee, which had said that less was spent";
 
     /// <summary>
     /// Creates the query that the payer uses to check its records against the payee's. The check happens before the first payment after startup. The query asks
@@ -270,10 +270,10 @@ internal sealed partial record PayerChannelState
 
         // The journal already has the voucher if the payee reported it as rejected, refunded its price, or (in a legacy version) kept metering an interrupted
         // stream.
-        var isKept = standing.SpentMicro > AcceptedMicro && standing.Highest.CumulativeMicro <= SignedMicro;
+        var isUnderreported = standing.SpentMicro > AcceptedMicro && standing.Highest.CumulativeMicro <= SignedMicro;
         return GetMissingPayments(
-            isKept ? $"-kept-{AcceptedMicro + (payeeTotal - localTotal)}" : "",
-            isKept ? KeptMemo : RecoveredMemo,
+            isUnderreported ? $"-kept-{AcceptedMicro + (payeeTotal - localTotal)}" : "",
+            isUnderreported ? UnderreportedMemo : RecoveredMemo,
             standing.Highest,
             payeeTotal - localTotal,
             standing.CallRefundsMicro - Math.Min(CallRefundsMicro, standing.CallRefundsMicro)

@@ -44,7 +44,7 @@ internal sealed class ToolResultCache(
 
     /// <summary>Converts an outcome to the form that the payments journal stores.</summary>
     public static PaidOutcome ToPaidOutcome(CallKey call, string fingerprint, ToolOutcome outcome) =>
-        new(call.Caller, call.RequestId, new KeptOutcome { Fingerprint = fingerprint, Outcome = outcome }.ToByteArray());
+        new(call.Caller, call.RequestId, new StoredOutcome { Fingerprint = fingerprint, Outcome = outcome }.ToByteArray());
 
     /// <summary>
     /// Looks up an outcome in the cache, as <see cref="Find"/> does. If the outcome is not cached, for example after a restart, looks in the payments journal.
@@ -59,7 +59,7 @@ internal sealed class ToolResultCache(
             && await paid.FindAsync(call.Caller, call.RequestId).ConfigureAwait(false) is { } bytes
         )
         {
-            var stored = KeptOutcome.Parser.ParseFrom(bytes);
+            var stored = StoredOutcome.Parser.ParseFrom(bytes);
             Add(call, stored.Fingerprint, stored.Outcome, isPaid: true);
             return Find(call, fingerprint);
         }
