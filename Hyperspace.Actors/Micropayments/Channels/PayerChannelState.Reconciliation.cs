@@ -11,8 +11,8 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 internal sealed partial record PayerChannelState
 {
     private const string RecoveredPrefix = "recalled-";
-    private const string RecoveredMemo = "paid after the backup that this peer was restored from";
-    private const string UnderreportedMemo = "kept by the payee, which had said that less was spent";
+    private const string RecoveredMemo = "recovered from the payee: missing from the restored backup";
+    private const string UnderreportedMemo = "correction: the payee charged more than this peer had recorded";
 
     /// <summary>
     /// Creates the query that the payer uses to check its records against the payee's. The check happens before the first payment after startup. The query asks
