@@ -6,15 +6,11 @@ namespace Hyperspace.Tests;
 /// <summary>Rejects assertions on real elapsed time, which fail on a busy machine.</summary>
 public sealed partial class WallClockTests
 {
-    // The Yamux keep-alive is not configurable and also recovers a connection, after 50 s. Only a time limit distinguishes it from fast recovery.
-    private static readonly string[] Exempt = ["MovedPeerTests.cs"];
-
     [Fact]
     public void Tests_do_not_assert_on_stopwatch_time()
     {
         var found =
             from file in Directory.EnumerateFiles(ProjectDirectory(), "*Tests.cs", SearchOption.AllDirectories)
-            where !Exempt.Contains(Path.GetFileName(file))
             from match in ElapsedTimeAssertion().Matches(File.ReadAllText(file))
             select $"{Path.GetFileName(file)}: {match.Value}";
         Assert.True(!found.Any(), $"Use fake time, or set the product's timeout to HangGuard.Never and wait for the event:\n{string.Join('\n', found)}");

@@ -4,7 +4,6 @@ using Hyperspace.Libp2p.Identify;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Libp2p.Transports;
-using Hyperspace.Libp2p.Yamux;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
@@ -16,7 +15,6 @@ namespace Hyperspace.Libp2p.Switch;
 /// </summary>
 public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 {
-    private static readonly YamuxOptions MuxerOptions = new();
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SwitchOptions _options;
@@ -265,7 +263,6 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
         var connection = new PeerConnection(
             upgraded,
-            MuxerOptions,
             _options,
             _logger,
             OnInboundStream,

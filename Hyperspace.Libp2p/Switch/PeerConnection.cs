@@ -61,7 +61,6 @@ internal sealed partial class PeerConnection
     private IOException? _fault;
 
     /// <param name="upgraded">The upgraded transport connection.</param>
-    /// <param name="muxer">The Yamux options.</param>
     /// <param name="options">The switch options.</param>
     /// <param name="logger">The logger for the reason that the connection closed.</param>
     /// <param name="onInboundStream">Called for each inbound stream. Runs under the lock and must not block.</param>
@@ -69,7 +68,6 @@ internal sealed partial class PeerConnection
     /// <param name="waitForResponse">Implements <see cref="WaitForResponseAsync"/>.</param>
     public PeerConnection(
         UpgradedConnection upgraded,
-        YamuxOptions muxer,
         SwitchOptions options,
         ILogger logger,
         Action<PeerStream> onInboundStream,
@@ -78,14 +76,14 @@ internal sealed partial class PeerConnection
     )
     {
         _upgraded = upgraded;
-        _session = new YamuxSession(!upgraded.Inbound, muxer, this);
+        _session = new YamuxSession(!upgraded.Inbound, options.Yamux, this);
         _options = options;
         _time = options.TimeProvider;
         _logger = logger;
         _onInboundStream = onInboundStream;
         _onUnresponsive = onUnresponsive;
         _waitForResponse = waitForResponse;
-        _backlog = new SemaphoreSlim(muxer.AckBacklog);
+        _backlog = new SemaphoreSlim(options.Yamux.AckBacklog);
         _startedAt = LastUsedAt = _lastReceivedAt = _time.GetTimestamp();
         ClosedToken = _closed.Token;
         (IsRelayed, IsLoopback) = (upgraded.RemoteAddress.IsRelayed, IsOnThisMachine(upgraded.RemoteAddress));

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Yamux;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -158,6 +159,9 @@ public sealed record SwitchOptions
 
     /// <summary>Whether to negotiate the muxer in the Noise handshake, which saves a round trip.</summary>
     public bool EarlyMuxer { get; init; } = true;
+
+    /// <summary>The limits and timeouts of each connection's Yamux session. Tests replace them.</summary>
+    internal YamuxOptions Yamux { get; init; } = new();
 
     /// <summary>Returns whether NAT traversal treats an IP address as public. Tests replace it to run on loopback.</summary>
     internal Func<IPAddress, bool> IsPublic { get; init; } = PublicAddress.IsPublic;

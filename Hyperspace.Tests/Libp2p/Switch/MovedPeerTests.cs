@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Kademlia;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Yamux;
 using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Libp2p.Switch;
@@ -11,12 +12,6 @@ namespace Hyperspace.Tests.Libp2p.Switch;
 /// </summary>
 public class MovedPeerTests(ITestOutputHelper output)
 {
-    /// <summary>
-    /// The maximum recovery time. On an idle machine, calls and gossip resume within five seconds after a peer reconnects. The limit allows for a busy machine
-    /// and is far below the minutes that the operating system takes to time out a dead connection.
-    /// </summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
-
     /// <param name="providerDialedFirst">Whether the provider dialed the connection that stops responding.</param>
     /// <param name="providerNoticed">Whether the provider closes the old connection. The consumer is never notified of the close.</param>
     [ThoroughTheory]
@@ -47,15 +42,12 @@ public class MovedPeerTests(ITestOutputHelper output)
         var called = since.Elapsed;
         await Task.WhenAll(consumer.GossipReachesAsync(provider), provider.GossipReachesAsync(consumer));
         var gossiped = since.Elapsed;
-        await Assert.ThrowsAsync<RpcException>(() => running);
+        Assert.Equal(RpcStatus.Unavailable, (await Assert.ThrowsAsync<RpcException>(() => running)).Status);
         var failed = since.Elapsed;
         output.WriteLine(
             $"After the provider reconnected: first call {called.TotalMilliseconds:F0} ms, gossip in both directions {gossiped.TotalMilliseconds:F0} "
                 + $"ms, in-flight call failed after {failed.TotalMilliseconds:F0} ms."
         );
-        Assert.InRange(called, TimeSpan.Zero, Limit);
-        Assert.InRange(gossiped, TimeSpan.Zero, Limit);
-        Assert.InRange(failed, TimeSpan.Zero, Limit);
         Assert.DoesNotContain(old, consumer.Network.Switch.GetConnections(provider.Network.PeerId));
         Assert.DoesNotContain($"disconnected {provider.Network.PeerId}", consumer.Network.Events);
     }
@@ -73,7 +65,6 @@ public class MovedPeerTests(ITestOutputHelper output)
         var since = Stopwatch.StartNew();
         Assert.Equal([1, 2, 3], await CallAsync(consumer, provider, "echo"));
         output.WriteLine($"The call succeeded at the peer's other address after {since.ElapsedMilliseconds} ms.");
-        Assert.InRange(since.Elapsed, TimeSpan.Zero, Limit);
     }
 
     [ThoroughFact]
@@ -89,7 +80,6 @@ public class MovedPeerTests(ITestOutputHelper output)
         var since = Stopwatch.StartNew();
         await Task.WhenAll(consumer.GossipReachesAsync(provider), provider.GossipReachesAsync(consumer));
         output.WriteLine($"Gossip resumed after {since.ElapsedMilliseconds} ms without a call or an explicit dial.");
-        Assert.InRange(since.Elapsed, TimeSpan.Zero, 2 * Limit);
     }
 
     [ThoroughFact]
@@ -108,7 +98,6 @@ public class MovedPeerTests(ITestOutputHelper output)
         await Eventually.TrueAsync(() => consumer.Network.Switch.GetConnections(provider.Network.PeerId).Count > 1);
         await Eventually.TrueAsync(() => !consumer.Network.Switch.GetConnections(provider.Network.PeerId).Contains(old));
         output.WriteLine($"The old connection was replaced after {since.ElapsedMilliseconds} ms.");
-        Assert.InRange(since.Elapsed, TimeSpan.Zero, Limit);
     }
 
     private static Task<byte[]> CallAsync(Stack caller, Stack callee, string method) => caller.CallAsync(callee, method);
@@ -147,6 +136,8 @@ public class MovedPeerTests(ITestOutputHelper output)
                     o with
                     {
                         OptimisticProtocols = new HashSet<string> { RpcService.ProtocolId, "/meshsub/1.2.0" },
+                        // A ping timeout would also close a dead connection, and hide a fault in the faster detection that these tests cover.
+                        Yamux = new YamuxOptions { KeepAliveInterval = HangGuard.Never, PingTimeout = HangGuard.Never },
                     }
                 )
             );
