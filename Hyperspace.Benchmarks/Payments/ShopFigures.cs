@@ -9,6 +9,7 @@ using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Interop;
+using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Benchmarks.Payments;
 
@@ -43,7 +44,7 @@ internal sealed class ShopFigures : IAsyncDisposable
         await File.WriteAllTextAsync(Path.Combine(data.FullName, "chains.json"), chain.ChainsFile, cancellationToken);
 
         // The thresholds exceed the benchmark's total spending, so nothing is settled during the measurement. The mppx server does not settle either.
-        var shop = new IPEndPoint(IPAddress.Loopback, GetFreePort());
+        var shop = new IPEndPoint(IPAddress.Loopback, PaidPair.FreePort());
         var peer = await ChildPeer.StartAsync(
             new ChildPeerOptions(
                 "shop",
@@ -254,12 +255,5 @@ internal sealed class ShopFigures : IAsyncDisposable
                 }.ToJsonString()
             )
         );
-    }
-
-    private static int GetFreePort()
-    {
-        using var listener = new System.Net.Sockets.TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 }

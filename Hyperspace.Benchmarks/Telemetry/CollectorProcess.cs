@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
+using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Benchmarks.Telemetry;
 
@@ -49,14 +49,7 @@ internal sealed class CollectorProcess : IAsyncDisposable
     /// <summary>Runs the collector process. It prints its URL, serves requests until standard input closes, and then prints the request count.</summary>
     public static async Task ServeAsync(CancellationToken cancellationToken)
     {
-        int port;
-        using (var free = new TcpListener(IPAddress.Loopback, 0))
-        {
-            free.Start();
-            port = ((IPEndPoint)free.LocalEndpoint).Port;
-        }
-
-        using var listener = new HttpListener { Prefixes = { $"http://127.0.0.1:{port}/" } };
+        using var listener = new HttpListener { Prefixes = { $"http://127.0.0.1:{PaidPair.FreePort()}/" } };
         listener.Start();
         Console.Out.WriteLine(listener.Prefixes.Single());
         var end = Task.Run(Console.In.ReadToEnd, cancellationToken);
