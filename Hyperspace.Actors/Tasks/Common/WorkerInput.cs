@@ -43,6 +43,7 @@ internal static class WorkerInput
     };
 
     /// <summary>The input schema of the tool through which an agent on this peer receives tasks.</summary>
+    /// <remarks>Tool fingerprints include this text. Any edit invalidates pins of worker tools and marks their lessons as outdated.</remarks>
     public static readonly string Schema = """
         {"type":"object","properties":{
         "message":{"type":"string","description":"What is to be done."},
