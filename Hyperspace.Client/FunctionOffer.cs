@@ -40,6 +40,9 @@ public sealed class FunctionOffer : IAsyncDisposable
     /// <summary>The tool ID, in the form PEER/NAME.</summary>
     public string ToolId { get; private set; } = "";
 
+    /// <summary>A description of who can call the tool, and of how to publish it.</summary>
+    public string Access { get; private set; } = "";
+
     /// <summary>Withdraws the tool and cancels its running calls.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -81,7 +84,7 @@ public sealed class FunctionOffer : IAsyncDisposable
                 offer._listener.Prefixes.Single(),
                 new Dictionary<string, string> { ["Authorization"] = offer._authorization }
             );
-            offer.ToolId = (await api.CallAsync(createRegistration(schema, provider), cancellationToken).ConfigureAwait(false)).ToolId;
+            (offer.ToolId, _, offer.Access) = await api.CallAsync(createRegistration(schema, provider), cancellationToken).ConfigureAwait(false);
             return offer;
         }
         catch

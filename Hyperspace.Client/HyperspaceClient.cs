@@ -151,7 +151,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     /// it throws, the caller is refunded. The caller sees the exception's message only for a <see cref="HyperspaceException"/>.
     /// </param>
     /// <param name="price">The price per call in USDC, or null for a free tool.</param>
-    /// <param name="audience">The peers that can call the tool: "public" (the default), "private" or a circle's name.</param>
+    /// <param name="audience">The peers that can call the tool: "public", "private" or a circle's name (default: your circle, or private).</param>
     /// <param name="cancellationToken">Cancels the registration.</param>
     /// <exception cref="HyperspaceException">The peer rejected the tool or is unreachable.</exception>
     public Task<FunctionOffer> OfferAsync(

@@ -36,8 +36,8 @@ internal static class InferenceExtensions
         builder.WithActors(
             (system, registry, resolver) =>
             {
-                var (tools, directory, time) = (registry.Get<ActorKeys.Tools>(), resolver.GetService<IPeerDirectory>(), resolver.GetService<TimeProvider>());
-                registry.Register<ActorKeys.Models>(system.ActorOf(ActorProps.Create(() => new ModelsActor(tools, directory, time)), "models"));
+                var (tools, time) = (registry.Get<ActorKeys.Tools>(), resolver.GetService<TimeProvider>());
+                registry.Register<ActorKeys.Models>(system.ActorOf(ActorProps.Create(() => new ModelsActor(tools, time)), "models"));
                 var handler = new Lazy<ModelRequestHandler>(() => new(resolver.GetService<ToolsRuntime>().Components, resolver.GetService<ModelHost>()));
                 resolver.GetService<IRpc>().Handle(RpcMethods.ModelRequest, (call, cancellationToken) => handler.Value.ServeAsync(call, cancellationToken));
             }

@@ -60,7 +60,7 @@ internal sealed class ToolRegistryActor : JournaledActor
 
         Command<ToolCommands.AnnounceAgent>(command => RequireFullProfile(() => ReadAgentCard(command, Sender)));
         Command<AgentCardReadResult>(read =>
-            PersistAndReply(_state.Decide(read), names => new AgentAnnounced(GetToolId(names[0]), read.GetRegistrationNote(names[0])))
+            PersistAndReply(_state.Decide(read), names => new AgentAnnounced(GetToolId(names[0]), read.GetRegistrationNote(names[0]), GetAudience(names[0])))
         );
     }
 
@@ -87,7 +87,10 @@ internal sealed class ToolRegistryActor : JournaledActor
 
     private string GetToolId(string name) => ToolDefinitionValidation.CreateId(_catalog.Self, name).Value;
 
-    private ToolRegistered CreateRegisteredReply(IReadOnlyList<string> names) => new(GetToolId(names[0]));
+    private ToolRegistered CreateRegisteredReply(IReadOnlyList<string> names) => new(GetToolId(names[0]), GetAudience(names[0]));
+
+    private Audience GetAudience(string name) =>
+        _state.Tools.GetValueOrDefault(name)?.Definition.Audience ?? _state.Described.GetValueOrDefault(name)?.Audience ?? Audience.Private;
 
     private static SoldModels ListModels(ToolRegistryState state, IEnumerable<string> names) => new([.. names.Select(name => state.Models[name])]);
 
@@ -184,6 +187,7 @@ internal sealed class ToolRegistryActor : JournaledActor
         var withdrawn = decision.Events.OfType<ToolRemoved>().Select(r => GetToolId(r.Name)).ToList();
         PersistAndReply(decision, names => new McpServerRegistered([.. names.Select(GetToolId)], [.. decision.Skipped.Select(s => s.Message)])
         {
+            Audience = GetAudience(names[0]),
             Withdrawn = withdrawn,
             WorkingDirectoryProblem = command.Spec.WorkingDirectoryProblem,
             ToolListWarning = command.ToolListWarning,

@@ -66,6 +66,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
             ["tools"] = new JsonArray("compute"),
             ["stateless"] = true,
             ["price"] = price,
+            ["audience"] = "public",
         };
         return (await peer.Api.CallAsync("bridge.registerMCPServer", registration, cancellationToken))!["toolIds"]![0]!.GetValue<string>();
     }

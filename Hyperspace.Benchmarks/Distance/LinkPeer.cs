@@ -153,7 +153,15 @@ internal sealed class LinkPeer : IAsyncDisposable
         _workers.Add(socket);
         socket.Options.SetRequestHeader("Authorization", "Bearer " + _process.Token);
         await socket.ConnectAsync(new UriBuilder(_process.ApiUrl) { Scheme = "ws", Path = "/ws" }.Uri, _http, _cancellationToken);
-        await SendAsync("recursive.serve", new JsonObject { ["taskType"] = taskType, ["price"] = ToolCatalog.Price });
+        await SendAsync(
+            "recursive.serve",
+            new JsonObject
+            {
+                ["taskType"] = taskType,
+                ["price"] = ToolCatalog.Price,
+                ["audience"] = "public",
+            }
+        );
         var buffer = new byte[64 * 1024];
         var served = GetResult("recursive.serve", await ReceiveAsync());
 

@@ -52,6 +52,7 @@ internal sealed record CatalogTool(string Domain, string Subject, string Verb, s
             ["provider"] = new JsonObject { ["type"] = "http", ["url"] = new Uri(server, Kind.ToString()).ToString() },
             ["price"] = Kind == CatalogToolKind.Free ? 0 : ToolCatalog.Price,
             ["perTokens"] = Kind == CatalogToolKind.Streaming ? 100 : 0,
+            ["audience"] = "public",
         };
 
     private static JsonObject Describe(string type, string description) => new() { ["type"] = type, ["description"] = description };

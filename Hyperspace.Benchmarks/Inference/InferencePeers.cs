@@ -36,6 +36,7 @@ internal sealed class InferencePeers(HttpClient http, ChildPeer seller, ChildPee
             ["priceIn"] = PriceIn,
             ["priceOut"] = PriceOut,
             ["concurrency"] = 16,
+            ["audience"] = "public",
         };
         await seller.Api.CallAsync("models.sell", offer, cancellationToken);
         await Eventually.PollAsync(
@@ -60,6 +61,7 @@ internal sealed class InferencePeers(HttpClient http, ChildPeer seller, ChildPee
             ["perTokens"] = Million,
             ["inputSchema"] = new JsonObject { ["type"] = "object" },
             ["provider"] = provider,
+            ["audience"] = "public",
         };
         await seller.Api.CallAsync("tool.register", tool, cancellationToken);
         var session = (string)

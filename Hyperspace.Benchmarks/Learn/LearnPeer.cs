@@ -97,7 +97,10 @@ internal sealed class LearnPeer : IAsyncDisposable
                         new ToolCommands.Register(
                             new ToolDefinition(GetToolName(t.Key), t.Value, [], """{"type":"object"}""", Amount.Zero(Currency.Usdc)),
                             new ToolProvider("http", """{"url":"http://127.0.0.1:9/"}""")
-                        ),
+                        )
+                        {
+                            Audience = new(Audience.Public),
+                        },
                         cancellationToken
                     )
                 )

@@ -191,6 +191,7 @@ internal static class LoopScenario
                     ["tool"] = "docs-search",
                     ["folder"] = folder,
                 },
+                ["audience"] = "public",
             },
             cancellationToken
         );

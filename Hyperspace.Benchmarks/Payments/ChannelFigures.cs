@@ -257,6 +257,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
                 ["price"] = price,
                 ["perTokens"] = perTokens,
                 ["provider"] = provider,
+                ["audience"] = "public",
             },
             cancellationToken
         );

@@ -39,6 +39,7 @@ internal static class FundedFigures
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["price"] = 0.00001m,
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
+                ["audience"] = "public",
             };
             var toolId = (await seller.Api.CallAsync("tool.register", registration))!["toolId"]!.GetValue<string>();
 

@@ -85,6 +85,7 @@ internal sealed class ShopFigures : IAsyncDisposable
                     ["price"] = price,
                     ["perTokens"] = perTokens,
                     ["provider"] = provider,
+                    ["audience"] = "public",
                 },
                 cancellationToken
             );

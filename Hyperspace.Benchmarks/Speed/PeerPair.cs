@@ -80,6 +80,7 @@ internal sealed class PeerPair : IAsyncDisposable
             ["env"] = new JsonObject(ServerProcess.Environment.Select(v => KeyValuePair.Create(v.Key, (JsonNode?)v.Value))),
             ["tools"] = new JsonArray(EchoServer.Name),
             ["stateless"] = true,
+            ["audience"] = "public",
         };
         var registered = await peer.Api.CallAsync("bridge.registerMCPServer", registration, cancellationToken);
         var tool = registered!["toolIds"]![0]!.GetValue<string>();

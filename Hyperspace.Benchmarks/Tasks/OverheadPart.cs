@@ -39,6 +39,7 @@ internal static class OverheadPart
                     ["tool"] = "docs-search",
                     ["folder"] = docs.FullName,
                 },
+                ["audience"] = "public",
             };
             var toolId = (await provider.Api.CallAsync("tool.register", tool, cancellationToken))!["toolId"]!.GetValue<string>();
             progress($"alternating {Rounds} calls and {Rounds} tasks");

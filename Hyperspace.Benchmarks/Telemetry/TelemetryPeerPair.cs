@@ -99,6 +99,7 @@ internal sealed class TelemetryPeerPair : IAsyncDisposable
                     ["tool"] = "docs-search",
                     ["folder"] = folder,
                 },
+                ["audience"] = "public",
             },
             cancellationToken
         );

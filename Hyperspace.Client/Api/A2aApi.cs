@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace Hyperspace.Client.Api;
 
 /// <summary>
-/// Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. An existing agent works without
+/// Announces an A2A agent to an audience. Those peers can then discover, call and pay for the agent as a tool of this peer. An existing agent works without
 /// modification. The agent card is published as is, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use
 /// tool.unregister to withdraw the agent.
 /// </summary>
@@ -19,8 +19,8 @@ namespace Hyperspace.Client.Api;
 /// HTTP headers to send with every request to the agent, such as Authorization. The headers are stored in the data directory and are never displayed.
 /// </param>
 /// <param name="Audience">
-/// The peers that can find and call the agent: "public", "private" or a circle's name. If omitted, a new registration is public, and a
-/// replaced registration keeps its audience.
+/// The peers that can find and call the agent: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
+/// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 [Method("bridge.announceA2AAgent"), Repeatable]
 public sealed record BridgeAnnounceA2AAgent(
@@ -43,7 +43,9 @@ public sealed record BridgeAgentCard([MaxLength(256)] string ToolId) : IRequest<
 /// <summary>An A2A agent that was announced as a tool.</summary>
 /// <param name="ToolId">The agent's tool ID, in the form PEER/NAME.</param>
 /// <param name="Note">A warning about the announcement, such as why the agent cannot be called yet, or null if there is no warning.</param>
-public sealed record AnnouncedAgent(string ToolId, string? Note);
+/// <param name="Audience">The peers that can use the offer: "public", "private" or a circle's name.</param>
+/// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
+public sealed record AnnouncedAgent(string ToolId, string? Note, string Audience, string Access);
 
 /// <summary>The card of an announced A2A agent.</summary>
 /// <param name="ToolId">The agent's tool ID.</param>

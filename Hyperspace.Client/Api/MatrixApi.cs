@@ -25,14 +25,14 @@ public sealed record MatrixSearch(
     [MaxLength(4096)] string? Folder = null
 ) : IRequest<IReadOnlyList<Hit>>;
 
-/// <summary>Publishes the description of a skill or agent of this peer, so that other peers can find it.</summary>
+/// <summary>Registers the description of a skill or agent of this peer, so that its audience can find it.</summary>
 /// <param name="Type">The capability type. To register a tool, use tool.register.</param>
 /// <param name="Name">The capability name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.</param>
 /// <param name="Description">A description of the capability, written for agents.</param>
 /// <param name="Tags">Lowercase tags for discovery.</param>
 /// <param name="Audience">
-/// The peers that can find the skill or agent: "public", "private" or a circle's name. If omitted, a new registration is public, and a
-/// replaced registration keeps its audience.
+/// The peers that can find the skill or agent: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
+/// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 [Method("matrix.register"), Repeatable]
 public sealed record MatrixRegister(
@@ -41,7 +41,7 @@ public sealed record MatrixRegister(
     [MaxLength(8192)] string Description,
     [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Tags = null,
     [MaxLength(64)] string? Audience = null
-) : IRequest<CapabilityName>;
+) : IRequest<CapabilityOffer>;
 
 /// <summary>Withdraws a skill or agent that this peer registered with matrix.register.</summary>
 /// <param name="Type">The capability type.</param>
@@ -106,7 +106,13 @@ public sealed record Hit(
     string Source
 );
 
-/// <summary>Identifies a skill or agent that was registered or withdrawn.</summary>
+/// <summary>A skill or agent that was registered.</summary>
+/// <param name="Id">The capability ID, in the form PEER/TYPE/NAME.</param>
+/// <param name="Audience">The peers that can use the offer: "public", "private" or a circle's name.</param>
+/// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
+public sealed record CapabilityOffer(string Id, string Audience, string Access);
+
+/// <summary>Identifies a skill or agent that was withdrawn.</summary>
 /// <param name="Id">The capability ID, in the form PEER/TYPE/NAME.</param>
 public sealed record CapabilityName(string Id);
 

@@ -10,8 +10,8 @@ namespace Hyperspace.Client.Api;
 /// <param name="PriceOut">The price of output tokens, in USDC per million. Defaults to the input price.</param>
 /// <param name="PriceCached">The price of cached input tokens, in USDC per million. Defaults to the input price, and must not exceed it.</param>
 /// <param name="Audience">
-/// "public", "private" or a circle's name. A replaced model keeps its audience. A new model defaults to "public" if it has a price, and otherwise to the
-/// default circle.
+/// "public", "private" or a circle's name. Defaults to your circle, or to private without one.
+/// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 /// <param name="Concurrency">The maximum number of concurrent requests to the server. Defaults to the number that the server reports.</param>
 [Method("models.sell"), Repeatable]
@@ -63,6 +63,7 @@ public sealed record ModelCatalog(IReadOnlyList<OfferedModel> Sold, IReadOnlyLis
 /// <param name="Features">The supported features: "chat", "embeddings", "tools" and "images".</param>
 /// <param name="ContextTokens">The size of the context, in tokens, or null if it is unknown.</param>
 /// <param name="Audience">The peers that can use the model: "public", "private" or a circle's name.</param>
+/// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
 /// <param name="Backend">The URL of the model server.</param>
 /// <param name="Concurrency">The maximum number of concurrent requests to the server.</param>
 public sealed record OfferedModel(
@@ -73,6 +74,7 @@ public sealed record OfferedModel(
     IReadOnlyList<string> Features,
     int? ContextTokens,
     string? Audience,
+    string Access,
     string Backend,
     int Concurrency
 );

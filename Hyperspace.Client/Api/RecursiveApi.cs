@@ -128,8 +128,8 @@ public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<T
 /// <param name="Currency">The currency of the price.</param>
 /// <param name="AtOnce">The maximum number of tasks that you work on concurrently.</param>
 /// <param name="Audience">
-/// The peers that can discover the worker and send tasks: "private", a circle's name or "public". If omitted, a new task type is public, and an existing one
-/// keeps its audience.
+/// The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one.
+/// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 [Method("recursive.serve"), Repeatable]
 public sealed record RecursiveServe(
@@ -310,7 +310,8 @@ public sealed record ListedTask(
 /// <param name="TaskType">The task type that the worker serves.</param>
 /// <param name="ToolId">The ID of the tool that other peers call to reach the worker.</param>
 /// <param name="Audience">The peers that can send tasks: "private", a circle's name or "public".</param>
-public sealed record ServedTaskType(string TaskType, string ToolId, string Audience);
+/// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
+public sealed record ServedTaskType(string TaskType, string ToolId, string Audience, string Access);
 
 /// <summary>The response that confirms receipt of a worker's progress report, result or failure.</summary>
 /// <param name="TaskId">The task ID.</param>

@@ -19,8 +19,8 @@ namespace Hyperspace.Client.Api;
 /// The number of tokens that the price covers. A positive value registers a streaming tool, and 0 registers a tool that returns a single result.
 /// </param>
 /// <param name="Audience">
-/// The peers that can find and call the tool: "public", "private" or a circle's name. If omitted, a new registration is public, and a
-/// replaced registration keeps its audience.
+/// The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
+/// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 [Method("tool.register"), Repeatable]
 public sealed record ToolRegister(
@@ -33,7 +33,7 @@ public sealed record ToolRegister(
     [CurrencyCode] string Currency = "USDC",
     [Range(0, 1_000_000)] int PerTokens = 0,
     [MaxLength(64)] string? Audience = null
-) : IRequest<ToolName>;
+) : IRequest<ToolOffer>;
 
 /// <summary>The backend that executes a tool: an HTTP service or a built-in tool.</summary>
 /// <param name="Type">The backend type: "http" (requires url) or "builtin" (requires tool).</param>
@@ -72,7 +72,7 @@ public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<Too
 /// <param name="Price">The price per call, or per perTokens tokens for a streaming tool. Use 0 for a free tool.</param>
 /// <param name="Currency">The currency of the price. Defaults to the tool's current currency.</param>
 [Method("tool.price"), Repeatable]
-public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [CurrencyCode] string? Currency = null) : IRequest<ToolName>;
+public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [CurrencyCode] string? Currency = null) : IRequest<ToolOffer>;
 
 /// <summary>Lists the tools that this peer offers.</summary>
 [Method("tool.list"), Repeatable]
@@ -173,7 +173,7 @@ public sealed record ToolStream(
 ) : IRequest<StreamResult>;
 
 /// <summary>
-/// Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that parameter is omitted, nothing is
+/// Registers an MCP server and offers selected tools from it to an audience. The "tools" parameter selects the tools. If that parameter is omitted, nothing is
 /// offered, and the result lists the available tools. The call returns after the server has started. Startup takes longer if the server must be downloaded
 /// first.
 /// </summary>
@@ -188,7 +188,7 @@ public sealed record ToolStream(
 /// </param>
 /// <param name="Tools">
 /// The names of the server's tools that other peers may call. ["*"] offers all tools, including tools that write or delete data and tools that the server adds
-/// later.
+/// later. Tools that a public server adds later are private.
 /// </param>
 /// <param name="Price">
 /// The price per call for each tool, or 0 for free tools. If omitted, the tools of a new server are free, and a request to replace paid tools is rejected.
@@ -207,8 +207,8 @@ public sealed record ToolStream(
 /// <param name="AllowWrite">The absolute paths of the files and folders that a stdio server may read and write in its sandbox.</param>
 /// <param name="NoSandbox">Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's keys.</param>
 /// <param name="Audience">
-/// The peers that can find and call the tools: "public", "private" or a circle's name. If omitted, a new registration is public, and a
-/// replaced registration keeps its audience.
+/// The peers that can find and call the tools: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
+/// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 /// <param name="Name">
 /// The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args.
@@ -250,7 +250,13 @@ public sealed record BridgeStoreMcpLogin([MaxLength(2048)] string Url, [JsonObje
 /// <param name="Servers">The names of the registered servers that use the login.</param>
 public sealed record StoredLogin(IReadOnlyList<string> Servers);
 
-/// <summary>Identifies a tool that was registered, changed or unregistered.</summary>
+/// <summary>A tool that was registered or changed.</summary>
+/// <param name="ToolId">The tool ID, in the form PEER/NAME.</param>
+/// <param name="Audience">The peers that can use the offer: "public", "private" or a circle's name.</param>
+/// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
+public sealed record ToolOffer(string ToolId, string Audience, string Access);
+
+/// <summary>Identifies a tool that was unregistered.</summary>
 /// <param name="ToolId">The tool ID, in the form PEER/NAME.</param>
 public sealed record ToolName(string ToolId);
 
@@ -370,6 +376,8 @@ public sealed record Receipt(string ChannelId, string RequestId, decimal Accepte
 /// <param name="Withdrawn">
 /// The previously offered tools that were withdrawn because this request did not list them. Each registration replaces the server's previous registration.
 /// </param>
+/// <param name="Audience">The peers that can use the offer: "public", "private" or a circle's name.</param>
+/// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
 /// <param name="Available">The names of the server's tools. Present only if the request listed no tools.</param>
 /// <param name="Note">Instructions for offering the available tools. Present only if the request listed no tools.</param>
 /// <param name="Warning">A warning if no sandbox is available, the peer cannot read cwd, or the tool list may be incomplete. Absent otherwise.</param>
@@ -377,6 +385,8 @@ public sealed record BridgedTools(
     IReadOnlyList<string> ToolIds,
     IReadOnlyList<string> Skipped,
     IReadOnlyList<string> Withdrawn,
+    string Audience,
+    string Access,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? Available = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Note = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Warning = null

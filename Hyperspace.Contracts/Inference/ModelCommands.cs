@@ -12,10 +12,8 @@ public static class ModelCommands
     /// <param name="Backend">The backend's URL, or null to detect the servers on this machine's default ports.</param>
     /// <param name="Models">The names of the models to sell, or an empty list for all models.</param>
     /// <param name="Price">The price of each model, or null for no price. A model that has a price is not replaced by one without.</param>
-    /// <param name="Audience">
-    /// The audience, or null for the default: a replaced model's audience, public for a model with a price, and otherwise the default circle.
-    /// </param>
-    public sealed record Sell(Uri? Backend, IReadOnlyList<string> Models, ModelPrice? Price, Audience? Audience)
+    /// <param name="Audience">The peers that can use the models.</param>
+    public sealed record Sell(Uri? Backend, IReadOnlyList<string> Models, ModelPrice? Price, OfferAudience Audience)
     {
         /// <summary>The backend's API key, or null.</summary>
         public string? ApiKey { get; init; }

@@ -21,8 +21,8 @@ public static class WorkerCommands
         /// <inheritdoc cref="Tools.ToolCommands.Register.IsPriceOmitted"/>
         public bool IsPriceOmitted { get; init; }
 
-        /// <summary>The peers that may submit tasks, or null to keep the task type's current audience. A new task type is public by default.</summary>
-        public Audience? Audience { get; init; }
+        /// <summary>The peers that may submit tasks.</summary>
+        public OfferAudience Audience { get; init; }
     }
 
     /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerAvailable"/> or a <see cref="Refusal"/>.</summary>

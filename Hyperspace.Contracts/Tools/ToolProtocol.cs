@@ -26,7 +26,7 @@ public sealed record ToolDefinition(string Name, string Description, IReadOnlyLi
     /// <summary>The annotations of an MCP tool, or null if the tool has none.</summary>
     public ToolHints? Hints { get; init; }
 
-    /// <summary>The peers that can discover and call the tool. The default is public.</summary>
+    /// <summary>The peers that can discover and call the tool. The registry sets it from <see cref="ToolCommands.Register.Audience"/>.</summary>
     public Audience Audience { get; init; } = Audience.Public;
 
     /// <summary>Whether the tool streams tokens.</summary>
@@ -102,8 +102,8 @@ public static class ToolCommands
         /// </summary>
         public bool IsPriceOmitted { get; init; }
 
-        /// <summary>Whether the caller omitted the audience. If true, a replaced tool keeps its audience instead of becoming public.</summary>
-        public bool IsAudienceOmitted { get; init; }
+        /// <summary>The audience. It replaces the audience of the definition.</summary>
+        public OfferAudience Audience { get; init; }
     }
 
     /// <summary>
@@ -158,8 +158,8 @@ public static class ToolCommands
         /// <summary>The maximum time to wait for the server to start before replying.</summary>
         public TimeSpan StartTimeout { get; init; } = TimeSpan.FromMinutes(5);
 
-        /// <summary>The audience, or null to keep the audience of the replaced registration. A new registration is public by default.</summary>
-        public Audience? Audience { get; init; }
+        /// <summary>The peers that can discover and call the offer.</summary>
+        public OfferAudience Audience { get; init; }
     }
 
     /// <summary>
@@ -190,7 +190,7 @@ public static class ToolCommands
         public bool IsPriceOmitted { get; init; }
 
         /// <inheritdoc cref="RegisterMcpServer.Audience"/>
-        public Audience? Audience { get; init; }
+        public OfferAudience Audience { get; init; }
     }
 
     /// <summary>Gets the card of an agent announced by any peer. Replies with <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
@@ -217,7 +217,7 @@ public static class ToolCommands
     public sealed record RegisterCapability(string Type, string Name, string Description, IReadOnlyList<string> Tags)
     {
         /// <inheritdoc cref="RegisterMcpServer.Audience"/>
-        public Audience? Audience { get; init; }
+        public OfferAudience Audience { get; init; }
     }
 
     /// <summary>
@@ -336,12 +336,13 @@ public sealed record TokensAcknowledged
 }
 
 /// <summary>Confirms that a tool was registered, changed or unregistered. The tool ID has the form <c>{peerId}/{name}</c>.</summary>
-public sealed record ToolRegistered(string ToolId);
+public sealed record ToolRegistered(string ToolId, Audience Audience);
 
 /// <summary>Confirms that an A2A agent was announced as a tool.</summary>
 /// <param name="ToolId">The agent's tool ID, in the form <c>{peerId}/{name}</c>.</param>
 /// <param name="Note">A warning for the agent's owner, such as why the agent cannot be called, or null if there is no warning.</param>
-public sealed record AgentAnnounced(string ToolId, string? Note);
+/// <param name="Audience">The peers that can call the agent.</param>
+public sealed record AgentAnnounced(string ToolId, string? Note, Audience Audience);
 
 /// <summary>The card of an announced A2A agent.</summary>
 /// <param name="ToolId">The agent's tool ID.</param>
@@ -354,6 +355,9 @@ public sealed record AgentCardFound(ToolId ToolId, string PeerId, AnnouncedCard 
 /// <param name="Skipped">The reason for each tool that could not be registered, such as an invalid schema.</param>
 public sealed record McpServerRegistered(IReadOnlyList<string> ToolIds, IReadOnlyList<string> Skipped)
 {
+    /// <summary>The peers that can call the tools.</summary>
+    public Audience Audience { get; init; } = Audience.Private;
+
     /// <summary>The IDs of previously offered tools that were withdrawn because this registration did not list them.</summary>
     public IReadOnlyList<string> Withdrawn { get; init; } = [];
 

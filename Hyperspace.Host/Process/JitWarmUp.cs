@@ -116,7 +116,7 @@ internal sealed class JitWarmUp(ProcessStatus? status, Action<string> warn) : IA
         await CallAsync(sellerApi, "memory.store", """{ "content": "warm" }""");
         await CallAsync(sellerApi, "selfImproving.recordTrajectory", """{ "taskType": "warm-up", "steps": [{ "name": "start" }], "reward": 1 }""");
         var tool = StrictJson.ParseNode(
-            """{ "description": "Finds nothing.", "capabilities": ["warm-up"], "inputSchema": { "type": "object" }, "price": 0.001 }"""
+            """{"audience":"public", "description": "Finds nothing.", "capabilities": ["warm-up"], "inputSchema": { "type": "object" }, "price": 0.001 }"""
         )!;
         tool["name"] = Name;
         tool["provider"] = new JsonObject

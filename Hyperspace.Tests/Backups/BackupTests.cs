@@ -242,6 +242,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
                 ["tool"] = "docs-search",
                 ["folder"] = Path.Combine(_directory.FullName, "docs"),
             },
+            ["audience"] = "public",
         };
     }
 }

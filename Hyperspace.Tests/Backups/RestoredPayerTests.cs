@@ -126,6 +126,7 @@ public sealed class RestoredPayerTests(PeerProcessFixture payee) : IClassFixture
                     ["inputSchema"] = new JsonObject { ["type"] = "object" },
                     ["price"] = price,
                     ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _tool.Url.ToString() },
+                    ["audience"] = "public",
                 }
             )
         )["result"]!["toolId"]!.GetValue<string>();

@@ -23,16 +23,6 @@ public sealed partial class DisclosureTests : IAsyncLifetime
     /// <summary>The inputs that are public by design, as prefixes of "method parameter".</summary>
     private static readonly string[] PublicInputs =
     [
-        // Public tool definitions.
-        "tool.register name",
-        "tool.register description",
-        "tool.register capabilities",
-        "tool.register inputSchema",
-        "matrix.register ",
-        "recursive.serve taskType",
-        "recursive.serve description",
-        "bridge.announceA2AAgent capabilities",
-        "bridge.announceA2AAgent agentCard",
         // Explicit public gossip.
         "gossip.",
         // The topic of a public outline, and explicit subscriptions to a public topic.
@@ -155,7 +145,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
 
         // The wiretap sees gossip, DHT or RPC content at all.
         Assert.Superset(
-            new HashSet<string> { "tool.register description", "tool.invoke@eavesdropper params", "selfImproving.recordTrajectory taskType" },
+            new HashSet<string> { "tool.invoke@eavesdropper params", "selfImproving.recordTrajectory taskType" },
             received.Select(marker => marker.Input).ToHashSet()
         );
     }
@@ -176,6 +166,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
                 capabilities = name == "worker" ? ["agent"] : Array.Empty<string>(),
                 inputSchema = new { type = "object", properties = new { message = new { type = "string" } } },
                 price,
+                audience = "public",
                 provider = new { type = "http", url = _backend.Url },
             };
         var theirTool = (await stranger.CallAsync("tool.register", Offer("theirs", 0.001m)))["toolId"]!.ToString();

@@ -60,7 +60,7 @@ public sealed class ToolAudienceTests : IAsyncLifetime
             }
         );
         await _ada.CallAsync("bridge.announceA2AAgent", new { agentCard = new { name = "quokka-agent", description = "Feeds." }, audience = "team" });
-        var publicId = await RegisterAsync("counter", audience: null);
+        var publicId = await RegisterAsync("counter", "public");
 
         await TestCircles.JoinAsync(_ada.Api, _bob.Api);
         var found = (await FindAsync(_bob, id))!;
@@ -102,7 +102,7 @@ public sealed class ToolAudienceTests : IAsyncLifetime
     public async Task Late_joiner_finds_a_distant_tool_by_its_description_without_sending_the_query()
     {
         await _ada.ConnectAsync(_eve);
-        var id = await RegisterAsync("counter", audience: null);
+        var id = await RegisterAsync("counter", "public");
         await FindAsync(_eve, id);
 
         await _bob.ConnectAsync(_eve);
@@ -117,7 +117,7 @@ public sealed class ToolAudienceTests : IAsyncLifetime
     {
         await _bob.ConnectAsync(_ada);
         await _eve.ConnectAsync(_ada);
-        var (id, topic) = (await RegisterAsync("counter", audience: null), Topics.CapabilitiesFor(_ada.Id));
+        var (id, topic) = (await RegisterAsync("counter", "public"), Topics.CapabilitiesFor(_ada.Id));
         await Eventually.TrueAsync(() => _eve.Get<CachedTools>().Find(id) is not null);
         await InvokeAsync(_bob, id);
         await Eventually.TrueAsync(() => _ada.Get<IPubSub>().GetSubscribers(topic).Count > 0);
@@ -244,7 +244,7 @@ public sealed class ToolAudienceTests : IAsyncLifetime
         return string.Join('\n', result.Content.OfType<TextContentBlock>().Select(block => block.Text)).ReplaceLineEndings("\n");
     }
 
-    private async Task<string> RegisterAsync(string name, string? audience, decimal price = 0)
+    private async Task<string> RegisterAsync(string name, string audience, decimal price = 0)
     {
         var (description, provider) = ("Counts how often it served.", new { type = "http", url = _tool.Url });
         return (

@@ -53,6 +53,7 @@ public sealed class AkkaRemoteServerTests : IAsyncLifetime
                     ["description"] = "Counts how often it served.",
                     ["inputSchema"] = new JsonObject { ["type"] = "object" },
                     ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
+                    ["audience"] = "public",
                 }
             );
         }

@@ -101,6 +101,7 @@ public class FollowerApiTests(PostgresServer server)
                 ["capabilities"] = new JsonArray("count"),
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
+                ["audience"] = "public",
             }
         );
         return registered!["toolId"]!.GetValue<string>();

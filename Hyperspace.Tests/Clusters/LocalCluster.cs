@@ -173,6 +173,7 @@ internal sealed class LocalCluster : IAsyncDisposable
                     ["price"] = price,
                     ["perTokens"] = perTokens,
                     ["provider"] = provider,
+                    ["audience"] = "public",
                 }
             );
 

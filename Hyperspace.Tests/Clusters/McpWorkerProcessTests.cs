@@ -45,6 +45,7 @@ public class McpWorkerProcessTests(PostgresServer server, McpServersFixture part
 
                     // The test needs the real process IDs.
                     ["noSandbox"] = true,
+                    ["audience"] = "public",
                 }
             );
             var tools = registered!["toolIds"]!.AsArray().Select(id => id!.GetValue<string>()).ToList();

@@ -23,6 +23,7 @@ public class MemberMcpServerTests(PostgresServer server, McpServersFixture partn
             ["args"] = new JsonArray([.. spec.Args.Select(argument => (JsonNode?)argument)]),
             ["tools"] = new JsonArray("*"),
             ["stateless"] = true,
+            ["audience"] = "public",
         };
         await gateway.CallAsync("bridge.registerMCPServer", registration);
 

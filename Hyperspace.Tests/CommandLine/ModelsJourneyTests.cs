@@ -18,7 +18,10 @@ public class ModelsJourneyTests
         using var backend = await RealModelServer.StartAsync(BackendKind.LlamaCpp, new TinyModel("tiny", "Hello there."));
         await using var market = await ModelMarket.StartAsync();
         var (seller, buyer) = (market.Seller, market.Buyer);
-        var sold = await RunAsync(seller, $"models sell --backend {backend.Url} --backend-key-env KEY --price-in 1 --price-out 3 --json");
+        var sold = await RunAsync(
+            seller,
+            $"models sell --backend {backend.Url} --backend-key-env KEY --price-in 1 --price-out 3 --audience public --yes --json"
+        );
         Assert.DoesNotContain(BackendKey, sold + await seller.CallAsync("models.list"), StringComparison.Ordinal);
         var listed = await Eventually.PollAsync(() => buyer.CallAsync("models.list"), catalog => catalog["available"]!.AsArray().Count > 0);
         var offer = listed["available"]![0]!;

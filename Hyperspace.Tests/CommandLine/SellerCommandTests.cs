@@ -12,7 +12,11 @@ public sealed class SellerCommandTests(PeerProcessFixture peer) : IClassFixture<
     {
         await using var site = await LoopbackSite.StartAsync(s => s.MapPost("/sum", () => "3"));
         var added = await RunAsync("tools", "add", "sum", "Adds numbers.", "--url", site.Urls.First() + "/sum", "--price", "0.01", "--header", "X-Key: k");
-        Assert.Equal($"Offered as {peer.PeerId}/sum for 0.01 USDC (audience: public).{Environment.NewLine}", added);
+        Assert.StartsWith(
+            $"Offered as {peer.PeerId}/sum for 0.01 USDC (audience: private).{Environment.NewLine}Only this peer",
+            added,
+            StringComparison.Ordinal
+        );
         await RunAsync("tools", "price", "sum", "0.02");
         var again = await Cli.RunAsync(null, "tools", "add", "sum", "Adds more.", "--url", site.Urls.First() + "/sum", "--data", peer.DataDirectory);
         Assert.Contains("Pass a price to replace the tool", again.Errors, StringComparison.Ordinal);
@@ -35,11 +39,30 @@ public sealed class SellerCommandTests(PeerProcessFixture peer) : IClassFixture<
     }
 
     [Fact]
-    public async Task Offer_prints_the_audience_that_a_replaced_tool_keeps()
+    public async Task Confirmed_tool_is_public_until_it_is_replaced_without_an_audience()
     {
-        string[] add = ["tools", "add", "kept", "Keeps its audience.", "--url", "http://127.0.0.1:1/"];
-        await RunAsync([.. add, "--audience", "private"]);
-        Assert.EndsWith("/kept free of charge (audience: private).", (await RunAsync(add)).Trim(), StringComparison.Ordinal);
+        string[] add = ["tools", "add", "open", "Is open.", "--url", "http://127.0.0.1:1/"];
+        Assert.Contains("Anyone", await RunAsync([.. add, "--audience", "public"]), StringComparison.Ordinal);
+        Assert.Contains("Anyone", await RunAsync([.. add, "--header", "A: b", "--audience", "public", "--yes"]), StringComparison.Ordinal);
+        Assert.Contains("(audience: private)", await RunAsync(add), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("tools add", "db Queries. --url http://127.0.0.1:1/ --header Authorization:hunter2", "--yes")]
+    [InlineData("tools add", "db Queries. --url http://127.0.0.1:1/?k=hunter2", "--yes")]
+    [InlineData("tools add", "db Queries. --builtin docs-search --folder .", "--yes")]
+    [InlineData("tools import", "--tool query http://127.0.0.1:1/", "--yes")]
+    [InlineData("tools import", "--tool query --env A=hunter2 -- db", "--yes")]
+    [InlineData("tools import", "--tool query --allow-read . -- db", "--yes")]
+    [InlineData("tools import", "--tool query -- db postgres://ann:hunter2@localhost/shop", "--yes")]
+    [InlineData("models sell", "--backend http://127.0.0.1:1/ --backend-key-env PATH", "--yes")]
+    [InlineData("task serve", "db -- dotnet", "--no-sandbox")]
+    public async Task Publishing_credentials_or_files_needs_consent(string command, string arguments, string option)
+    {
+        var result = await Cli.RunAsync(null, [.. command.Split(' '), "--audience", "public", "--data", peer.DataDirectory, .. arguments.Split(' ')]);
+        Assert.Equal(2, result.ExitCode);
+        Assert.Contains($"Pass {option} to publish", result.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", result.Errors, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -97,6 +97,7 @@ public sealed class JournalFailureTests : IAsyncLifetime
                 ["capabilities"] = new JsonArray("test"),
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = url.ToString() },
+                ["audience"] = "public",
             }
         );
 

@@ -140,6 +140,7 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
                 ["allowRead"] = JsonSerializer.SerializeToNode(spec.Sandbox?.AllowRead),
                 ["tools"] = JsonSerializer.SerializeToNode(tools),
                 ["startTimeoutMs"] = startTimeoutMs,
+                ["audience"] = "public",
             }
         );
 

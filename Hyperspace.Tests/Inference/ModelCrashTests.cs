@@ -36,6 +36,7 @@ public sealed class ModelCrashTests : IAsyncLifetime
                     ["backend"] = backend.Url.ToString(),
                     ["priceIn"] = 0,
                     ["priceOut"] = 1,
+                    ["audience"] = "public",
                 }
             );
         var before = 0UL;

@@ -122,7 +122,7 @@ internal sealed class ModelMarket : IAsyncDisposable
     )
     {
         seller ??= Seller;
-        var reply = await AskAsync(seller, new ModelCommands.Sell(backend, [], price ?? Price, audience) { Concurrency = concurrency });
+        var reply = await AskAsync(seller, new ModelCommands.Sell(backend, [], price ?? Price, new(audience ?? Audience.Public)) { Concurrency = concurrency });
         Assert.False(reply is Refusal, reply.ToString());
         var sold = ((SoldModels)reply).Models;
         await Eventually.PollAsync(

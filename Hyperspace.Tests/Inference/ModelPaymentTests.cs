@@ -2,11 +2,13 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -45,7 +47,10 @@ public sealed class ModelPaymentTests : IAsyncLifetime
         Assert.Equal([PromptCost + 2100, PromptCost + 3003], results.Select(events => Assert.IsType<ChatEvent.Finished>(events[^1]).CostMicro).Distinct());
 
         // A second model's price leaves the first alone, and cached tokens are charged once.
-        await ModelMarket.AskAsync(_market.Seller, new ModelCommands.Sell(_backend.Url, ["other"], new ModelPrice(10_000_000, 1_000_000, 0), null));
+        await ModelMarket.AskAsync(
+            _market.Seller,
+            new ModelCommands.Sell(_backend.Url, ["other"], new ModelPrice(10_000_000, 1_000_000, 0), new(Audience.Public))
+        );
         Assert.Equal((12 * 10) + 8UL, Assert.IsType<ChatEvent.Finished>((await ChatAsync("5 stop", model: "other"))[^1]).CostMicro);
         Assert.Equal(PromptCost + 15, Assert.IsType<ChatEvent.Finished>((await ChatAsync("5 stop"))[^1]).CostMicro);
         await WaitForBooksAsync(cost => cost == (9 * PromptCost) + (4 * 5103) + 128 + 15);
@@ -143,7 +148,7 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     [Fact]
     public async Task Full_queue_is_rejected_with_429()
     {
-        await ModelMarket.AskAsync(_market.Seller, new ModelCommands.Sell(_backend.Url, [], default(ModelPrice), null) { Concurrency = 1 });
+        await ModelMarket.AskAsync(_market.Seller, new ModelCommands.Sell(_backend.Url, [], default(ModelPrice), new(Audience.Public)) { Concurrency = 1 });
         await Eventually.PollAsync(() => _market.Inference.ListAsync(default), listed => listed.Count == 2 && listed.All(model => model.Price.IsZero));
         using var cancel = new CancellationTokenSource();
         var requests = Enumerable
@@ -159,7 +164,10 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     [Fact]
     public async Task Strangers_receive_prompts_only_if_allowed_and_never_see_a_circle_model()
     {
-        await ModelMarket.AskAsync(_market.Seller, new ModelCommands.Sell(_backend.Url, ["other"], default(ModelPrice), null));
+        await ModelMarket.AskAsync(
+            _market.Seller,
+            new ModelCommands.Sell(_backend.Url, ["other"], default(ModelPrice), new(_market.Seller.Get<IPeerDirectory>().Circles[0].Audience))
+        );
         var (cautious, open) = (
             await _market.AddPeerAsync("cautious"),
             await _market.AddPeerAsync("open", o => o with { Models = new ModelOptions { AllowsStrangers = true } })

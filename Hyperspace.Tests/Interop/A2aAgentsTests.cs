@@ -337,7 +337,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
         var announced = (
             await pair.Payee.Api.CallAsync(
                 "bridge.announceA2AAgent",
-                JsonNode.Parse("""{"agentCard":{"name":"xylographer","skills":[{"name":"Woodcuts"}]}}""")!.AsObject()
+                JsonNode.Parse("""{"audience":"public","agentCard":{"name":"xylographer","skills":[{"name":"Woodcuts"}]}}""")!.AsObject()
             )
         )!;
         Assert.Contains("supportedInterfaces", announced["note"]!.GetValue<string>(), StringComparison.Ordinal);
@@ -375,7 +375,15 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
 
     private static async Task<string> AnnounceAsync(PaidPair pair, JsonNode card, decimal price = 0.002m)
     {
-        var announced = await pair.Payee.Api.CallAsync("bridge.announceA2AAgent", new JsonObject { ["agentCard"] = card, ["price"] = price });
+        var announced = await pair.Payee.Api.CallAsync(
+            "bridge.announceA2AAgent",
+            new JsonObject
+            {
+                ["agentCard"] = card,
+                ["price"] = price,
+                ["audience"] = "public",
+            }
+        );
         Assert.Null(announced!["note"]);
         var id = announced["toolId"]!.GetValue<string>();
         await pair.UntilAsync("the payer has discovered the agent", async () =>

@@ -93,6 +93,7 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
                     ["tool"] = "docs-search",
                     ["folder"] = folder,
                 },
+                ["audience"] = "public",
             }
         );
 
@@ -104,6 +105,7 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
                 ["type"] = "skill",
                 ["name"] = name,
                 ["description"] = description,
+                ["audience"] = "public",
             }
         );
 }

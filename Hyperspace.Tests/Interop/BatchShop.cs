@@ -9,6 +9,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Process;
@@ -144,7 +145,10 @@ public sealed class BatchShop : IAsyncLifetime
         var register = new ToolCommands.Register(
             new ToolDefinition("docs", "Searches the docs", ["search"], """{"type":"object","required":["query"]}""", Amount.MicroUsdc(Price)),
             new ToolProvider("http", JsonSerializer.Serialize(new { url = _tool.Urls.First() }))
-        );
+        )
+        {
+            Audience = new(Audience.Public),
+        };
         Assert.IsType<ToolRegistered>(await Registry.Get<ActorKeys.Tools>().Ask<object>(register, HangGuard.Timeout));
     }
 }

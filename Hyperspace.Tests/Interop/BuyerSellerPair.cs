@@ -64,6 +64,7 @@ internal sealed class BuyerSellerPair : IAsyncDisposable
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["price"] = Price,
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = pair.Tool.Url.ToString() },
+                ["audience"] = "public",
             }
         );
         return pair;

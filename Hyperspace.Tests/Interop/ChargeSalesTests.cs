@@ -7,6 +7,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts.Chain;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
@@ -254,7 +255,10 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
                 new ToolCommands.Register(
                     new ToolDefinition(name, "Counts aloud", ["count"], """{"type":"object"}""", Amount.MicroUsdc(perToken), PerTokens: 1),
                     new ToolProvider("http", JsonSerializer.Serialize(new { url }))
-                ),
+                )
+                {
+                    Audience = new(Audience.Public),
+                },
                 HangGuard.Timeout
             );
 

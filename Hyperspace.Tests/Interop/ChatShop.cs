@@ -12,6 +12,7 @@ using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Common.Logging;
@@ -102,7 +103,7 @@ public sealed class ChatShop : IAsyncLifetime
 
     /// <summary>Sells the models of a real backend.</summary>
     internal Task SellAsync(Uri backend, ModelPrice price) =>
-        Registry.Get<ActorKeys.Models>().Ask<SoldModels>(new ModelCommands.Sell(backend, [], price, null), HangGuard.Timeout);
+        Registry.Get<ActorKeys.Models>().Ask<SoldModels>(new ModelCommands.Sell(backend, [], price, new(Audience.Public)), HangGuard.Timeout);
 
     /// <summary>Sends a request, and returns when the response's headers have arrived.</summary>
     internal async Task<HttpResponseMessage> PostAsync(string body, params (string Name, string Value)[] headers)

@@ -122,6 +122,7 @@ public sealed class DepositFaultTests : IAsyncLifetime
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["price"] = 0.001m,
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
+                ["audience"] = "public",
             }
         );
         await StartBuyerAsync("1h");

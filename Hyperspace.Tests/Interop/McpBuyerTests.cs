@@ -77,6 +77,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
                     name,
                     tools = new[] { "count" },
                     price = 0.001m,
+                    audience = "public",
                 }
             );
         }
@@ -111,6 +112,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
                 stateless = true,
                 tools = new[] { "*" },
                 price = 0.001m,
+                audience = "public",
             }
         );
         await using var client = await McpClient.CreateAsync(
@@ -153,6 +155,7 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
                 url = fixture.At("open").Url,
                 name = "own",
                 tools = new[] { "work", "finish" },
+                audience = "public",
             }
         );
         var invoke = new

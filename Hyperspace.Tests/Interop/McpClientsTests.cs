@@ -38,6 +38,7 @@ public sealed class McpClientsFixture : IAsyncLifetime
                 ["capabilities"] = new JsonArray("count"),
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = Tool.Url.ToString() },
+                ["audience"] = "public",
             }
         );
     }

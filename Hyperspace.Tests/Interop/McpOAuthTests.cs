@@ -39,6 +39,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
                 url = Url,
                 name = "mail",
                 tools = new[] { "token" },
+                audience = "public",
             }
         );
         Assert.Equal("token [secret]", await fixture.InvokeAsync(fixture.Buyer, "mail.token"));
@@ -78,6 +79,7 @@ public sealed class McpOAuthTests(McpAccountFixture fixture) : IDisposable
                 url = Url,
                 name = "echo",
                 tools = new[] { "count" },
+                audience = "public",
             }
         );
         await ExpireAsync("echo");

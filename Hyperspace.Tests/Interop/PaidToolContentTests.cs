@@ -88,6 +88,7 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
                 ["allowRead"] = JsonSerializer.SerializeToNode(spec.Sandbox?.AllowRead),
                 ["tools"] = new JsonArray([.. tools.Select(t => (JsonNode?)t)]),
                 ["price"] = PaidPair.Price,
+                ["audience"] = "public",
             }
         );
         return registered!["toolIds"]!.AsArray().Select(id => id!.GetValue<string>()).ToDictionary(id => id[(id.LastIndexOf('.') + 1)..]);

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
@@ -183,7 +184,7 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
             await peer
                 .Services.GetRequiredService<IReadOnlyActorRegistry>()
                 .Get<ActorKeys.Tools>()
-                .Ask<object>(new ToolCommands.Register(definition, provider), EngineFixture.Timeout)
+                .Ask<object>(new ToolCommands.Register(definition, provider) { Audience = new(Audience.Public) }, EngineFixture.Timeout)
         );
 
     private async Task<(LocalChain Chain, PeerProcess Peer)> StartAsync(ulong chainId = ChainId, Func<LocalChain, Task>? prepare = null, ulong price = 1500)

@@ -32,6 +32,7 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
                     ["price"] = 0.000003m,
                     ["perTokens"] = 200,
                     ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
+                    ["audience"] = "public",
                 }
             )
         )!["toolId"]!.GetValue<string>();

@@ -95,6 +95,7 @@ public sealed class UsdcJourneyTests : IDisposable
             ["inputSchema"] = new JsonObject { ["type"] = "object" },
             ["price"] = PriceMicro / 1_000_000m,
             ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
+            ["audience"] = "public",
         };
         return (await seller.Api.CallAsync("tool.register", registration))!["toolId"]!.GetValue<string>();
     }

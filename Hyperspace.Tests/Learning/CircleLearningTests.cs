@@ -34,6 +34,7 @@ public class CircleLearningTests
                 description = "Reads.",
                 inputSchema = new { type = "object" },
                 provider,
+                audience = "public",
             }
         );
         await using var writer = await ConnectAsync(author);

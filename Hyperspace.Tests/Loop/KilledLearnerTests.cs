@@ -31,7 +31,9 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
         // Outcomes are published only for capabilities that the peer knows to be public.
         foreach (var name in Enumerable.Range(0, LearningStorm.Capabilities).SelectMany(i => new[] { $"run{i}", $"vote{i}" }))
         {
-            var tool = JsonNode.Parse("""{"description":"Storm.","inputSchema":{"type":"object"},"provider":{"type":"builtin","tool":"code-review"}}""")!;
+            var tool = JsonNode.Parse(
+                """{"audience":"public","description":"Storm.","inputSchema":{"type":"object"},"provider":{"type":"builtin","tool":"code-review"}}"""
+            )!;
             tool["name"] = name;
             await _neighbour.Api.CallAsync("tool.register", tool.AsObject());
         }

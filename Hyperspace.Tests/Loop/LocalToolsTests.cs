@@ -187,6 +187,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
                     ["tool"] = tool,
                     ["folder"] = folder,
                 },
+                ["audience"] = "public",
             }
         );
 

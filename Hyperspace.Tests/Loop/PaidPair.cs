@@ -79,6 +79,7 @@ internal sealed class PaidPair : IAsyncDisposable
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["price"] = Price,
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = Tool.Url.ToString() },
+                ["audience"] = "public",
             }
         );
         return registered!["toolId"]!.GetValue<string>();

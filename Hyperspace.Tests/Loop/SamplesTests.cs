@@ -91,10 +91,14 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
         await CallAsync(
             _pair.Payee,
             "matrix.register",
-            """{"type":"skill","name":"kubernetes-deployment-patterns","description":"Patterns to deploy apps to kubernetes."}"""
+            """{"audience":"public","type":"skill","name":"kubernetes-deployment-patterns","description":"Patterns to deploy apps to kubernetes."}"""
         );
         await OfferAsync(_pair.Payee, "helm-deploy", "Deploys an app to kubernetes with helm.", "kubernetes", "{}");
-        await CallAsync(_pair.Payee, "matrix.register", """{"type":"skill","name":"monitoring-setup","description":"Sets up monitoring of an app."}""");
+        await CallAsync(
+            _pair.Payee,
+            "matrix.register",
+            """{"audience":"public","type":"skill","name":"monitoring-setup","description":"Sets up monitoring of an app."}"""
+        );
 
         // matrix.search('…') → [{ name, type, score }]
         string[] expected = ["helm-deploy tool", "kubernetes-deployment-patterns skill", "monitoring-setup skill"];
@@ -163,6 +167,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
                 ["capabilities"] = new JsonArray(capability),
                 ["inputSchema"] = new JsonObject { ["type"] = "object", ["properties"] = JsonNode.Parse(properties) },
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _pair.Tool.Url.ToString() },
+                ["audience"] = "public",
             }
         );
 }

@@ -42,6 +42,7 @@ public sealed class StreamingPair : IAsyncLifetime
                     ["price"] = 0.000003m,
                     ["perTokens"] = perTokens,
                     ["provider"] = new JsonObject { ["type"] = "http", ["url"] = Tool.Url.ToString() },
+                    ["audience"] = "public",
                 }
             )
         )!["toolId"]!.GetValue<string>();

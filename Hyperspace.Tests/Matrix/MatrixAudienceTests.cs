@@ -35,6 +35,7 @@ public sealed class MatrixAudienceTests
                     type = "skill",
                     name,
                     description = "Forecasts the tides.",
+                    audience = "public",
                 }
             );
         }

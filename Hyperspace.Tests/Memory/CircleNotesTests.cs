@@ -52,6 +52,7 @@ public class CircleNotesTests
                 description = "Storage for notes.",
                 inputSchema = new { },
                 provider,
+                audience = "public",
             }
         );
     }

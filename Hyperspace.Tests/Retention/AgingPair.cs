@@ -112,6 +112,7 @@ internal sealed class AgingPair : IAsyncDisposable
                 inputSchema = new { type = "object" },
                 price = Price,
                 provider,
+                audience = "public",
             }
         );
         return pair;

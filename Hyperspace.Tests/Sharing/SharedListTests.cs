@@ -23,7 +23,7 @@ public sealed class SharedListTests
         await buyer.CallAsync(new CircleJoin(invitation.Ticket));
 
         var provider = new ToolProvider("http", tool.Url.ToString());
-        await seller.CallAsync(new ToolRegister("count", "Counts.", JsonElement.Parse("""{"type":"object"}"""), provider, Price: 0.001m));
+        await seller.CallAsync(new ToolRegister("count", "Counts.", JsonElement.Parse("""{"type":"object"}"""), provider, Price: 0.001m, Audience: "public"));
         var found = await Eventually.PollAsync(() => buyer.CallAsync(new ToolDiscover("count")), tools => tools.List!.Count > 0);
         var session = await buyer.CallAsync(new StateBegin(new BudgetTerms(1)));
         await buyer.CallAsync(new ToolInvoke(found.List![0].Id, session.Id, JsonElement.Parse("""{"number":42}""")));

@@ -55,6 +55,7 @@ internal sealed class TaskAgent : IAsyncDisposable
             ["description"] = $"Does {taskType}.",
             ["price"] = price,
             ["atOnce"] = maxConcurrency,
+            ["audience"] = "public",
         };
         return await ConnectAsync(api, token, terms, work, name);
     }

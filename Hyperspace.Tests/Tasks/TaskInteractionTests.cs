@@ -216,6 +216,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
             capabilities = new[] { "task.latin" },
             provider = new { type = "http", url = site.Urls.First() },
             price = Price,
+            audience = "public",
         };
         await peers.Worker.CallAsync("tool.register", tool);
         await peers.DiscoverAsync("latin");
@@ -250,6 +251,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
             capabilities = new[] { "task.broken" },
             provider = new { type = "http", url = site.Urls.First() },
             price = Price,
+            audience = "public",
         };
         await peers.Worker.CallAsync("tool.register", tool);
         await peers.DiscoverAsync("broken");

@@ -157,6 +157,7 @@ public sealed class DistributedTracingTests : IAsyncLifetime
                 ["description"] = "A link of a chain.",
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = $"{_tools.Urls.First()}/{name}" },
+                ["audience"] = "public",
             }
         );
         return registered!["toolId"]!.GetValue<string>();

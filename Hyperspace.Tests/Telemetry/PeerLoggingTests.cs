@@ -27,6 +27,7 @@ public sealed class PeerLoggingTests : IAsyncLifetime
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["price"] = 0.001m,
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
+                ["audience"] = "public",
             }
         );
         var session = (await buyer.Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))!["id"]!.GetValue<string>();

@@ -37,6 +37,7 @@ public sealed class TracePropagationTests(PeerProcessFixture caller) : IClassFix
                 ["description"] = "Looks at the trace of a call.",
                 ["inputSchema"] = new JsonObject { ["type"] = "object" },
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _program.Urls.First() },
+                ["audience"] = "public",
             }
         );
         _tool = registered["result"]!["toolId"]!.GetValue<string>();

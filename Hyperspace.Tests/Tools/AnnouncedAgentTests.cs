@@ -110,7 +110,7 @@ public class AnnouncedAgentTests
         var tool = new ToolDefinition("a", "", [], "{}", Amount.MicroUsdc(0)) { Card = AnnouncedCard.FromJson("""{ "name":"a"}""") };
         var added = new ToolAdded(new RegisteredTool(tool, new ToolProvider("a2a", "{}")));
         Assert.Equal(
-            "0a016122027b7d3204555344433a0361326142027b7d520d7b20226e616d65223a2261227d",
+            "0a016122027b7d3204555344433a0361326142027b7d520d7b20226e616d65223a2261227d5a067075626c6963",
             Convert.ToHexStringLower(ToolsJournal.Format.ToBytes(added))
         );
         var back = Assert.IsType<ToolAdded>(ToolsJournal.Format.FromBytes("tool-added:1", ToolsJournal.Format.ToBytes(added)));

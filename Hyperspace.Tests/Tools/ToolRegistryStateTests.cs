@@ -263,20 +263,21 @@ public class ToolRegistryStateTests
     public void Audience_is_journaled_and_kept_when_a_later_registration_omits_it()
     {
         var server = Attach("a", "files", "read");
+        var team = Audience.ForCircle(new string('a', 64));
         var skill = new ToolCommands.RegisterCapability("skill", "deploy", "Deploys.", []);
         object[] commands =
         [
-            new ToolCommands.Register(Tool("sum") with { Audience = Audience.Private }, Provider),
-            new ToolCommands.Register(Tool("sum", "changed"), Provider) { IsAudienceOmitted = true },
+            new ToolCommands.Register(Tool("sum"), Provider) { Audience = new(team) },
+            new ToolCommands.Register(Tool("sum", "changed"), Provider),
             server with
             {
-                Audience = Audience.Private,
+                Audience = new(team),
             },
             server,
             Follow(server, "read", "added"),
             skill with
             {
-                Audience = Audience.Private,
+                Audience = new(team),
             },
             skill with
             {
@@ -284,9 +285,19 @@ public class ToolRegistryStateTests
             },
         ];
         var state = commands.Aggregate(ToolRegistryState.Empty, PersistAndReply);
-        Assert.Equal(["files.added", "files.read", "sum"], state.Tools.Where(t => t.Value.Definition.Audience.IsPrivate).Select(t => t.Key));
-        Assert.Equal(("changed", Audience.Private), (state.Described["skill/deploy"].Description, state.Described["skill/deploy"].Audience));
-        Assert.True(PersistAndReply(state, server with { Audience = Audience.Public }).Tools["files.read"].Definition.Audience.IsPublic);
+        Assert.Equal(["files.added", "files.read", "sum"], state.Tools.Where(t => t.Value.Definition.Audience == team).Select(t => t.Key));
+        Assert.Equal(("changed", team), (state.Described["skill/deploy"].Description, state.Described["skill/deploy"].Audience));
+
+        var fromOtherCircle = server with { Audience = new(null, Audience.ForCircle(new string('b', 64))) };
+        Assert.Equal(Audience.Private, PersistAndReply(state, fromOtherCircle).Tools["files.read"].Definition.Audience);
+    }
+
+    [Fact]
+    public void Tool_that_a_public_server_adds_later_is_private()
+    {
+        var server = Attach("a", "files", "read") with { Audience = new(Audience.Public) };
+        var state = PersistAndReply(PersistAndReply(ToolRegistryState.Empty, server), Follow(server, "read", "write"));
+        Assert.Equal([Audience.Public, Audience.Private], state.Tools.Values.Select(tool => tool.Definition.Audience));
     }
 
     private static McpToolsListed Follow(AttachMcpServer server, params string[] tools) => new(server.Spec.Key, Attach("x", "server", tools).ListedTools);

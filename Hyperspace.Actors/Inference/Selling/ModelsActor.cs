@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Inference.Backends;
@@ -13,12 +12,11 @@ namespace Hyperspace.Actors.Inference.Selling;
 /// <summary>Handles <see cref="ModelCommands"/>. It asks the backends for their models, and the tool registry persists and announces them.</summary>
 internal sealed class ModelsActor : HandlerActor
 {
-    private readonly IPeerDirectory _directory;
     private readonly TimeProvider _time;
 
-    public ModelsActor(IActorRef registry, IPeerDirectory directory, TimeProvider time)
+    public ModelsActor(IActorRef registry, TimeProvider time)
     {
-        (_directory, _time) = (directory, time);
+        _time = time;
         Receive<ModelCommands.Sell>(sell =>
             FindModelsAsync(sell)
                 .PipeTo(Self, Sender, found => found.ToMessage(), e => new Refusal(ErrorCodes.Internal, $"Could not list the models: {e.Message}"))
@@ -75,11 +73,7 @@ internal sealed class ModelsActor : HandlerActor
                     $"Model '{Truncation.ToLength(missing, ModelOffer.MaxNameLength)}' was not found at {servers}. Nothing was changed. "
                         + $"Use one of: {string.Join(", ", found.Take(20).Select(model => model.Offer.Name))}."
                 )
-            : new AddModels(
-                sell,
-                found.FindAll(model => sell.Models.Count == 0 || sell.Models.Any(name => Matches(model, name))),
-                _directory.GetDefaultAudience()
-            );
+            : new AddModels(sell, found.FindAll(model => sell.Models.Count == 0 || sell.Models.Any(name => Matches(model, name))));
     }
 
     private async Task<Reply<BackendAddress[]>> FindBackendsAsync(ModelCommands.Sell sell)

@@ -96,34 +96,28 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             return;
         }
 
-        var (agent, name) = (Sender, WorkerSelector.GetToolName(serve.TaskType));
-        var definition = new ToolDefinition(name, serve.Description, [WorkerSelector.AgentTag, name], WorkerInput.Schema, serve.Price)
+        // Workers of one type share a queue, so publishing the type would publish the other workers too.
+        if (serve.Audience.IsPublic && !_publicTypes.Contains(serve.TaskType) && _state.Workers.Any(worker => worker.TaskType == serve.TaskType))
         {
-            Audience = serve.Audience ?? Audience.Public,
-        };
+            Sender.Tell(new Refusal(ErrorCodes.Conflict, $"A worker that is not public serves '{serve.TaskType}'. Stop it, or publish another task type."));
+            return;
+        }
+
+        var (agent, name) = (Sender, WorkerSelector.GetToolName(serve.TaskType));
+        var definition = new ToolDefinition(name, serve.Description, [WorkerSelector.AgentTag, name], WorkerInput.Schema, serve.Price);
         var register = new ToolCommands.Register(definition, new ToolProvider("agent", new JsonObject { ["taskType"] = serve.TaskType }.ToJsonString()))
         {
             IsPriceOmitted = serve.IsPriceOmitted,
-            IsAudienceOmitted = serve.Audience is null,
+            Audience = serve.Audience,
         };
         _state = _state with { Registering = _state.Registering.Add(serve.TaskType) };
         RegisterAsync(register).PipeTo(Self, success: reply => new Registered(agent, serve, reply));
     }
 
-    // The registry decides the audience, because a task type without one keeps the audience of its previous registration.
     private async Task<Reply<WorkerRegistered>> RegisterAsync(ToolCommands.Register register)
     {
         var registered = await _services.AskAsync<ActorKeys.Tools, ToolRegistered>(register, RegisterTimeout).ConfigureAwait(false);
-        if (registered.IsRefused)
-        {
-            return registered.Refusal;
-        }
-
-        var id = new ToolId(registered.Value.ToolId);
-        var list = await _services.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), RegisterTimeout).ConfigureAwait(false);
-        return list.Value?.Tools.FirstOrDefault(tool => tool.Id == id) is { } listed
-            ? new WorkerRegistered(id, listed.Definition.Audience)
-            : list.Refusal ?? new Refusal(ErrorCodes.Conflict, "The task type was removed during its registration. Call recursive.serve again.");
+        return registered.IsRefused ? registered.Refusal : new WorkerRegistered(new ToolId(registered.Value.ToolId), registered.Value.Audience);
     }
 
     private void OnRegistered(Registered registered)

@@ -1,7 +1,6 @@
 using Hyperspace.Actors.Tools.A2a;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Registry;
@@ -39,13 +38,12 @@ internal sealed partial record ToolRegistryState
         )
         {
             Card = AnnouncedCard.FromJson(read.Json),
-            Audience = read.Command.Audience ?? Audience.Public,
         };
         return Decide(
             new ToolCommands.Register(definition, new ToolProvider(A2aRunner.TypeName, configuration.ToString()))
             {
                 IsPriceOmitted = read.Command.IsPriceOmitted,
-                IsAudienceOmitted = read.Command.Audience is null,
+                Audience = read.Command.Audience,
             }
         );
     }

@@ -33,7 +33,7 @@ internal sealed record AttachMcpServer(
     public bool IsPriceOmitted { get; init; }
 
     /// <inheritdoc cref="ToolCommands.RegisterMcpServer.Audience"/>
-    public Audience? Audience { get; init; }
+    public OfferAudience Audience { get; init; }
 
     /// <inheritdoc cref="McpServerRegistered.ToolListWarning"/>
     public string? ToolListWarning { get; init; }
@@ -69,10 +69,13 @@ internal sealed partial record ToolRegistryState
             return priced;
         }
 
-        var audience = command.Audience ?? replaced.FirstOrDefault()?.Definition.Audience ?? Audience.Public;
+        var audience = command.Audience.Resolve(replaced.FirstOrDefault()?.Definition.Audience);
         var offer = new McpOffer(command.Price, command.Capabilities) { IsStateless = command.IsStateless, Audience = audience };
         var prefix = Servers.TryGetValue(key, out var known) ? known.Prefix : FindUnusedPrefix(command.Spec.Name ?? command.ServerName);
-        var server = new McpServerAdded(command.Spec, prefix) { AllToolsOffer = command.SelectedTools is null ? offer : null };
+
+        // The user has not seen the tools that the server adds later, so they are never public.
+        var futureOffer = audience.IsPublic ? offer with { Audience = Audience.Private } : offer;
+        var server = new McpServerAdded(command.Spec, prefix) { AllToolsOffer = command.SelectedTools is null ? futureOffer : null };
         var (added, skipped) = CreateToolEvents(server, offer, command.ListedTools.Where(t => command.SelectedTools?.Contains(t.Name) != false));
         if (added.Count == 0)
         {

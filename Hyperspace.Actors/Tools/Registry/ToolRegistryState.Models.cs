@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Tools.Registry;
@@ -16,8 +15,7 @@ internal sealed record ModelRemoved(string Name) : IToolRegistryEvent;
 /// <summary>Registers the models that a command selected. Replies with <see cref="SoldModels"/> or a <see cref="Refusal"/>.</summary>
 /// <param name="Command">The user's command.</param>
 /// <param name="Models">The models as their backends describe them, without a price or an audience.</param>
-/// <param name="DefaultAudience">The audience of a new model that has no price.</param>
-internal sealed record AddModels(ModelCommands.Sell Command, IReadOnlyList<SoldModel> Models, Audience DefaultAudience)
+internal sealed record AddModels(ModelCommands.Sell Command, IReadOnlyList<SoldModel> Models)
 {
     public override string ToString() => nameof(AddModels);
 }
@@ -62,17 +60,7 @@ internal sealed partial record ToolRegistryState
         SoldModel Complete(SoldModel model)
         {
             var price = command.Price ?? default;
-            var audience = command.Audience
-                ?? Models.GetValueOrDefault(model.Offer.Name)?.Offer.Audience
-                ?? (price.IsZero ? add.DefaultAudience : Audience.Public);
-
-            // A public model that loses its price must not become a free service for everyone by accident.
-            audience =
-                command.Audience is null
-                && price.IsZero
-                && Models.GetValueOrDefault(model.Offer.Name) is { Offer: { Price.IsZero: false, Audience.IsPublic: true } }
-                    ? add.DefaultAudience
-                    : audience;
+            var audience = command.Audience.Resolve(Models.GetValueOrDefault(model.Offer.Name)?.Offer.Audience);
             return model with
             {
                 Offer = model.Offer with { Price = price, Audience = audience },

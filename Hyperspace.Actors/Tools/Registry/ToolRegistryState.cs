@@ -38,7 +38,7 @@ internal sealed record McpOffer(Amount Price, IReadOnlyList<string> Capabilities
     public bool IsStateless { get; init; }
 
     /// <summary>The peers that can discover and call the server's tools.</summary>
-    public Audience Audience { get; init; } = Audience.Public;
+    public Audience Audience { get; init; } = Audience.Private;
 }
 
 /// <summary>An event that records that an MCP server was removed because none of its tools remain registered.</summary>
@@ -104,7 +104,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             );
         }
 
-        capability = capability with { Audience = command.Audience ?? known?.Audience ?? Audience.Public };
+        capability = capability with { Audience = command.Audience.Resolve(known?.Audience) };
         var same = known is not null && known with { Tags = [] } == capability with { Tags = [] } && known.Tags.SequenceEqual(capability.Tags);
         return same ? ToolDecision.Accepted(capability.Path) : ToolDecision.Accepted(capability.Path, new CapabilityDescribed(capability));
     }
@@ -143,7 +143,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
             return priced;
         }
 
-        var audience = command.IsAudienceOmitted && known is not null ? known.Definition.Audience : definition.Audience;
+        var audience = command.Audience.Resolve(known?.Definition.Audience);
         var tool = new RegisteredTool(definition with { Audience = audience }, command.Provider);
         return known is not null && IsSame(known, tool) ? ToolDecision.Accepted(definition.Name) : ToolDecision.Accepted(definition.Name, new ToolAdded(tool));
     }

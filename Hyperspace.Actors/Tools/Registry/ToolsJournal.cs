@@ -14,6 +14,8 @@ namespace Hyperspace.Actors.Tools.Registry;
 /// <summary>The journal format of the tool registry's events and snapshots.</summary>
 internal static class ToolsJournal
 {
+    private const string Published = "public";
+
     public static JournalFormat Format { get; } =
         new JournalFormat()
             .Map<ToolAdded, ToolEntry>("tool-added:1", e => ToEntry(e.Tool), m => new ToolAdded(FromEntry(m)))
@@ -30,6 +32,17 @@ internal static class ToolsJournal
             .Map<ModelAdded, SoldModelEntry>("model-added:1", e => ToEntry(e.Model), FromEntry)
             .Map<ModelRemoved, ModelRemovedEntry>("model-removed:1", e => new ModelRemovedEntry { Name = e.Name }, m => new ModelRemoved(m.Name))
             .Map<ToolRegistryState, RegistrySnapshot>("tool-registry:1", ToSnapshot, FromSnapshot);
+
+    private static string ToEntry(Audience audience) => audience.IsPublic ? Published : audience.Value;
+
+    // Earlier versions wrote an empty audience for offers that were public by default. Nothing shows that the user chose to publish them.
+    private static Audience ReadAudience(string entry) =>
+        entry switch
+        {
+            Published => Audience.Public,
+            "" => Audience.Private,
+            _ => new Audience(entry),
+        };
 
     private static RegistrySnapshot ToSnapshot(ToolRegistryState state) =>
         new()
@@ -72,7 +85,7 @@ internal static class ToolsJournal
             ProviderType = tool.Provider.Type,
             ProviderConfiguration = tool.Provider.Configuration,
             AgentCard = tool.Definition.Card?.Json ?? "",
-            Audience = tool.Definition.Audience.Value,
+            Audience = ToEntry(tool.Definition.Audience),
             Hints = tool.Definition.Hints?.ToWire(),
         };
 
@@ -88,7 +101,7 @@ internal static class ToolsJournal
             )
             {
                 Card = entry.AgentCard.Length > 0 ? AnnouncedCard.FromJson(entry.AgentCard) : null,
-                Audience = new Audience(entry.Audience),
+                Audience = ReadAudience(entry.Audience),
                 Hints = entry.Hints?.ToHints(),
             },
             new ToolProvider(entry.ProviderType, entry.ProviderConfiguration)
@@ -99,7 +112,7 @@ internal static class ToolsJournal
         var entry = new SoldModelEntry
         {
             Offer = model.Offer.ToWire(),
-            Audience = model.Offer.Audience.Value,
+            Audience = ToEntry(model.Offer.Audience),
             BackendUrl = model.Backend.Url.AbsoluteUri,
             BackendKind = (uint)model.Backend.Kind,
             Concurrency = (uint)model.Concurrency,
@@ -115,7 +128,7 @@ internal static class ToolsJournal
     private static ModelAdded FromEntry(SoldModelEntry entry) =>
         new(
             new SoldModel(
-                ModelOffer.FromWire(entry.Offer, new Audience(entry.Audience))!,
+                ModelOffer.FromWire(entry.Offer, ReadAudience(entry.Audience))!,
                 new BackendAddress(new Uri(entry.BackendUrl), (BackendKind)entry.BackendKind, entry.HasBackendKey ? entry.BackendKey : null),
                 (int)entry.Concurrency
             )
@@ -128,11 +141,11 @@ internal static class ToolsJournal
             Name = described.Name,
             Description = described.Description,
             Tags = { described.Tags },
-            Audience = described.Audience.Value,
+            Audience = ToEntry(described.Audience),
         };
 
     private static DescribedCapability FromEntry(DescribedEntry entry) =>
-        new(entry.Type, entry.Name, entry.Description, [.. entry.Tags]) { Audience = new Audience(entry.Audience) };
+        new(entry.Type, entry.Name, entry.Description, [.. entry.Tags]) { Audience = ReadAudience(entry.Audience) };
 
     private static McpServerEntry ToEntry(McpServerAdded server) =>
         new()
@@ -153,7 +166,7 @@ internal static class ToolsJournal
                     Currency = all.Price.Currency.Code,
                     Capabilities = { all.Capabilities },
                     IsStateless = all.IsStateless,
-                    Audience = all.Audience.Value,
+                    Audience = ToEntry(all.Audience),
                 },
         };
 
@@ -174,7 +187,7 @@ internal static class ToolsJournal
                 : new McpOffer(new Amount(all.PriceMicro, Currency.Parse(all.Currency)), [.. all.Capabilities])
                 {
                     IsStateless = all.IsStateless,
-                    Audience = new Audience(all.Audience),
+                    Audience = ReadAudience(all.Audience),
                 },
         };
 }

@@ -27,10 +27,15 @@ internal static class A2aMethods
                     )
                     {
                         IsPriceOmitted = request.Price is null,
-                        Audience = ToolMethods.ResolveAudience(directory, request.Audience),
+                        Audience = Offers.ResolveAudience(directory, request.Audience),
                     };
                     var announced = await actors.AskAsync<ActorKeys.Tools, AgentAnnounced>(announce, AnnounceTimeout, ct);
-                    return new Dto.AnnouncedAgent(announced.ToolId, announced.Note);
+                    return new Dto.AnnouncedAgent(
+                        announced.ToolId,
+                        announced.Note,
+                        directory.GetAudienceName(announced.Audience),
+                        directory.DescribeAccess(announced.Audience)
+                    );
                 }
             ),
             ApiMethod.Create(

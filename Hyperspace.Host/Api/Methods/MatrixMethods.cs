@@ -38,9 +38,14 @@ internal static class MatrixMethods
                 {
                     var describe = new ToolCommands.RegisterCapability(request.Type, request.Name, request.Description, request.Tags ?? [])
                     {
-                        Audience = ToolMethods.ResolveAudience(directory, request.Audience),
+                        Audience = Offers.ResolveAudience(directory, request.Audience),
                     };
-                    return new Dto.CapabilityName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(describe, cancellationToken: ct)).ToolId);
+                    var registered = await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(describe, cancellationToken: ct);
+                    return new Dto.CapabilityOffer(
+                        registered.ToolId,
+                        directory.GetAudienceName(registered.Audience),
+                        directory.DescribeAccess(registered.Audience)
+                    );
                 }
             ),
             ApiMethod.Create(

@@ -44,7 +44,7 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
         ApiResults.MapAll((await actors.AskAsync<ActorKeys.Models, SoldModels>(command, timeout, cancellationToken)).Models, ToApi);
 
     private ModelCommands.Sell ToCommand(Dto.ModelsSell r) =>
-        new(ParseBackend(r.Backend), r.Models ?? [], ParsePrice(r), r.Audience is null ? null : CircleMethods.ResolveAudience(directory, r.Audience))
+        new(ParseBackend(r.Backend), r.Models ?? [], ParsePrice(r), Offers.ResolveAudience(directory, r.Audience))
         {
             ApiKey =
                 r.BackendKey is null || (r.BackendKey.Length > 0 && r.BackendKey.All(c => c is > ' ' and <= '~'))
@@ -80,6 +80,7 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
             ToApi(model.Offer.Features),
             model.Offer.ContextTokens > 0 ? model.Offer.ContextTokens : null,
             directory.GetAudienceName(model.Offer.Audience),
+            directory.DescribeAccess(model.Offer.Audience),
             model.Backend.Url.ToString(),
             model.Concurrency
         );

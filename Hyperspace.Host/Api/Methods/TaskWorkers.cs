@@ -35,7 +35,7 @@ internal static class TaskWorkers
         var serve = new WorkerCommands.Serve(request.TaskType, request.Description, (request.Price ?? 0).ToAmount(request.Currency), request.AtOnce)
         {
             IsPriceOmitted = request.Price is null,
-            Audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience),
+            Audience = Offers.ResolveAudience(directory, request.Audience),
         };
         var served = new TaskCompletionSource<WorkerRegistered>(TaskCreationOptions.RunContinuationsAsynchronously);
         var topic = Topics.Tasks(request.TaskType);
@@ -55,7 +55,12 @@ internal static class TaskWorkers
             }
         });
         var worker = await served.Task;
-        return new Dto.ServedTaskType(request.TaskType, worker.ToolId.Value, directory.GetAudienceName(worker.Audience));
+        return new Dto.ServedTaskType(
+            request.TaskType,
+            worker.ToolId.Value,
+            directory.GetAudienceName(worker.Audience),
+            directory.DescribeAccess(worker.Audience)
+        );
     }
 
     /// <summary>

@@ -5,7 +5,6 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
@@ -40,17 +39,14 @@ internal static class ToolMethods
                         request.InputSchema.GetRawText(),
                         (request.Price ?? 0).ToAmount(request.Currency),
                         request.PerTokens
-                    )
-                    {
-                        Audience = ResolveAudience(directory, request.Audience) ?? Audience.Public,
-                    };
+                    );
                     var provider = new ToolProvider(request.Provider.Type, JsonSerializer.Serialize(request.Provider, ProviderJsonOptions));
                     var register = new ToolCommands.Register(definition, provider)
                     {
                         IsPriceOmitted = request.Price is null,
-                        IsAudienceOmitted = request.Audience is null,
+                        Audience = Offers.ResolveAudience(directory, request.Audience),
                     };
-                    return new Dto.ToolName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct)).ToolId);
+                    return ToApi(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(register, cancellationToken: ct), directory);
                 }
             ),
             ApiMethod.Create(
@@ -64,7 +60,7 @@ internal static class ToolMethods
                 {
                     var currency = request.Currency is { } code ? Currency.Parse(code) : (Currency?)null;
                     var change = new ToolCommands.SetPrice(request.Name, request.Price.ToAmount(Currency.Usdc).MicroUnits, currency);
-                    return new Dto.ToolName((await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(change, cancellationToken: ct)).ToolId);
+                    return ToApi(await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(change, cancellationToken: ct), directory);
                 }
             ),
             ApiMethod.Create(
@@ -139,7 +135,7 @@ internal static class ToolMethods
                         Name = request.Name,
                         WorkingDirectory = request.Cwd,
                         Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox),
-                        Audience = ResolveAudience(directory, request.Audience),
+                        Audience = Offers.ResolveAudience(directory, request.Audience),
                         StartTimeout =
                             request.StartTimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms)
                             : isCommand ? StdioStartTimeout
@@ -154,6 +150,8 @@ internal static class ToolMethods
                         registered.ToolIds,
                         registered.Skipped,
                         registered.Withdrawn,
+                        directory.GetAudienceName(registered.Audience),
+                        directory.DescribeAccess(registered.Audience),
                         registered.Available,
                         registered.Available is null
                             ? null
@@ -183,11 +181,8 @@ internal static class ToolMethods
         return string.Join(' ', warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
     }
 
-    /// <summary>
-    /// Resolves the <c>audience</c> parameter of a tool registration. Returns null if the parameter is omitted, because the default circle does not apply
-    /// to tools.
-    /// </summary>
-    public static Audience? ResolveAudience(IPeerDirectory directory, string? name) => name is null ? null : CircleMethods.ResolveAudience(directory, name);
+    private static Dto.ToolOffer ToApi(ToolRegistered tool, IPeerDirectory directory) =>
+        new(tool.ToolId, directory.GetAudienceName(tool.Audience), directory.DescribeAccess(tool.Audience));
 
     // Clients send their working folder with every call. Tools that read files check whether this peer can access it.
     private static string? ValidateFolder(string? folder) =>

@@ -80,11 +80,8 @@ internal static class MatrixCommand
             Description = "A description of the skill or agent, written for the agents that search for it.",
         };
         var tag = new Option<string[]>("--tag") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
-        var audience = new Option<string?>("--audience")
-        {
-            Description = "The peers that can find the entry: public, private or a circle's name (default: public, or the replaced entry's audience).",
-        };
-        var command = new Command("register", "Publish one of this peer's skills or agents to the network.") { type, name, description, tag, audience };
+        var audience = OfferOptions.CreateAudience();
+        var command = new Command("register", "Offer one of this peer's skills or agents.") { type, name, description, tag, audience };
         return command.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(

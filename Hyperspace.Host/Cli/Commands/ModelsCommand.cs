@@ -36,40 +36,44 @@ internal static class ModelsCommand
         var input = CreateAmountOption("--price-in", "The price of input tokens, in USDC per million. The other prices require it (default: free).");
         var output = CreateAmountOption("--price-out", "The price of output tokens, in USDC per million (default: the input price).");
         var cached = CreateAmountOption("--price-cached", "The price of cached input tokens, in USDC per million (default: the input price).");
-        var audience = new Option<string?>("--audience")
-        {
-            Description = "The peers that can use the models: public, private or a circle's name (default: public with a price, and otherwise your circle).",
-        };
+        var (audience, yes) = (OfferOptions.CreateAudience(), OfferOptions.CreateYes());
         var concurrency = new Option<int?>("--concurrency")
         {
             Description = "The maximum number of concurrent requests to the server (default: the number that the server reports).",
         };
-        var command = new Command("sell", "Offer the models of a model server.") { backend, keyVariable, models, input, output, cached, audience, concurrency };
+        var command = new Command("sell", "Offer the models of a model server.")
+        {
+            backend,
+            keyVariable,
+            models,
+            input,
+            output,
+            cached,
+            audience,
+            concurrency,
+            yes,
+        };
         return command.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "models.sell",
-                    new JsonObject
-                    {
-                        ["backend"] = parsed.GetValue(backend),
-                        ["backendKey"] = parsed.GetValue(keyVariable) is { } variable ? ReadKey(variable) : null,
-                        ["models"] = ToolsCommand.ToJsonArray(parsed.GetValue(models) ?? []),
-                        ["priceIn"] = parsed.GetValue(input),
-                        ["priceOut"] = parsed.GetValue(output),
-                        ["priceCached"] = parsed.GetValue(cached),
-                        ["audience"] = parsed.GetValue(audience),
-                        ["concurrency"] = parsed.GetValue(concurrency),
-                    },
-                    ct
-                ),
+            async (parsed, client, ct) =>
+            {
+                var request = new JsonObject
+                {
+                    ["backend"] = parsed.GetValue(backend),
+                    ["backendKey"] = parsed.GetValue(keyVariable) is { } variable ? ReadKey(variable) : null,
+                    ["models"] = ToolsCommand.ToJsonArray(parsed.GetValue(models) ?? []),
+                    ["priceIn"] = parsed.GetValue(input),
+                    ["priceOut"] = parsed.GetValue(output),
+                    ["priceCached"] = parsed.GetValue(cached),
+                    ["audience"] = parsed.GetValue(audience),
+                    ["concurrency"] = parsed.GetValue(concurrency),
+                };
+                return await client.CallAsync("models.sell", await OfferOptions.ConfirmAsync(parsed.GetValue(yes), request, ct), ct);
+            },
             sold =>
             {
                 PrintSold(sold);
                 Print.Lines(PriceNote);
-                if (sold!.AsArray().Any(model => (string?)model!["audience"] == "private"))
-                {
-                    Print.Lines("Only this peer can use a private model. To share it, sell it again with --audience public or --audience CIRCLE.");
-                }
+                Print.Lines(string.Join('\n', sold!.AsArray().Select(model => $"{model!["name"]}: {model["access"]}")));
             }
         );
     }

@@ -57,10 +57,8 @@ internal static class ServeCommand
             DefaultValueFactory = _ => "",
         };
         var concurrency = new Option<int>("--at-once") { Description = "The maximum number of tasks to run concurrently.", DefaultValueFactory = _ => 1 };
-        var audience = new Option<string?>("--audience")
-        {
-            Description = "Accept tasks only from this audience: private, public or a circle's name (default: public, or the task type's current audience).",
-        };
+        var audience = OfferOptions.CreateAudience();
+        var noSandbox = new Option<bool>("--no-sandbox") { Description = "Accept that the program runs without a sandbox. Required with --audience public." };
         return new Command("serve", "Serve tasks from other agents by running a program for each task.")
         {
             type,
@@ -69,9 +67,17 @@ internal static class ServeCommand
             description,
             concurrency,
             audience,
+            noSandbox,
         }.WithHandler(
             async (parsed, cancellationToken) =>
             {
+                if (parsed.GetValue(audience) == "public" && !parsed.GetValue(noSandbox))
+                {
+                    throw CommandException.Usage(
+                        "A worker has no sandbox, so strangers' tasks could use your files, credentials and network. Pass --no-sandbox to publish it."
+                    );
+                }
+
                 var terms = new JsonObject
                 {
                     ["taskType"] = parsed.GetValue(type),
@@ -163,7 +169,7 @@ internal static class ServeCommand
                         break;
                     case null when message["result"] is { } served:
                         await Console.Error.WriteLineAsync(
-                            $"Serving '{served["taskType"]}' as {served["toolId"]} (audience: {served["audience"]}). Press Ctrl-C to stop."
+                            $"Serving '{served["taskType"]}' as {served["toolId"]} (audience: {served["audience"]}). {served["access"]} Press Ctrl-C to stop."
                         );
                         break;
                 }

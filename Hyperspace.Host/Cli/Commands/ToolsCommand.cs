@@ -53,7 +53,7 @@ internal static class ToolsCommand
         };
         var schema = new Option<FileInfo?>("--schema") { Description = "A file with the JSON Schema of the tool's parameters (default: accept any object)." };
         var tokens = new Option<int>("--per-tokens") { Description = ApiHelp.For<ToolRegister>(nameof(ToolRegister.PerTokens)) };
-        var (price, tags, audience) = (CreatePriceOption(), CreateCapabilityOption(), CreateAudienceOption());
+        var (price, tags, audience, yes) = (CreatePriceOption(), CreateCapabilityOption(), OfferOptions.CreateAudience(), OfferOptions.CreateYes());
         var command = new Command("add", "Offer a tool that is backed by your HTTP server or by a built-in tool.")
         {
             name,
@@ -67,6 +67,7 @@ internal static class ToolsCommand
             price,
             tags,
             audience,
+            yes,
         };
         return command.WithApiCall(
             async (parsed, client, ct) =>
@@ -79,50 +80,35 @@ internal static class ToolsCommand
                     );
                 }
 
-                var result = await client.CallAsync(
-                    "tool.register",
-                    new JsonObject
+                var request = new JsonObject
+                {
+                    ["name"] = parsed.GetValue(name),
+                    ["description"] = parsed.GetValue(description),
+                    ["inputSchema"] = parsed.GetValue(schema) is { } file ? ReadSchema(file) : [],
+                    ["capabilities"] = ToJsonArray(parsed.GetValue(tags)!),
+                    ["audience"] = parsed.GetValue(audience),
+                    ["price"] = parsed.GetValue(price) is { } amount ? ParseAmount(amount) : null,
+                    ["perTokens"] = parsed.GetValue(tokens),
+                    ["provider"] = new JsonObject
                     {
-                        ["name"] = parsed.GetValue(name),
-                        ["description"] = parsed.GetValue(description),
-                        ["inputSchema"] = parsed.GetValue(schema) is { } file ? ReadSchema(file) : [],
-                        ["capabilities"] = ToJsonArray(parsed.GetValue(tags)!),
-                        ["audience"] = parsed.GetValue(audience),
-                        ["price"] = parsed.GetValue(price) is { } amount ? ParseAmount(amount) : null,
-                        ["perTokens"] = parsed.GetValue(tokens),
-                        ["provider"] = new JsonObject
-                        {
-                            ["type"] = server is null ? "builtin" : "http",
-                            ["url"] = server,
-                            ["headers"] = ParseKeyValues(parsed.GetValue(header)!, ':'),
-                            ["tool"] = builtinName,
-                            ["folder"] = parsed.GetValue(folder)?.FullName,
-                        },
+                        ["type"] = server is null ? "builtin" : "http",
+                        ["url"] = server,
+                        ["headers"] = ParseKeyValues(parsed.GetValue(header)!, ':'),
+                        ["tool"] = builtinName,
+                        ["folder"] = parsed.GetValue(folder)?.FullName,
                     },
-                    ct
-                );
-                return await AddAudiencesAsync(client, result!, [$"{result!["toolId"]}"], ct);
+                };
+                return await client.CallAsync("tool.register", await OfferOptions.ConfirmAsync(parsed.GetValue(yes), request, ct), ct);
             },
-            (parsed, result) => PrintOffered(result!, result!["toolId"], parsed.GetValue(price))
+            (parsed, result) => PrintOffered(result!, [$"{result!["toolId"]}"], parsed.GetValue(price))
         );
     }
 
-    /// <summary>
-    /// Adds each tool's audience to the result of a registration. The audience is queried from the peer, because a replaced tool keeps its earlier
-    /// audience.
-    /// </summary>
-    internal static async Task<JsonNode> AddAudiencesAsync(ApiClient client, JsonNode result, List<string> toolIds, CancellationToken cancellationToken)
+    internal static void PrintOffered(JsonNode result, List<string> toolIds, string? price)
     {
-        var tools = (await client.CallAsync("tool.list", null, cancellationToken))!.AsArray().Where(tool => toolIds.Contains($"{tool!["id"]}"));
-        result["audiences"] = new JsonObject(tools.Select(tool => KeyValuePair.Create($"{tool!["id"]}", tool["audience"]?.DeepClone())));
-        return result;
-    }
-
-    internal static void PrintOffered(JsonNode result, JsonNode? toolId, string? price)
-    {
-        var audience = result["audiences"]![$"{toolId}"];
         var terms = ParseAmount(price ?? "0").GetValue<decimal>() == 0 ? "free of charge" : $"for {price} USDC";
-        Console.Out.WriteLine($"Offered as {toolId} {terms}{(audience is null ? "" : $" (audience: {audience})")}.");
+        toolIds.ForEach(id => Console.Out.WriteLine($"Offered as {id} {terms} (audience: {result["audience"]})."));
+        Print.Lines($"{result["access"]}");
     }
 
     private static Command Price()
@@ -209,12 +195,6 @@ internal static class ToolsCommand
         price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
         return price;
     }
-
-    internal static Option<string?> CreateAudienceOption() =>
-        new("--audience")
-        {
-            Description = "The peers that can find and call the tool: public, private or a circle's name (default: public, or the replaced tool's audience).",
-        };
 
     internal static Option<string[]> CreateCapabilityOption() =>
         new("--capability") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };

@@ -73,7 +73,8 @@ internal sealed class ToolsImportCommand
     };
     private readonly Option<string> _price = ToolsCommand.CreatePriceOption();
     private readonly Option<string[]> _tags = ToolsCommand.CreateCapabilityOption();
-    private readonly Option<string?> _audience = ToolsCommand.CreateAudienceOption();
+    private readonly Option<string?> _audience = OfferOptions.CreateAudience();
+    private readonly Option<bool> _yes = OfferOptions.CreateYes();
 
     public static Command Create()
     {
@@ -94,6 +95,7 @@ internal sealed class ToolsImportCommand
             import._price,
             import._tags,
             import._audience,
+            import._yes,
         }.WithHandler(
             (parsed, ct) => parsed.GetValue(import._from) is { } source ? import.ImportAllAsync(parsed, source, ct) : import.ImportOneAsync(parsed, ct)
         );
@@ -130,8 +132,7 @@ internal sealed class ToolsImportCommand
             using var progress = ProgressIndicator.Start(
                 $"Starting {Print.EscapeLine($"{registration["name"] ?? "the MCP server"}")} (npx and uvx download it on first use)"
             );
-            var result = (await client.CallAsync(Method, registration.DeepClone().AsObject(), cancellationToken))!;
-            return await ToolsCommand.AddAudiencesAsync(client, result, ToList(result["toolIds"]), cancellationToken);
+            return (await client.CallAsync(Method, registration.DeepClone().AsObject(), cancellationToken))!;
         }
     }
 
@@ -158,6 +159,7 @@ internal sealed class ToolsImportCommand
         };
         ApplyOptions(parsed, registration);
         using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
+        await OfferOptions.ConfirmAsync(parsed.GetValue(_yes), registration, cancellationToken);
         var result = await RegisterAsync(client, registration, cancellationToken);
         if (parsed.GetValue(CommonOptions.Json))
         {
@@ -210,6 +212,11 @@ internal sealed class ToolsImportCommand
         }
 
         List<ConfiguredServer> selected = [.. configured.Where(server => names.Length == 0 || names.Contains(server.Name))];
+        if (names.Length != 1 && parsed.GetValue(_audience) == PeerDirectoryExtensions.PublicName)
+        {
+            throw CommandException.Usage("Publish one server at a time. Add the server's name, as in: --from claude NAME --audience public.");
+        }
+
         Option[] specific = [_tool, _name, _environment, _header, _allowRead, _allowWrite];
         return selected.Count > 1 && Array.Find(specific, option => parsed.GetResult(option) is { Implicit: false }) is { } given
             ? throw CommandException.Usage($"{given.Name} applies to one server. Add the server's name, as in: --from claude NAME {given.Name} ….")
@@ -243,6 +250,7 @@ internal sealed class ToolsImportCommand
         registration["audience"] ??= PeerDirectoryExtensions.PrivateName;
         try
         {
+            await OfferOptions.ConfirmAsync(parsed.GetValue(_yes), registration, cancellationToken);
             if (server.ExcludedTools.Count > 0 && parsed.GetValue(_tool) is [])
             {
                 var tools = ToList(registration["tools"]);
@@ -324,10 +332,9 @@ internal sealed class ToolsImportCommand
             Console.Out.WriteLine("No tools are offered yet. Use --tool to select the tools that other peers may call:");
             ToList(available).ForEach(name => Console.Out.WriteLine($"  {Print.EscapeLine(name)}"));
         }
-
-        foreach (var id in result["toolIds"]!.AsArray())
+        else
         {
-            ToolsCommand.PrintOffered(result, id, parsed.GetValue(_price));
+            ToolsCommand.PrintOffered(result, ToList(result["toolIds"]), parsed.GetValue(_price));
         }
 
         foreach (var withdrawn in result["withdrawn"]!.AsArray())

@@ -180,6 +180,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
                     ["tool"] = "docs-search",
                     ["folder"] = documents,
                 },
+                ["audience"] = "public",
             },
             cancellationToken
         );

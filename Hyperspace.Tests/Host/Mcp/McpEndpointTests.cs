@@ -307,6 +307,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
                 ["inputSchema"] = JsonNode.Parse(schema),
                 ["price"] = 0.01m,
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _seller.Tool.Url.ToString() },
+                ["audience"] = "public",
             };
             var (id, served) = ((await _seller.Peer.CallAsync("tool.register", registration))["result"]!["toolId"]!.ToString(), _seller.Tool.Served);
             await using var pinned = await ConnectAsync(_run, id);

@@ -180,7 +180,9 @@ public sealed partial class McpLessonTests
     private static async Task<string> RegisterAsync(MemoryNetwork.Member peer, CountingTool backend, string name, string description, decimal price = 0)
     {
         var provider = new ToolProvider("http", backend.Url.ToString());
-        return (await SendAsync(peer, new ToolRegister(name, description, JsonElement.Parse("""{"type":"object"}"""), provider, Price: price))).ToolId;
+        return (
+            await SendAsync(peer, new ToolRegister(name, description, JsonElement.Parse("""{"type":"object"}"""), provider, Price: price, Audience: "public"))
+        ).ToolId;
     }
 
     private static async Task<TResult> SendAsync<TResult>(MemoryNetwork.Member peer, IRequest<TResult> request)

@@ -30,6 +30,7 @@ public sealed class CreditTests : IAsyncLifetime
                     ["inputSchema"] = new JsonObject { ["type"] = "object" },
                     ["price"] = Price,
                     ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _tool.Url.ToString() },
+                    ["audience"] = "public",
                 }
             );
         }

@@ -155,6 +155,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
                 ["price"] = 0.001m,
                 ["capabilities"] = new JsonArray(),
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = site.Urls.First() },
+                ["audience"] = "public",
             }
         );
         Assert.NotNull(registered["result"]);

@@ -179,6 +179,7 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
                         ["capabilities"] = new JsonArray("count"),
                         ["inputSchema"] = new JsonObject { ["type"] = "object" },
                         ["provider"] = new JsonObject { ["type"] = "http", ["url"] = seller.Tool.Url.ToString() },
+                        ["audience"] = "public",
                     }
                 )
             )["toolId"]!.GetValue<string>();

@@ -108,6 +108,7 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
                             description = "Counts.",
                             inputSchema = new { type = "object" },
                             provider,
+                            audience = "public",
                         }
                     )
                 )["toolId"]!,
@@ -368,6 +369,7 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
                 noSandbox = true,
                 price = Price,
                 tools,
+                audience = "public",
             }
         );
         var plan = new

@@ -74,6 +74,7 @@ public sealed class PaidPeerFixture : IAsyncLifetime
                 ["currency"] = currency,
                 ["perTokens"] = perTokens,
                 ["provider"] = new JsonObject { ["type"] = "http", ["url"] = (url ?? Tool.Url).ToString() },
+                ["audience"] = "public",
             }
         );
         return registered["result"]!["toolId"]!.GetValue<string>();

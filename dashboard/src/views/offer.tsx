@@ -22,7 +22,7 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
   const [name, setName] = useState('')
   const [description, setDescription] = useState('')
   const [price, setPrice] = useState('0.001')
-  const [audience, setAudience] = useState('public')
+  const [audience, setAudience] = useState<string>()
   const circles = useQuery(() => peer.circle.list())
   const [source, setSource] = useState('')
   const [schema, setSchema] = useState('{ "type": "object" }')
@@ -32,7 +32,7 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
   const registerServer = (tools?: string[]) => {
     const [command = '', ...args] = splitCommand(source)
     const isUrl = /^https?:/.test(command)
-    return peer.bridge.registerMCPServer({ url: isUrl ? command : `stdio://${command}`, args, price, audience, ...(tools && { tools }) })
+    return peer.bridge.registerMCPServer({ url: isUrl ? command : `stdio://${command}`, args, price, ...(audience && { audience }), ...(tools && { tools }) })
   }
 
   const submit = async () => {
@@ -44,7 +44,7 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
       return
     }
     const provider = kind === 'http' ? { type: 'http', url: source } : { type: 'builtin', tool: kind, ...(source && { folder: source }) }
-    await peer.tool.register({ name, description, price, audience, inputSchema: kind === 'http' ? JSON.parse(schema) : {}, provider })
+    await peer.tool.register({ name, description, price, ...(audience && { audience }), inputSchema: kind === 'http' ? JSON.parse(schema) : {}, provider })
   }
 
   const needsChoice = kind === 'mcp' && !serverTools
@@ -107,7 +107,8 @@ export function Offer({ onClose, onDone }: { onClose(): void; onDone(): void }) 
         {!needsChoice && (
           <Field label="Audience" hint="Only these peers can find and call the tool.">
             {id => (
-              <select id={id} value={audience} onChange={e => setAudience(e.currentTarget.value)}>
+              <select id={id} value={audience ?? ''} onChange={e => setAudience(e.currentTarget.value || undefined)}>
+                <option value="">Your circle, or this peer only</option>
                 <option value="public">The public</option>
                 {circles.data?.filter(c => c.role !== 'removed').map(c => <option key={c.name} value={c.name}>Circle {c.name}</option>)}
                 <option value="private">This peer only</option>

@@ -178,6 +178,10 @@ class AnnouncedAgent(Record):
     """The agent's tool ID, in the form PEER/NAME."""
     note: Optional[str]
     """A warning about the announcement, such as why the agent cannot be called yet, or null if there is no warning."""
+    audience: str
+    """The peers that can use the offer: "public", "private" or a circle's name."""
+    access: str
+    """A description of who can use the offer, and of how to publish it."""
 
 
 class AssignedTask(Record):
@@ -249,6 +253,10 @@ class BridgedTools(Record):
     withdrawn: List[str]
     """The previously offered tools that were withdrawn because this request did not list them. Each registration replaces the server's
     previous registration."""
+    audience: str
+    """The peers that can use the offer: "public", "private" or a circle's name."""
+    access: str
+    """A description of who can use the offer, and of how to publish it."""
     available: Optional[List[str]]
     """The names of the server's tools. Present only if the request listed no tools."""
     note: Optional[str]
@@ -309,10 +317,21 @@ class CancelledTask(Record):
 
 
 class CapabilityName(Record):
-    """Identifies a skill or agent that was registered or withdrawn."""
+    """Identifies a skill or agent that was withdrawn."""
 
     id: str
     """The capability ID, in the form PEER/TYPE/NAME."""
+
+
+class CapabilityOffer(Record):
+    """A skill or agent that was registered."""
+
+    id: str
+    """The capability ID, in the form PEER/TYPE/NAME."""
+    audience: str
+    """The peers that can use the offer: "public", "private" or a circle's name."""
+    access: str
+    """A description of who can use the offer, and of how to publish it."""
 
 
 class Channel(Record):
@@ -1155,6 +1174,8 @@ class OfferedModel(Record):
     """The size of the context, in tokens, or null if it is unknown."""
     audience: Optional[str]
     """The peers that can use the model: "public", "private" or a circle's name."""
+    access: str
+    """A description of who can use the offer, and of how to publish it."""
     backend: str
     """The URL of the model server."""
     concurrency: int
@@ -1615,6 +1636,8 @@ class ServedTaskType(Record):
     """The ID of the tool that other peers call to reach the worker."""
     audience: str
     """The peers that can send tasks: "private", a circle's name or "public"."""
+    access: str
+    """A description of who can use the offer, and of how to publish it."""
 
 
 class Session(Record):
@@ -1953,10 +1976,21 @@ class Tool(Record):
 
 
 class ToolName(Record):
-    """Identifies a tool that was registered, changed or unregistered."""
+    """Identifies a tool that was unregistered."""
 
     tool_id: str
     """The tool ID, in the form PEER/NAME."""
+
+
+class ToolOffer(Record):
+    """A tool that was registered or changed."""
+
+    tool_id: str
+    """The tool ID, in the form PEER/NAME."""
+    audience: str
+    """The peers that can use the offer: "public", "private" or a circle's name."""
+    access: str
+    """A description of who can use the offer, and of how to publish it."""
 
 
 class ToolResult(Record):

@@ -95,8 +95,8 @@ class RealPeers(unittest.TestCase):
             cls.addClassCleanup(end)
         url = f"http://127.0.0.1:{tools.server_port}"
         register = cls.provider.tool.register
-        register("code-review", "Reviews a pull request.", REVIEW, {"type": "http", "url": f"{url}/review"}, price=0.002)
-        register("count", "Counts aloud.", {"type": "object"}, {"type": "http", "url": f"{url}/count"}, price=0.001, per_tokens=1)
+        register("code-review", "Reviews a pull request.", REVIEW, {"type": "http", "url": f"{url}/review"}, price=0.002, audience="public")
+        register("count", "Counts aloud.", {"type": "object"}, {"type": "http", "url": f"{url}/count"}, price=0.001, per_tokens=1, audience="public")
 
     def find(self, query: str) -> api.Tool:
         return eventually(lambda: self.peer.tool.discover(query=query), query)[0]
@@ -300,7 +300,7 @@ class RealPeers(unittest.TestCase):
             options = [*ANY_PORTS, *NO_TOOLS, "--bootstrap", self.peer.node.info().listen[0]]
             async with HAPClient(Path(self.directory.name, "worker"), autostart=options, command=PROGRAM) as client:
                 self.peer.trust.set((await client.node.info()).peer_id)
-                async with client.recursive.serve("shout", shout):
+                async with client.recursive.serve("shout", shout, audience="public"):
                     ask = asyncio.get_running_loop().run_in_executor
                     await ask(None, eventually, lambda: self.peer.tool.discover(capabilities=["task.shout"]), "worker")
                     waiting = self.peer.recursive.run("wait", task_type="shout", budget=0, wait=False)

@@ -186,9 +186,9 @@ export interface Api {
   bridge: {
     /** Returns the card of an A2A agent announced by any peer. The provider field of the result identifies the peer that announced the agent. Do not rely on the card's contents for that information. */
     agentCard(params: BridgeAgentCardParams, options?: CallOptions): Promise<AgentCard>
-    /** Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. An existing agent works without modification. The agent card is published as is, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use tool.unregister to withdraw the agent. */
+    /** Announces an A2A agent to an audience. Those peers can then discover, call and pay for the agent as a tool of this peer. An existing agent works without modification. The agent card is published as is, so it must not contain secrets. Announcing the same agent again replaces the previous announcement. Use tool.unregister to withdraw the agent. */
     announceA2AAgent(params: BridgeAnnounceA2AAgentParams, options?: CallOptions): Promise<AnnouncedAgent>
-    /** Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has started. Startup takes longer if the server must be downloaded first. */
+    /** Registers an MCP server and offers selected tools from it to an audience. The "tools" parameter selects the tools. If that parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has started. Startup takes longer if the server must be downloaded first. */
     registerMCPServer(params: BridgeRegisterMCPServerParams, options?: CallOptions): Promise<BridgedTools>
     /** Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response. If the url parameter is set, that URL is requested. Otherwise, this method resends the session's last request that required a payment but was not paid. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget. */
     settleMPP(params: BridgeSettleMPPParams, options?: CallOptions): Promise<Fetched>
@@ -298,8 +298,8 @@ export interface Api {
   matrix: {
     /** Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes, unless this peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings. */
     feedback(params: MatrixFeedbackParams, options?: CallOptions): Promise<Feedback>
-    /** Publishes the description of a skill or agent of this peer, so that other peers can find it. */
-    register(params: MatrixRegisterParams, options?: CallOptions): Promise<CapabilityName>
+    /** Registers the description of a skill or agent of this peer, so that its audience can find it. */
+    register(params: MatrixRegisterParams, options?: CallOptions): Promise<CapabilityOffer>
     /** Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for similar tasks across the network. Suitable results from this peer, its circles and trusted peers rank ahead of strangers' results. If no result is suitable, the search waits for the network's index, like tool.discover. By default, the query never leaves this peer. With --matrix peers, a search that still has no suitable result sends the query to the circle. With --matrix api, it then also sends the query to a search API. */
     search(params: MatrixSearchParams, options?: CallOptions): Promise<Hit[]>
     /** Withdraws a skill or agent that this peer registered with matrix.register. */
@@ -455,9 +455,9 @@ export interface Api {
     /** Lists the tools that this peer offers. */
     list(params?: Record<string, never>, options?: CallOptions): Promise<Tool[]>
     /** Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing. */
-    price(params: ToolPriceParams, options?: CallOptions): Promise<ToolName>
+    price(params: ToolPriceParams, options?: CallOptions): Promise<ToolOffer>
     /** Registers a tool on this peer and offers it to its audience. Replaces any tool with the same name. */
-    register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolName>
+    register(params: ToolRegisterParams, options?: CallOptions): Promise<ToolOffer>
     /** Calls a local or remote streaming tool. As the stream proceeds, upcoming tokens are paid for in advance from the session's budget. Over the WebSocket (/ws) or in an NDJSON response, tokens arrive as tool.tokens notifications with the fields "streamId", "texts", "total" and "cost". Otherwise, up to 1 MiB of tokens is collected in the "content" field of the result. The stream is aborted if the client reads too slowly. */
     stream(params: ToolStreamParams, options?: CallOptions): Promise<StreamResult>
     /** Unregisters a tool of this peer and withdraws it from the network. */
@@ -501,7 +501,7 @@ export interface BridgeAnnounceA2AAgentParams {
   capabilities?: string[] | null | undefined
   /** HTTP headers to send with every request to the agent, such as Authorization. The headers are stored in the data directory and are never displayed. */
   headers?: Record<string, string> | null | undefined
-  /** The peers that can find and call the agent: "public", "private" or a circle's name. If omitted, a new registration is public, and a replaced registration keeps its audience. */
+  /** The peers that can find and call the agent: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
 }
 
@@ -515,7 +515,7 @@ export interface BridgeRegisterMCPServerParams {
   env?: Record<string, string> | null | undefined
   /** HTTP headers to send with every request to an HTTP server, such as Authorization. The headers are stored in the data directory and are never displayed. */
   headers?: Record<string, string> | null | undefined
-  /** The names of the server's tools that other peers may call. ["*"] offers all tools, including tools that write or delete data and tools that the server adds later. */
+  /** The names of the server's tools that other peers may call. ["*"] offers all tools, including tools that write or delete data and tools that the server adds later. Tools that a public server adds later are private. */
   tools?: string[] | null | undefined
   /** The price per call for each tool, or 0 for free tools. If omitted, the tools of a new server are free, and a request to replace paid tools is rejected. */
   price?: number | string | null | undefined
@@ -533,7 +533,7 @@ export interface BridgeRegisterMCPServerParams {
   allowWrite?: string[] | null | undefined
   /** Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's keys. Default: false. */
   noSandbox?: boolean | null | undefined
-  /** The peers that can find and call the tools: "public", "private" or a circle's name. If omitted, a new registration is public, and a replaced registration keeps its audience. */
+  /** The peers that can find and call the tools: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
   /** The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args. */
   name?: string | null | undefined
@@ -953,7 +953,7 @@ export interface MatrixRegisterParams {
   description: string
   /** Lowercase tags for discovery. */
   tags?: string[] | null | undefined
-  /** The peers that can find the skill or agent: "public", "private" or a circle's name. If omitted, a new registration is public, and a replaced registration keeps its audience. */
+  /** The peers that can find the skill or agent: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
 }
 
@@ -1189,7 +1189,7 @@ export interface ModelsSellParams {
   priceOut?: number | string | null | undefined
   /** The price of cached input tokens, in USDC per million. Defaults to the input price, and must not exceed it. */
   priceCached?: number | string | null | undefined
-  /** "public", "private" or a circle's name. A replaced model keeps its audience. A new model defaults to "public" if it has a price, and otherwise to the default circle. */
+  /** "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
   /** The maximum number of concurrent requests to the server. Defaults to the number that the server reports. */
   concurrency?: number | null | undefined
@@ -1329,7 +1329,7 @@ export interface RecursiveServeParams {
   currency?: string | null | undefined
   /** The maximum number of tasks that you work on concurrently. Default: 1. */
   atOnce?: number | null | undefined
-  /** The peers that can discover the worker and send tasks: "private", a circle's name or "public". If omitted, a new task type is public, and an existing one keeps its audience. */
+  /** The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
 }
 
@@ -1559,7 +1559,7 @@ export interface ToolRegisterParams {
   currency?: string | null | undefined
   /** The number of tokens that the price covers. A positive value registers a streaming tool, and 0 registers a tool that returns a single result. Default: 0. */
   perTokens?: number | null | undefined
-  /** The peers that can find and call the tool: "public", "private" or a circle's name. If omitted, a new registration is public, and a replaced registration keeps its audience. */
+  /** The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
 }
 
@@ -1775,6 +1775,10 @@ export interface AnnouncedAgent {
   toolId: string
   /** A warning about the announcement, such as why the agent cannot be called yet, or null if there is no warning. */
   note: string | null
+  /** The peers that can use the offer: "public", "private" or a circle's name. */
+  audience: string
+  /** A description of who can use the offer, and of how to publish it. */
+  access: string
 }
 
 /** A task assigned to you as a worker. */
@@ -1841,6 +1845,10 @@ export interface BridgedTools {
   skipped: string[]
   /** The previously offered tools that were withdrawn because this request did not list them. Each registration replaces the server's previous registration. */
   withdrawn: string[]
+  /** The peers that can use the offer: "public", "private" or a circle's name. */
+  audience: string
+  /** A description of who can use the offer, and of how to publish it. */
+  access: string
   /** The names of the server's tools. Present only if the request listed no tools. */
   available?: string[]
   /** Instructions for offering the available tools. Present only if the request listed no tools. */
@@ -1897,10 +1905,20 @@ export interface CancelledTask {
   taskId: string
 }
 
-/** Identifies a skill or agent that was registered or withdrawn. */
+/** Identifies a skill or agent that was withdrawn. */
 export interface CapabilityName {
   /** The capability ID, in the form PEER/TYPE/NAME. */
   id: string
+}
+
+/** A skill or agent that was registered. */
+export interface CapabilityOffer {
+  /** The capability ID, in the form PEER/TYPE/NAME. */
+  id: string
+  /** The peers that can use the offer: "public", "private" or a circle's name. */
+  audience: string
+  /** A description of who can use the offer, and of how to publish it. */
+  access: string
 }
 
 /** A payment channel, as seen by this peer. */
@@ -2681,6 +2699,8 @@ export interface OfferedModel {
   contextTokens: number | null
   /** The peers that can use the model: "public", "private" or a circle's name. */
   audience: string | null
+  /** A description of who can use the offer, and of how to publish it. */
+  access: string
   /** The URL of the model server. */
   backend: string
   /** The maximum number of concurrent requests to the server. */
@@ -3105,6 +3125,8 @@ export interface ServedTaskType {
   toolId: string
   /** The peers that can send tasks: "private", a circle's name or "public". */
   audience: string
+  /** A description of who can use the offer, and of how to publish it. */
+  access: string
 }
 
 /** A session, which groups an agent's operations under one budget. */
@@ -3419,10 +3441,20 @@ export interface Tool {
   annotations?: DeclaredAnnotations
 }
 
-/** Identifies a tool that was registered, changed or unregistered. */
+/** Identifies a tool that was unregistered. */
 export interface ToolName {
   /** The tool ID, in the form PEER/NAME. */
   toolId: string
+}
+
+/** A tool that was registered or changed. */
+export interface ToolOffer {
+  /** The tool ID, in the form PEER/NAME. */
+  toolId: string
+  /** The peers that can use the offer: "public", "private" or a circle's name. */
+  audience: string
+  /** A description of who can use the offer, and of how to publish it. */
+  access: string
 }
 
 /** The result of a tool call. */

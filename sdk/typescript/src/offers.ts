@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { type IncomingMessage, type ServerResponse, createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
-import type { ToolName, ToolRegisterParams } from './api.js'
+import type { ToolOffer, ToolRegisterParams } from './api.js'
 import type { Connection } from './connection.js'
 import { HyperspaceError, TaskError } from './errors.js'
 import { blocksOf } from './files.js'
@@ -21,6 +21,8 @@ export type OfferOptions = Pick<ToolRegisterParams, 'description'> & Partial<Omi
 export interface OfferedTool extends AsyncDisposable {
   /** The tool ID, in the form PEER/NAME. */
   readonly id: string
+  /** A description of who can call the tool, and of how to publish it. */
+  readonly access: string
   /** Withdraws the tool and aborts its running calls. */
   close(): Promise<void>
 }
@@ -41,14 +43,14 @@ export async function offer<Params>(connection: Connection, run: ToolFunction<Pa
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
   const provider = { type: 'http', url, headers: { Authorization: authorization.toString() } }
-  const { toolId } = (await connection.call('tool.register', { inputSchema: { type: 'object' }, ...options, name, provider }).catch(error => {
+  const { toolId, access } = (await connection.call('tool.register', { inputSchema: { type: 'object' }, ...options, name, provider }).catch(error => {
     stop()
     throw error
-  })) as ToolName
+  })) as ToolOffer
   const close = async () => {
     if (open.delete(offered)) await connection.call('tool.unregister', { name }).finally(stop)
   }
-  const offered: OfferedTool = { id: toolId, close, [Symbol.asyncDispose]: close }
+  const offered: OfferedTool = { id: toolId, access, close, [Symbol.asyncDispose]: close }
   open.add(offered)
   return offered
 }

@@ -61,7 +61,7 @@ const agentCard = {
 }
 const requestHandler = new DefaultRequestHandler(AgentCard.fromJSON(agentCard), new InMemoryTaskStore(), agent)
 app.use(jsonRpcHandler({ requestHandler, userBuilder: UserBuilder.noAuthentication }))
-const call = { jsonrpc: '2.0', id: 1, method: 'bridge.announceA2AAgent', params: { agentCard, price: 0 } }
+const call = { jsonrpc: '2.0', id: 1, method: 'bridge.announceA2AAgent', params: { agentCard, price: 0, audience: 'public' } }
 const announced = await fetch(new URL('rpc', peer), {
   method: 'POST',
   headers: { authorization, 'content-type': 'application/json' },

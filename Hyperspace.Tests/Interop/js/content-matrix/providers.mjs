@@ -54,7 +54,7 @@ export const providers = {
       for await (const chunk of result.body ?? []) response.write(chunk)
       response.end()
     })
-    return (await seller.bridge.registerMCPServer({ url: `${url}/mcp`, tools: ['content'], price })).toolIds[0]
+    return (await seller.bridge.registerMCPServer({ url: `${url}/mcp`, tools: ['content'], price, audience: 'public' })).toolIds[0]
   },
 
   async 'A2A agent'(seller, price) {
@@ -101,7 +101,7 @@ export const providers = {
     const requestHandler = new DefaultRequestHandler(card, new InMemoryTaskStore(), agent)
     app.use('/.well-known/agent-card.json', agentCardHandler({ agentCardProvider: requestHandler }))
     app.use('/rpc', jsonRpcHandler({ requestHandler, userBuilder: UserBuilder.noAuthentication }))
-    return (await seller.bridge.announceA2AAgent({ agentCard: url, price })).toolId
+    return (await seller.bridge.announceA2AAgent({ agentCard: url, price, audience: 'public' })).toolId
   },
 
   async 'HTTP tool'(seller, price) {
@@ -114,12 +114,12 @@ export const providers = {
         : ['application/vnd.hyperspace.blocks+json', JSON.stringify(toMcpResult(content).content)]
       response.writeHead(200, { 'content-type': type }).end(body)
     })
-    return (await seller.tool.register({ name: 'http-content', description: 'Returns content.', inputSchema, price, provider: { type: 'http', url } })).toolId
+    return (await seller.tool.register({ name: 'http-content', description: 'Returns content.', inputSchema, price, audience: 'public', provider: { type: 'http', url } })).toolId
   },
 
   async 'SDK function'(seller, price) {
     const run = ({ message, taskId }) => toSdkResult(reply(message, taskId === asking.taskId))
-    return (await seller.tool.offer(run, { name: 'function-content', description: 'Returns content.', inputSchema, price })).id
+    return (await seller.tool.offer(run, { name: 'function-content', description: 'Returns content.', inputSchema, price, audience: 'public' })).id
   },
 
   async 'SDK worker'(seller, price) {
@@ -130,7 +130,7 @@ export const providers = {
       asked.add(taskId)
       return ask(question)
     }
-    void seller.recursive.serve('content', work, { price, description: 'Returns content.', atOnce: 2 })
+    void seller.recursive.serve('content', work, { price, audience: 'public', description: 'Returns content.', atOnce: 2 })
     return `${(await seller.node.info()).peerId}/task.content`
   },
 }

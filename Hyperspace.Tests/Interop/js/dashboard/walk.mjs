@@ -61,6 +61,7 @@ try {
   await page.getByLabel('Name').fill('shout')
   await page.getByLabel('Description').fill('Shouts a text back')
   await page.getByLabel('URL').fill(`http://127.0.0.1:${program.address().port}/`)
+  await page.getByLabel('Audience').selectOption('public')
   await page.getByLabel('USDC per call').fill('0.02')
   await page.getByRole('button', { name: 'Offer', exact: true }).click()
   const row = page.getByRole('row', { name: /shout/ })
@@ -138,7 +139,7 @@ try {
   const steps = [{ id: 'review', approval: 'Pay for the draft?', input: { $from: 'input' } }]
   for (const [name, price] of [['draft', 0.03], ['broken', 0]]) {
     const provider = { type: 'http', url: `http://127.0.0.1:${program.address().port}/${name}` }
-    await buy('tool.register', { name, description: `The ${name} step`, inputSchema: {}, provider, price })
+    await buy('tool.register', { name, description: `The ${name} step`, inputSchema: {}, provider, price, audience: 'public' })
     const { id } = await until(`the tool ${name}`, async () => (await sell('tool.discover', { query: `${name} step` })).find(t => t.name === name))
     steps.push({ id: name, tool: id, input: { $from: steps.at(-1).id }, tries: 1 })
   }

@@ -211,7 +211,7 @@ class ServeMixin:
         currency: The currency of price. Default: USDC.
         description: A description of the worker for other agents.
         at_once: The maximum number of concurrent tasks. Default: 1.
-        audience: The peers that can send tasks: private, public or a circle's name. Default: public for a new task type.
+        audience: The peers that can send tasks: private, public or a circle's name. Default: your circle, or private.
         """
         check_handler(work)
         check_task_handler(work)

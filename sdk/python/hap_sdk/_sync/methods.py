@@ -43,7 +43,7 @@ class BridgeMethods(Methods):
         headers: Optional[Mapping[str, str]] = None,
         audience: Optional[str] = None,
     ) -> api.AnnouncedAgent:
-        """Announces an A2A agent to the network. Other peers can then discover, call and pay for the agent as a tool of this peer. An
+        """Announces an A2A agent to an audience. Those peers can then discover, call and pay for the agent as a tool of this peer. An
         existing agent works without modification. The agent card is published as is, so it must not contain secrets. Announcing the
         same agent again replaces the previous announcement. Use tool.unregister to withdraw the agent.
 
@@ -55,8 +55,8 @@ class BridgeMethods(Methods):
         capabilities: Tags to publish in addition to the tags of the card's skills.
         headers: HTTP headers to send with every request to the agent, such as Authorization. The headers are stored in the data
             directory and are never displayed.
-        audience: The peers that can find and call the agent: "public", "private" or a circle's name. If omitted, a new registration is
-            public, and a replaced registration keeps its audience.
+        audience: The peers that can find and call the agent: "public", "private" or a circle's name. Defaults to your circle, or to
+            private without one. A replacement keeps its audience, but stays public only if you pass "public" again.
         """
         params = {
             "agentCard": agent_card,
@@ -88,7 +88,7 @@ class BridgeMethods(Methods):
         name: Optional[str] = None,
         cwd: Optional[str] = None,
     ) -> api.BridgedTools:
-        """Registers an MCP server and offers selected tools from it to the network. The "tools" parameter selects the tools. If that
+        """Registers an MCP server and offers selected tools from it to an audience. The "tools" parameter selects the tools. If that
         parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has
         started. Startup takes longer if the server must be downloaded first.
 
@@ -99,7 +99,7 @@ class BridgeMethods(Methods):
         headers: HTTP headers to send with every request to an HTTP server, such as Authorization. The headers are stored in the data
             directory and are never displayed.
         tools: The names of the server's tools that other peers may call. ["*"] offers all tools, including tools that write or delete
-            data and tools that the server adds later.
+            data and tools that the server adds later. Tools that a public server adds later are private.
         price: The price per call for each tool, or 0 for free tools. If omitted, the tools of a new server are free, and a request to
             replace paid tools is rejected.
         currency: The currency of the price. Default: USDC.
@@ -114,8 +114,8 @@ class BridgeMethods(Methods):
         allow_write: The absolute paths of the files and folders that a stdio server may read and write in its sandbox.
         no_sandbox: Whether to run a stdio server without a sandbox. The server can then read all of your files, including the peer's
             keys. Default: False.
-        audience: The peers that can find and call the tools: "public", "private" or a circle's name. If omitted, a new registration is
-            public, and a replaced registration keeps its audience.
+        audience: The peers that can find and call the tools: "public", "private" or a circle's name. Defaults to your circle, or to
+            private without one. A replacement keeps its audience, but stays public only if you pass "public" again.
         name: The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is
             identified by url and args.
         cwd: The absolute path of a stdio server's working directory. Defaults to the peer's working directory.
@@ -783,18 +783,18 @@ class MatrixMethods(Methods):
         *,
         tags: Optional[Sequence[str]] = None,
         audience: Optional[str] = None,
-    ) -> api.CapabilityName:
-        """Publishes the description of a skill or agent of this peer, so that other peers can find it.
+    ) -> api.CapabilityOffer:
+        """Registers the description of a skill or agent of this peer, so that its audience can find it.
 
         type: The capability type. To register a tool, use tool.register.
         name: The capability name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.
         description: A description of the capability, written for agents.
         tags: Lowercase tags for discovery.
-        audience: The peers that can find the skill or agent: "public", "private" or a circle's name. If omitted, a new registration is
-            public, and a replaced registration keeps its audience.
+        audience: The peers that can find the skill or agent: "public", "private" or a circle's name. Defaults to your circle, or to
+            private without one. A replacement keeps its audience, but stays public only if you pass "public" again.
         """
         params = {"type": type, "name": name, "description": description, "tags": tags, "audience": audience}
-        return self._caller.call("matrix.register", params, api.CapabilityName)
+        return self._caller.call("matrix.register", params, api.CapabilityOffer)
 
     def search(
         self,
@@ -1173,8 +1173,8 @@ class ModelsMethods(Methods):
         price_in: The price of input tokens, in USDC per million. If omitted, a new model is free.
         price_out: The price of output tokens, in USDC per million. Defaults to the input price.
         price_cached: The price of cached input tokens, in USDC per million. Defaults to the input price, and must not exceed it.
-        audience: "public", "private" or a circle's name. A replaced model keeps its audience. A new model defaults to "public" if it
-            has a price, and otherwise to the default circle.
+        audience: "public", "private" or a circle's name. Defaults to your circle, or to private without one. A replacement keeps its
+            audience, but stays public only if you pass "public" again.
         concurrency: The maximum number of concurrent requests to the server. Defaults to the number that the server reports.
         """
         params = {
@@ -1820,7 +1820,7 @@ class ToolMethods(ToolMixin, Methods):
         """Lists the tools that this peer offers."""
         return self._caller.call("tool.list", {}, api.Tool)
 
-    def price(self, name: str, price: api.Amount, *, currency: Optional[str] = None) -> api.ToolName:
+    def price(self, name: str, price: api.Amount, *, currency: Optional[str] = None) -> api.ToolOffer:
         """Changes the price of one of this peer's tools, leaving the rest of the tool's definition unchanged. If a caller agreed only to
         an earlier, lower price, its call fails with PRICE_CHANGED and costs nothing.
 
@@ -1829,7 +1829,7 @@ class ToolMethods(ToolMixin, Methods):
         currency: The currency of the price. Defaults to the tool's current currency.
         """
         params = {"name": name, "price": price, "currency": currency}
-        return self._caller.call("tool.price", params, api.ToolName)
+        return self._caller.call("tool.price", params, api.ToolOffer)
 
     def register(
         self,
@@ -1843,7 +1843,7 @@ class ToolMethods(ToolMixin, Methods):
         currency: Optional[str] = None,
         per_tokens: Optional[int] = None,
         audience: Optional[str] = None,
-    ) -> api.ToolName:
+    ) -> api.ToolOffer:
         """Registers a tool on this peer and offers it to its audience. Replaces any tool with the same name.
 
         name: The tool name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.
@@ -1856,8 +1856,8 @@ class ToolMethods(ToolMixin, Methods):
         currency: The currency of the price. Default: USDC.
         per_tokens: The number of tokens that the price covers. A positive value registers a streaming tool, and 0 registers a tool that
             returns a single result. Default: 0.
-        audience: The peers that can find and call the tool: "public", "private" or a circle's name. If omitted, a new registration is
-            public, and a replaced registration keeps its audience.
+        audience: The peers that can find and call the tool: "public", "private" or a circle's name. Defaults to your circle, or to
+            private without one. A replacement keeps its audience, but stays public only if you pass "public" again.
         """
         params = {
             "name": name,
@@ -1870,7 +1870,7 @@ class ToolMethods(ToolMixin, Methods):
             "perTokens": per_tokens,
             "audience": audience,
         }
-        return self._caller.call("tool.register", params, api.ToolName)
+        return self._caller.call("tool.register", params, api.ToolOffer)
 
     def stream(
         self,

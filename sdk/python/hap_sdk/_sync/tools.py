@@ -17,9 +17,11 @@ from .io import Event, check_handler, run_handler, thread_runner
 class Offer:
     """A function that is offered as a tool. ``with`` withdraws the tool on exit."""
 
-    def __init__(self, caller: Caller, server: FunctionServer, tool_id: str) -> None:
+    def __init__(self, caller: Caller, server: FunctionServer, offered: api.ToolOffer) -> None:
         self._caller, self._server, self._closed = caller, server, Event()
-        self.id = tool_id
+        self.access = offered.access
+        """A description of who can call the tool, and of how to publish it."""
+        self.id = offered.tool_id
         """The tool ID, in the form PEER/NAME."""
         caller.on_close.append(self.close)
 
@@ -101,7 +103,7 @@ class ToolMixin(Namespace):
         description: A description of the tool for agents. Default: the function's docstring.
         input_schema: The JSON Schema of the parameters. Default: derived from the function's type hints.
         price: The price per call. Default: free.
-        audience: The peers that can call the tool: private, public or a circle's name. Default: public.
+        audience: The peers that can call the tool: private, public or a circle's name. Default: your circle, or private.
         """
         check_handler(function)
         name, description = name or getattr(function, "__name__", None), description or inspect.getdoc(function)
@@ -112,7 +114,7 @@ class ToolMixin(Namespace):
         terms = {"capabilities": capabilities, "price": price, "currency": currency, "audience": audience}
         try:
             registration = {"name": name, "description": description, "inputSchema": schema, "provider": server.provider, **terms}
-            return Offer(self._caller, server, (self._caller.call("tool.register", registration)).tool_id)
+            return Offer(self._caller, server, self._caller.call("tool.register", registration))
         except BaseException:
             server.close()
             raise

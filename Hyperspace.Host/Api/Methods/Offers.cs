@@ -1,0 +1,23 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Reads and describes the audience for every API method that offers a tool, worker, agent, skill or model.</summary>
+internal static class Offers
+{
+    private const string HowToPublish = "To publish it, offer it again with the audience 'public' (--audience public).";
+
+    /// <summary>Resolves the <c>audience</c> parameter of an offer.</summary>
+    public static OfferAudience ResolveAudience(IPeerDirectory directory, string? name)
+    {
+        var audience = CircleMethods.ResolveAudience(directory, name);
+        return name is null ? new OfferAudience(null, audience) : new OfferAudience(audience);
+    }
+
+    /// <summary>Returns the <c>access</c> field of a result, which states who can use the offer and how to publish it.</summary>
+    public static string DescribeAccess(this IPeerDirectory directory, Audience audience) =>
+        audience.IsPublic ? "Anyone on the network can use this offer."
+        : directory.FindCircle(audience) is { } circle ? $"Only members of circle '{circle.Name}' can use this offer. {HowToPublish}"
+        : $"Only this peer can use this offer. {HowToPublish}";
+}
