@@ -7,7 +7,6 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Inference;
-using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Matrix;
@@ -28,6 +27,7 @@ using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
 using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Sales;
@@ -73,7 +73,7 @@ public static class PeerExtensions
         }
 
         services.AddMemoryRecords();
-        services.AddInferenceKeys();
+        services.AddSingleton<ScopedTokens>();
         services.AddChains();
         services.AddSingleton(s => Micropayments.Channels.Escrows.Create(s));
         services.AddCircles();
@@ -108,7 +108,7 @@ public static class PeerExtensions
                 .WithTokenTransfers()
                 .WithCharges(options)
                 .WithFetch()
-                .WithInferenceKeys()
+                .WithScopedTokens()
                 .WithLedger()
                 .WithReputation()
                 .WithMatrix()

@@ -43,6 +43,7 @@ public partial class ArchitectureTests
         "Retention",
         "Search",
         "Indexing",
+        "Tokens",
     ];
 
     // Primitives exchange the records of Contracts. A direct dependency is for shared code, and must be listed here.

@@ -8,6 +8,6 @@ namespace Hyperspace.Client.Api;
 public sealed record DashboardLink : IRequest<DashboardAddress>;
 
 /// <summary>A single-use sign-in link for the dashboard.</summary>
-/// <param name="Url">The link. The first person to open it gets full access to this API.</param>
+/// <param name="Url">The link. The first person to open it gets a dashboard session.</param>
 /// <param name="ExpiresAt">The time at which the link expires.</param>
 public sealed record DashboardAddress(string Url, DateTimeOffset ExpiresAt);

@@ -35,21 +35,6 @@ public sealed record ModelsList : IRequest<ModelCatalog>;
 [Method("models.remove")]
 public sealed record ModelsRemove([MaxLength(200)] string Name) : IRequest<OfferedModel>;
 
-/// <summary>Creates an inference key, which allows only the model endpoints under /v1. Only this call returns the key's secret.</summary>
-/// <param name="Name">The key's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.</param>
-/// <param name="Limit">The maximum amount, in USDC, that the key can spend in total. With 0, the key can use only free models.</param>
-[Method("models.key.create")]
-public sealed record ModelsKeyCreate([MaxLength(64)] string Name, decimal Limit = 1) : IRequest<CreatedModelKey>;
-
-/// <summary>Lists the inference keys and their spending, without their secrets.</summary>
-[Method("models.key.list"), Repeatable]
-public sealed record ModelsKeyList : IRequest<IReadOnlyList<ModelKey>>;
-
-/// <summary>Revokes and deletes an inference key, and returns it. A paid request in flight ends at its next voucher batch.</summary>
-/// <param name="Name">The key's name.</param>
-[Method("models.key.revoke")]
-public sealed record ModelsKeyRevoke([MaxLength(64)] string Name) : IRequest<ModelKey>;
-
 /// <summary>The models that a peer sells and can use.</summary>
 /// <param name="Sold">The models that this peer sells.</param>
 /// <param name="Available">The models that this peer can use, including its own, with one entry per seller.</param>
@@ -98,17 +83,3 @@ public sealed record AvailableModel(
     string Seller,
     string Trust
 );
-
-/// <summary>An inference key.</summary>
-/// <param name="Name">The key's name.</param>
-/// <param name="Limit">The maximum amount, in USDC, that the key can spend in total.</param>
-/// <param name="Spent">The amount spent, in USDC. It includes the reservations of requests that a crash interrupted.</param>
-/// <param name="Reserved">The amount, in USDC, that is reserved for requests in flight.</param>
-/// <param name="CreatedAt">The creation time.</param>
-public sealed record ModelKey(string Name, decimal Limit, decimal Spent, decimal Reserved, DateTimeOffset CreatedAt);
-
-/// <summary>A new inference key.</summary>
-/// <param name="Name">The key's name.</param>
-/// <param name="Limit">The maximum amount, in USDC, that the key can spend in total.</param>
-/// <param name="Secret">The API key for model clients. The peer stores only its hash.</param>
-public sealed record CreatedModelKey(string Name, decimal Limit, string Secret);

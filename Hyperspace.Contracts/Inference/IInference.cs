@@ -26,8 +26,8 @@ public sealed record InferenceOptions
     /// <summary>The session whose budget and guards apply, or null for none.</summary>
     public string? SessionId { get; init; }
 
-    /// <summary>The inference key whose spending limit applies, or null if the request carries the API token.</summary>
-    public string? KeyId { get; init; }
+    /// <summary>The scoped token whose spending limit applies, or null if the request carries the API token.</summary>
+    public string? TokenId { get; init; }
 
     /// <summary>The peer ID of the only seller that may serve the request, or null to route it.</summary>
     public string? Seller { get; init; }

@@ -22,6 +22,7 @@ internal static class CommandRegistration
         root.Subcommands.Add(AkkaCommand.Create());
         root.Subcommands.Add(IdentityCommand.Create());
         root.Subcommands.Add(ModelsCommand.Create());
+        root.Subcommands.Add(TokenCommand.Create());
         root.Subcommands.Add(WalletCommand.Create());
         root.Subcommands.Add(LedgerCommand.Create());
         root.Subcommands.Add(ChainCommand.Create());

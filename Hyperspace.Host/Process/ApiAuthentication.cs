@@ -1,5 +1,6 @@
 using System.Net;
-using Hyperspace.Actors.Inference.Keys;
+using Hyperspace.Actors.Tokens;
+using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.A2a;
@@ -16,8 +17,8 @@ internal static class ApiAuthentication
 {
     /// <summary>
     /// Checks whether a request may use the local API. The Host and Origin headers must be local, which blocks DNS rebinding and malicious web pages. The
-    /// request must also carry the API token, and the peer must have started. Health checks and the dashboard's files need no token and are available during
-    /// startup. A2A agent cards can also be read without the token.
+    /// request must also carry a token, and the peer must have started. Health checks and the dashboard's files need no token and are available during
+    /// startup. A2A agent cards can also be read without a token.
     /// </summary>
     public static async Task AuthorizeAsync(HttpContext context, RequestDelegate next, ApiToken token, PeerHealth health, TimeSpan startupTimeout)
     {
@@ -33,13 +34,11 @@ internal static class ApiAuthentication
             return;
         }
 
-        string? inferenceKey = null;
-        if (
-            !(A2aEndpoint.IsCardRequest(context.Request) && !IsFromOtherOrigin(context.Request))
-            && DashboardEndpoint.GetSocketSessionExpiry(context) is null
-            && !token.Matches(GetToken(context.Request))
-            && (inferenceKey = GetInferenceKey(context.Request)) is null
-        )
+        var secrets = GetSecrets(context);
+        var isOwner = secrets.Any(token.Matches);
+        var scopedSecret = secrets.FirstOrDefault(secret => secret.StartsWith(ScopedTokens.Prefix, StringComparison.Ordinal));
+        var isAnonymous = (A2aEndpoint.IsCardRequest(context.Request) || context.Request.Path == ListenerProof.Path) && !IsFromOtherOrigin(context.Request);
+        if (!isOwner && !isAnonymous && scopedSecret is null)
         {
             await WriteUnauthorizedAsync(context);
             return;
@@ -52,57 +51,90 @@ internal static class ApiAuthentication
             return;
         }
 
-        // The inference keys are known only once the peer has started.
-        if (inferenceKey is not null)
+        if (isOwner)
         {
-            if (await context.RequestServices.GetRequiredService<InferenceKeys>().AuthenticateAsync(inferenceKey) is not { } keyId)
-            {
-                await WriteUnauthorizedAsync(context);
-                return;
-            }
-
-            context.Items[ModelApiEndpoint.KeyIdItem] = keyId;
+            ApiCaller.Current = ApiCaller.Owner;
         }
 
-        await next(context);
+        await (isOwner || isAnonymous ? next(context) : ServeScopedAsync(context, next, scopedSecret!));
     }
 
-    // An inference key allows only the model API. Anthropic clients send both headers if both of their variables are set.
-    private static string? GetInferenceKey(HttpRequest request) =>
-        request.Path.StartsWithSegments(ModelApiEndpoint.BasePath)
-            ? Array.Find([GetToken(request), request.Headers["X-Api-Key"].ToString()], key =>
-                key?.StartsWith(InferenceKeys.Prefix, StringComparison.Ordinal) == true
-            )
-            : null;
+    /// <summary>Responds to a <see cref="ListenerProof"/> challenge, or returns 401 if this peer does not know the token.</summary>
+    public static async Task ProveAsync(HttpContext context, ApiToken owner, ScopedTokens tokens)
+    {
+        var (query, connection) = (context.Request.Query, context.Connection);
+        var id = query["id"].ToString();
+        if ((owner.FindHash(id) ?? (await tokens.FindAsync(id))?.SecretHash.ToByteArray()) is not { } hash)
+        {
+            await WriteUnauthorizedAsync(context);
+            return;
+        }
+
+        var address = query.ContainsKey("tcp") ? $"{connection.LocalIpAddress}:{connection.LocalPort}" : "";
+        context.Response.Headers[ListenerProof.Header] = ListenerProof.Compute(hash, address, query["nonce"].ToString());
+        context.Response.StatusCode = (int)HttpStatusCode.NoContent;
+    }
+
+    private static async Task ServeScopedAsync(HttpContext context, RequestDelegate next, string secret)
+    {
+        var tokens = context.RequestServices.GetRequiredService<ScopedTokens>();
+        if (await tokens.AuthenticateAsync(secret) is not { } token)
+        {
+            await WriteUnauthorizedAsync(context);
+            return;
+        }
+
+        ApiCaller.Current = new(token.Scope, token.Audience, token.Id);
+        if (!ApiCaller.Current.MayOpen(context.Request.Path))
+        {
+            await ApiServer.WriteErrorAsync(context, HttpStatusCode.Forbidden, $"The token's scope does not allow this endpoint. {GetRemedy(context)}");
+            return;
+        }
+
+        using var finished = new CancellationTokenSource();
+        var watching = tokens.WatchAsync(token, context.Abort, finished.Token);
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            // The server reuses the context, so the watcher must not outlive the request.
+            await finished.CancelAsync();
+            await watching;
+        }
+    }
 
     private static Task WriteUnauthorizedAsync(HttpContext context)
     {
         context.Response.Headers.WWWAuthenticate = "Bearer";
-        return ApiServer.WriteErrorAsync(
-            context,
-            HttpStatusCode.Unauthorized,
-            context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath)
-                ? "Missing, invalid or revoked API key. Create one with 'hyperspace models key create NAME'."
-                : "Missing or invalid token. Send 'Authorization: Bearer TOKEN' with the token from the api-token file in the data directory."
-        );
+        return ApiServer.WriteErrorAsync(context, HttpStatusCode.Unauthorized, $"The token is missing, invalid, expired or revoked. {GetRemedy(context)}");
     }
 
-    private static string? GetToken(HttpRequest request)
+    private static string GetRemedy(HttpContext context)
     {
-        var header = request.Headers.Authorization.ToString();
-        if (header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase))
-        {
-            return header["Bearer ".Length..].Trim();
-        }
+        var scope =
+            context.Request.Path.StartsWithSegments(ModelApiEndpoint.BasePath) ? "models"
+            : context.Request.Path == "/metrics" ? "metrics"
+            : "agent";
+        return $"Create a token with 'hyperspace token create NAME --scope {scope}', and send 'Authorization: Bearer TOKEN'.";
+    }
 
-        // LangGraph and Anthropic clients send their key in this header.
-        if (request.Path.StartsWithSegments(AgentProtocolEndpoint.BasePath) || request.Path.StartsWithSegments(ModelApiEndpoint.BasePath))
-        {
-            return request.Headers["X-Api-Key"].ToString();
-        }
-
-        // Browsers can't set headers on a WebSocket.
-        return request.Path == "/ws" ? request.Query["token"].ToString() : null;
+    private static string[] GetSecrets(HttpContext context)
+    {
+        var (header, path) = (context.Request.Headers.Authorization.ToString(), context.Request.Path);
+        return
+        [
+            header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase) ? header["Bearer ".Length..].Trim() : "",
+            // LangGraph and Anthropic clients use this header. Anthropic clients send both headers if both of their variables are set.
+            path.StartsWithSegments(AgentProtocolEndpoint.BasePath) || path.StartsWithSegments(ModelApiEndpoint.BasePath)
+                ? context.Request.Headers["X-Api-Key"].ToString()
+                : "",
+            // Browsers can't set headers on a WebSocket.
+            path == "/ws"
+                ? context.Request.Query["token"].ToString()
+                : "",
+        ];
     }
 
     private static bool IsLocal(string host) => host is "localhost" or "127.0.0.1" or "[::1]" or "::1";

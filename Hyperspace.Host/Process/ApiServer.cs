@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
-using Hyperspace.Host.Endpoints.Dashboard;
 using Hyperspace.Host.Endpoints.Inference;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -27,7 +27,7 @@ internal static class ApiServer
 
     /// <summary>Maps the API's endpoints and adds the access checks, which also apply to endpoints that are mapped later.</summary>
     /// <param name="app">The web application.</param>
-    /// <param name="token">The bearer token that callers must send.</param>
+    /// <param name="token">The owner's token.</param>
     /// <param name="startupTimeout">
     /// The maximum time that a call waits for the peer to finish starting before it is rejected. Zero rejects such calls immediately.
     /// </param>
@@ -51,6 +51,8 @@ internal static class ApiServer
 
         // Resolve on demand, so that the metrics code is not loaded before the first request.
         app.MapGet(MetricsEndpoint.Path, context => context.RequestServices.GetRequiredService<MetricsEndpoint>().ServeAsync(context));
+        var tokens = ResolveLazily<ScopedTokens>(app);
+        app.MapGet(ListenerProof.Path, context => ApiAuthentication.ProveAsync(context, token, tokens.Value));
         app.MapPost("/rpc", context => ServePostAsync(context, dispatcher.Value, stopping));
         app.Map("/ws", ServeSocketAsync);
         var models = ResolveLazily<ModelApiEndpoint>(app);
@@ -93,7 +95,7 @@ internal static class ApiServer
         await context.Response.BodyWriter.WriteAsync(reply);
     }
 
-    private static async Task ServeSocketAsync(HttpContext context, JsonRpcDispatcher dispatcher, TimeProvider time, IHostApplicationLifetime lifetime)
+    private static async Task ServeSocketAsync(HttpContext context, JsonRpcDispatcher dispatcher, IHostApplicationLifetime lifetime)
     {
         if (!context.WebSockets.IsWebSocketRequest)
         {
@@ -101,13 +103,9 @@ internal static class ApiServer
             return;
         }
 
-        // A dashboard connection closes when its session expires. A connection that uses the token does not expire.
-        var end = DashboardEndpoint.GetSocketSessionExpiry(context);
-        using var session = new CancellationTokenSource(end is null ? Timeout.InfiniteTimeSpan : end.Value - time.GetUtcNow(), time);
-
         // On shutdown the server waits for open requests, and a WebSocket request never ends by itself.
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(session.Token, context.RequestAborted, lifetime.ApplicationStopping);
-        using var socket = await context.WebSockets.AcceptWebSocketAsync(end is null ? null : DashboardEndpoint.Protocol);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, lifetime.ApplicationStopping);
+        using var socket = await context.WebSockets.AcceptWebSocketAsync();
 
         // Each call starts its own trace instead of joining the trace of a request that can last for days.
         TraceActivity.Current = null;

@@ -337,7 +337,6 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.AddSingleton(s => new JsonRpcDispatcher(ApiMethods.All(s), s.GetRequiredService<ILogger<JsonRpcDispatcher>>()));
         builder.Services.AddSingleton<AkkaRemoteServer>();
         builder.Services.AddHostedService(s => s.GetRequiredService<AkkaRemoteServer>());
-        builder.Services.AddDashboard();
         builder.Services.AddMcpEndpoint();
         builder.Services.AddSingleton<HookResponder>();
         builder.Services.AddSingleton<ModelApiEndpoint>();

@@ -2,7 +2,6 @@ using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Cluster;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Memory;
@@ -13,6 +12,7 @@ using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Transport;
 using Hyperspace.Host.Api.JsonRpc;
@@ -45,7 +45,7 @@ internal static class PeerStores
             ChainStores.Manifest,
             StateStores.Manifest,
             MicropaymentsStores.Manifest,
-            KeysJournal.Manifest,
+            TokensJournal.Manifest,
             ReputationStores.Manifest,
             ToolsStores.Manifest,
             MatrixStores.Manifest,

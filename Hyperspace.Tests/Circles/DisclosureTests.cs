@@ -56,7 +56,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         "micropayments.channel.open",
         "micropayments.channel.transfer",
         "micropayments.channel.transferred",
-        "models.key.revoke",
+        "token.revoke",
         "models.remove",
         "models.sell",
         "recursive.answer",

@@ -30,12 +30,9 @@ public class ModelsJourneyTests
         var secret = await CreateKeyAsync("app", 1);
         var usage = (await ChatAsync(secret, HttpStatusCode.OK))["usage"]!;
         var cost = ((int)usage["prompt_tokens"]! + (3 * (int)usage["completion_tokens"]!)) / 1_000_000m;
-        await Eventually.PollAsync(
-            () => buyer.CallAsync("models.key.list"),
-            keys => ((decimal)keys[0]!["spent"]!, (decimal)keys[0]!["reserved"]!) == (cost, 0)
-        );
+        await Eventually.PollAsync(() => buyer.CallAsync("token.list"), keys => ((decimal)keys[0]!["spent"]!, (decimal)keys[0]!["reserved"]!) == (cost, 0));
         await ChatAsync(await CreateKeyAsync("poor", 0), HttpStatusCode.PaymentRequired);
-        await buyer.CallAsync("models.key.revoke", new { name = "app" });
+        await buyer.CallAsync("token.revoke", new { name = "app" });
         await ChatAsync(secret, HttpStatusCode.Unauthorized);
         await Eventually.PollAsync(
             () => seller.CallAsync("ledger.income"),
@@ -50,7 +47,19 @@ public class ModelsJourneyTests
 
         async Task<bool> IsWarnedAsync() => (await seller.CallAsync("node.diagnose")).ToJsonString().Contains("model server", StringComparison.Ordinal);
 
-        async Task<string> CreateKeyAsync(string name, int limit) => (string)(await buyer.CallAsync("models.key.create", new { name, limit }))["secret"]!;
+        async Task<string> CreateKeyAsync(string name, int limit) =>
+            (string)
+                (
+                    await buyer.CallAsync(
+                        "token.create",
+                        new
+                        {
+                            name,
+                            limit,
+                            scope = "models",
+                        }
+                    )
+                )["secret"]!;
 
         async Task<JsonNode> ChatAsync(string key, HttpStatusCode expected)
         {

@@ -7,18 +7,16 @@ namespace Hyperspace.Tests.Dashboard;
 /// <summary>Tests authentication for the dashboard at <c>/</c> of a real peer.</summary>
 public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>, IDisposable
 {
-    private readonly HttpClient _browser = new(new SocketsHttpHandler { UseCookies = false }) { BaseAddress = peer.Api };
+    private readonly HttpClient _browser = new() { BaseAddress = peer.Api };
 
     private string Origin => peer.Api.GetLeftPart(UriPartial.Authority);
 
     public void Dispose() => _browser.Dispose();
 
     [Fact]
-    public async Task Request_without_a_session_gets_401_with_sign_in_instructions()
+    public async Task Page_allows_only_its_own_scripts()
     {
         using var answer = await _browser.GetAsync("");
-        Assert.Equal(HttpStatusCode.Unauthorized, answer.StatusCode);
-        Assert.Contains("hyperspace dashboard", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.Contains(
             "default-src 'none'; script-src 'self'; style-src 'self'",
             answer.Headers.GetValues("Content-Security-Policy").Single(),
@@ -35,35 +33,13 @@ public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixt
             Assert.Equal(HttpStatusCode.Unauthorized, foreign.StatusCode);
         }
 
-        using var entered = await EnterAsync(code, Origin);
-        var cookie = entered.Headers.GetValues("Set-Cookie").Single();
-        Assert.Contains("httponly", cookie, StringComparison.OrdinalIgnoreCase);
-        Assert.Contains("samesite=strict", cookie, StringComparison.OrdinalIgnoreCase);
-        using var request = new HttpRequestMessage(HttpMethod.Get, "") { Headers = { { "Cookie", cookie.Split(';')[0] } } };
-        using var page = await _browser.SendAsync(request);
-        Assert.Equal(HttpStatusCode.OK, page.StatusCode);
+        Assert.False(await OpensAsync(code));
+        var attempts = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => EnterAsync(code, Origin)));
+        var session = await Assert.Single(attempts, attempt => attempt.IsSuccessStatusCode).Content.ReadAsStringAsync();
+        Assert.True(await OpensAsync(session));
 
-        using var again = await EnterAsync(code, Origin);
-        Assert.Equal(HttpStatusCode.Forbidden, again.StatusCode);
-    }
-
-    [Fact]
-    public async Task WebSocket_requires_the_session_cookie_the_same_origin_and_the_page_key()
-    {
-        using var entered = await EnterAsync(await CodeAsync(), Origin);
-        var (cookie, key) = (entered.Headers.GetValues("Set-Cookie").Single().Split(';')[0], await entered.Content.ReadAsStringAsync());
-        Assert.True(await OpensAsync(cookie, key, Origin));
-        Assert.False(await OpensAsync(cookie, key, "http://127.0.0.1:1"));
-        Assert.False(await OpensAsync(cookie, new string('0', key.Length), Origin));
-        Assert.False(await OpensAsync("a=b", key, Origin));
-
-        using var call = new HttpRequestMessage(HttpMethod.Post, "rpc")
-        {
-            Content = new StringContent("{}"),
-            Headers = { { "Cookie", cookie }, { "Origin", Origin } },
-        };
-        using var refused = await _browser.SendAsync(call);
-        Assert.Equal(HttpStatusCode.Unauthorized, refused.StatusCode);
+        using var renewed = await EnterAsync(session, Origin);
+        Assert.Equal(HttpStatusCode.Forbidden, renewed.StatusCode);
     }
 
     [Fact]
@@ -96,17 +72,21 @@ public sealed class DashboardEndpointTests(PeerProcessFixture peer) : IClassFixt
         return await _browser.SendAsync(request);
     }
 
-    private async Task<bool> OpensAsync(string cookie, string key, string origin)
+    private async Task<bool> OpensAsync(string token)
     {
         using var socket = new ClientWebSocket();
-        socket.Options.SetRequestHeader("Cookie", cookie);
-        socket.Options.SetRequestHeader("Origin", origin);
-        socket.Options.AddSubProtocol("hyperspace");
-        socket.Options.AddSubProtocol(key);
         try
         {
-            await socket.ConnectAsync(new UriBuilder(peer.Api) { Scheme = "ws", Path = "ws" }.Uri, CancellationToken.None);
-            return socket.SubProtocol == "hyperspace";
+            await socket.ConnectAsync(
+                new UriBuilder(peer.Api)
+                {
+                    Scheme = "ws",
+                    Path = "ws",
+                    Query = $"token={token}",
+                }.Uri,
+                CancellationToken.None
+            );
+            return true;
         }
         catch (WebSocketException)
         {

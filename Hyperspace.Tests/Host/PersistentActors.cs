@@ -4,11 +4,11 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Contracts.Chain;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -61,10 +61,10 @@ internal sealed class PersistentActors(IReadOnlyActorRegistry registry, ActorSys
                 ),
             ["a payment"] = n => AskAsync<ActorKeys.PayerChannels>(Pay($"payment-{n}")),
             ["a voucher"] = n => AskAsync<ActorKeys.PayeeChannels>(Voucher(n)),
-            ["an inference key"] = n =>
-                AskAsync<KeysActor>(
-                    new KeyCommand.Create(
-                        new InferenceKey($"key-{n}", Amount.MicroUsdc(1), DateTimeOffset.UnixEpoch)
+            ["a scoped token"] = n =>
+                AskAsync<TokensActor>(
+                    new ScopedTokenCommand.Create(
+                        new ScopedToken($"key-{n}", Amount.MicroUsdc(1), DateTimeOffset.UnixEpoch)
                         {
                             SecretHash = Google.Protobuf.ByteString.CopyFromUtf8($"{n}-secret-hash"),
                         }

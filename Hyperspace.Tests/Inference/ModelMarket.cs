@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Inference.Keys;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
@@ -89,10 +89,12 @@ internal sealed class ModelMarket : IAsyncDisposable
             )
         ).Spent;
 
-    /// <summary>Creates an inference key on the buyer, and returns an HTTP client for the buyer's model API that sends it.</summary>
+    /// <summary>Creates a scoped token on the buyer, and returns an HTTP client for the buyer's model API that sends it.</summary>
     public async Task<(HttpClient Http, string Key)> CreateClientAsync(ulong limitMicro = 1_000_000)
     {
-        var (_, secret) = await Buyer.Get<InferenceKeys>().CreateAsync(Guid.NewGuid().ToString("N"), Amount.MicroUsdc(limitMicro));
+        var (_, secret) = await Buyer
+            .Get<ScopedTokens>()
+            .CreateAsync(Guid.NewGuid().ToString("N"), TokenScope.Models, TimeSpan.FromDays(1), Amount.MicroUsdc(limitMicro));
         var http = new HttpClient { BaseAddress = new Uri(Buyer.Process.Api, "/v1/") };
         http.DefaultRequestHeaders.Authorization = new("Bearer", secret);
         return (http, secret);

@@ -117,8 +117,13 @@ public class JsonRpcDispatcherTests
         Assert.Contains("-32700", await DispatchAsync(new string('[', 100_000)), StringComparison.Ordinal);
     }
 
-    private static async Task<string?> DispatchAsync(string request) =>
-        await Dispatcher.DispatchAsync(Encoding.UTF8.GetBytes(request), null, CancellationToken.None) is { } reply ? Encoding.UTF8.GetString(reply) : null;
+    private static async Task<string?> DispatchAsync(string request)
+    {
+        ApiCaller.Current = ApiCaller.Owner;
+        return await Dispatcher.DispatchAsync(Encoding.UTF8.GetBytes(request), null, CancellationToken.None) is { } reply
+            ? Encoding.UTF8.GetString(reply)
+            : null;
+    }
 
     [Method("echo")]
     private sealed record Echo([MaxLength(10)] string Text) : IRequest<string>;

@@ -2,12 +2,24 @@
 
 const keyName = 'hyperspace-key'
 
-/** Returns the origin-scoped key that is required in addition to the cookie, because browsers send cookies to every port of a host. */
-export const pageKey = (): string => localStorage.getItem(keyName) ?? ''
+const encode = (text: string) => new TextEncoder().encode(text)
+const hex = (bytes: ArrayBuffer) => Array.from(new Uint8Array(bytes), byte => byte.toString(16).padStart(2, '0')).join('')
+
+/** Returns the session's token if the listener proves that it already knows the token, and otherwise null. Rejects if the peer is unavailable. */
+export async function provenToken(): Promise<string | null> {
+  const token = localStorage.getItem(keyName)
+  if (!token) return null
+  const hash = await crypto.subtle.digest('SHA-256', encode(token))
+  const nonce = crypto.randomUUID()
+  const response = await fetch(`/proof?id=${hex(hash).slice(0, 16)}&nonce=${nonce}`)
+  if (response.status === 503) throw new Error('The peer is starting.')
+  const key = await crypto.subtle.importKey('raw', hash, { name: 'HMAC', hash: 'SHA-256' }, false, ['sign'])
+  return response.headers.get('Hyperspace-Proof') === hex(await crypto.subtle.sign('HMAC', key, encode(` ${nonce}`))) ? token : null
+}
 
 /** Exchanges the code in the URL for a session. Returns false if the code is used or expired, or null if the URL has no code. */
 export async function signIn(): Promise<boolean | null> {
-  const code = /^#code=(\w+)$/.exec(location.hash)?.[1]
+  const code = /^#code=([\w-]+)$/.exec(location.hash)?.[1]
   if (!code) return null
   history.replaceState(null, '', location.pathname)
   const response = await fetch('/dashboard/session', { method: 'POST', body: code })

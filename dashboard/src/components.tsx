@@ -87,6 +87,21 @@ export function Dialog(props: { title: string; onClose(): void; children: Compon
   )
 }
 
+/** A dialog that shows the commands for an action that a dashboard session is not allowed to perform. */
+export function Commands(props: { title: string; commands: string[]; onClose(): void }) {
+  return (
+    <Dialog title={props.title} onClose={props.onClose}>
+      <form method="dialog">
+        <p>A browser cannot register tools or change who has access to your peer. Use a terminal:</p>
+        {props.commands.map(command => <pre key={command}><code>hyperspace {command}</code></pre>)}
+        <footer>
+          <button class="primary">Done</button>
+        </footer>
+      </form>
+    </Dialog>
+  )
+}
+
 /** A form that calls the peer. The submit button is disabled during the call, and the peer's error message is shown on failure. */
 export function Form(props: { action: string; danger?: boolean; submit(): Promise<unknown>; onDone(): void; onCancel(): void; children: ComponentChildren }) {
   const [state, setState] = useState<{ busy: boolean; error?: string }>({ busy: false })

@@ -29,26 +29,31 @@ const views = [
 ]
 
 const route = signal(location.hash)
+const isLinkInvalid = signal(false)
 addEventListener('hashchange', async () => {
   // The user may have pasted a new sign-in link into this tab.
-  if (await signIn().catch(() => false)) location.reload()
+  if (await tryLink()) location.reload()
   else route.value = location.hash
 })
 
-function ConnectionBanner() {
-  if (connection.value === 'open' || connection.value === 'connecting') return null
+async function tryLink(): Promise<boolean> {
+  const signedIn = await signIn().catch(() => false)
+  isLinkInvalid.value = signedIn === false
+  return signedIn === true
+}
+
+function Locked() {
   return (
-    <p class="banner" role="alert">
-      {connection.value === 'ended' ? (
-        <>
-          Your session has expired. Run <code>hyperspace dashboard</code> to sign in again. This page then reconnects.
-        </>
-      ) : (
-        <>The peer is not responding and may be restarting. Reconnecting automatically…</>
-      )}
-    </p>
+    <main class="locked">
+      <h1>Sign in to the dashboard</h1>
+      <p role="status">{isLinkInvalid.value ? 'This link has expired or was already used. To get a new link, run:' : 'To sign in, run this command on the peer’s machine:'}</p>
+      <pre><code>hyperspace dashboard</code></pre>
+      <p class="muted">The command opens the dashboard with a one-time sign-in link.</p>
+    </main>
   )
 }
+
+const Page = () => (connection.value === 'ended' ? <Locked /> : <App />)
 
 function App() {
   const [name = '', ...rest] = route.value.replace(/^#\/?/, '').split('/').map(decodeURIComponent)
@@ -94,7 +99,7 @@ function App() {
         </nav>
       </aside>
       <main ref={main} tabIndex={-1} id="main">
-        <ConnectionBanner />
+        {connection.value === 'lost' && <p class="banner" role="alert">The peer is not responding and may be restarting. Reconnecting automatically…</p>}
         <h1>{view.title}</h1>
         <view.View key={view.name} rest={rest} />
       </main>
@@ -102,13 +107,13 @@ function App() {
   )
 }
 
-await signIn().catch(() => false)
-connect()
+await tryLink()
+await connect()
 watch()
 
-// Signing in from another tab stores a new key.
+// Signing in from another tab stores a new token.
 addEventListener('storage', () => connection.value === 'ended' && location.reload())
 
 const app = document.getElementById('app')!
 app.textContent = ''
-render(<App />, app)
+render(<Page />, app)

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
 import type { Api, PeerEvents } from '../../sdk/typescript/src/api'
-import { pageKey } from './auth'
+import { provenToken } from './auth'
 
 /** The connection state. A lost connection is retried automatically. An ended session requires a new sign-in. */
 export type Connection = 'connecting' | 'open' | 'lost' | 'ended'
@@ -33,8 +33,11 @@ let lastId = 0
 let backoff = 250
 
 /** Connects to the peer, and reconnects whenever the connection closes. */
-export function connect(): void {
-  const opened = new WebSocket(`ws://${location.host}/ws`, ['hyperspace', pageKey() || 'none'])
+export async function connect(): Promise<void> {
+  const token = await provenToken().catch(() => undefined)
+  if (token === undefined) return reconnect()
+  if (token === null) return void (connection.value = 'ended')
+  const opened = new WebSocket(`ws://${location.host}/ws?token=${token}`)
   socket = opened
   opened.onopen = () => {
     backoff = 250
@@ -42,7 +45,7 @@ export function connect(): void {
     generation.value++
   }
   opened.onmessage = message => handleMessage(JSON.parse(message.data) as Reply)
-  opened.onclose = () => void reconnect()
+  opened.onclose = reconnect
 }
 
 /** Registers a listener for the peer's events. Returns a function that removes the listener. */
@@ -69,13 +72,10 @@ function handleMessage(reply: Reply): void {
   else call?.resolve(reply.result)
 }
 
-async function reconnect(): Promise<void> {
+function reconnect(): void {
   for (const { reject } of pending.values()) reject(new CallError('The connection to the peer was lost.', 'DISCONNECTED'))
   pending.clear()
-
-  // The WebSocket API hides the reason for a rejection, so check the page's HTTP status.
-  const page = await fetch('/', { method: 'HEAD' }).catch(() => undefined)
-  connection.value = page?.status === 401 ? 'ended' : 'lost'
+  connection.value = 'lost'
   setTimeout(connect, backoff)
   backoff = Math.min(backoff * 2, maxBackoff)
 }

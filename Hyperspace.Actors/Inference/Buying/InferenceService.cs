@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
@@ -11,7 +11,7 @@ using Hyperspace.Contracts.Money;
 namespace Hyperspace.Actors.Inference.Buying;
 
 /// <summary>Routes each request to the best seller, and fails over to the next one until the first output. Later, text would repeat or change.</summary>
-internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, IKeyBudgets keys, ITrust trust, TimeProvider time) : IInference
+internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, ScopedTokens tokens, ITrust trust, TimeProvider time) : IInference
 {
     private readonly ModelRouter _router = new(trust.GetReputation, time);
 
@@ -108,7 +108,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, IKe
                 yield break;
             }
 
-            var budget = new RequestBudget(tools, keys, options, seller, job);
+            var budget = new RequestBudget(tools, tokens, options, seller, job);
             var call = seller.Record is null ? null : new RemoteModelCall(tools.Services, seller, job, budget);
             var (started, firstOutput) = (time.GetTimestamp(), (TimeSpan?)null);
             if (seller.Record is { } record && seller.Offer.Audience.IsPublic)

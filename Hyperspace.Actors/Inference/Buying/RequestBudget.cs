@@ -3,7 +3,7 @@ using System.Text;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Inference.Common;
-using Hyperspace.Actors.Inference.Keys;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
@@ -15,8 +15,8 @@ using Hyperspace.Contracts.State;
 
 namespace Hyperspace.Actors.Inference.Buying;
 
-/// <summary>The reservations of one attempt in the request's session and on its inference key. Both are optional.</summary>
-internal sealed class RequestBudget(ToolComponents tools, IKeyBudgets keys, InferenceOptions options, ModelSeller seller, ModelJob job)
+/// <summary>The reservations of one attempt in the request's session and on its scoped token. Both are optional.</summary>
+internal sealed class RequestBudget(ToolComponents tools, ScopedTokens tokens, InferenceOptions options, ModelSeller seller, ModelJob job)
 {
     /// <summary>The operation that a session's guard checks.</summary>
     public const string Operation = "inference.request";
@@ -83,7 +83,8 @@ internal sealed class RequestBudget(ToolComponents tools, IKeyBudgets keys, Infe
     }
 
     /// <summary>Raises the key's reservation. Returns a refusal, or null if a voucher for <paramref name="total"/> may be signed.</summary>
-    public Task<Refusal?> ApproveAsync(Amount total) => options.KeyId is { } key ? keys.ReserveAsync(key, RequestId, total) : Task.FromResult<Refusal?>(null);
+    public Task<Refusal?> ApproveAsync(Amount total) =>
+        options.TokenId is { } token ? tokens.ReserveAsync(token, RequestId, total) : Task.FromResult<Refusal?>(null);
 
     /// <summary>Replaces the reservations with the cost.</summary>
     public async Task CompleteAsync(Amount cost, ModelError? error)
@@ -116,9 +117,9 @@ internal sealed class RequestBudget(ToolComponents tools, IKeyBudgets keys, Infe
     private void Release(Amount cost)
     {
         Services.Cluster?.RunningCalls.TryRemove(RequestId, out _);
-        if (options.KeyId is { } key)
+        if (options.TokenId is { } token)
         {
-            keys.Commit(key, RequestId, cost);
+            tokens.Commit(token, RequestId, cost);
         }
     }
 }

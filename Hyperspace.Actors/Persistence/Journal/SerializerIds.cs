@@ -48,8 +48,8 @@ public static class SerializerIds
     /// <summary>The serializer for the state of retention.</summary>
     public const int Retention = 5017;
 
-    /// <summary>The serializer for inference keys.</summary>
-    public const int InferenceKeys = 5019;
+    /// <summary>The serializer for scoped tokens.</summary>
+    public const int ScopedTokens = 5019;
 
     /// <summary>The serializer for token transfers from the wallet.</summary>
     public const int Wallet = 5020;

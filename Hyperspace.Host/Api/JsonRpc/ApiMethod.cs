@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
@@ -68,5 +69,7 @@ internal sealed class ApiMethod
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="JsonRpcException">The call is rejected.</exception>
     public Task<byte[]> CallAsync(JsonElement parameters, INotificationSink? client, CancellationToken cancellationToken) =>
-        _handler(RequestReader.Read(Request, parameters), client, cancellationToken);
+        ApiCaller.Current.MayCall(Name)
+            ? _handler(RequestReader.Read(Request, parameters), client, cancellationToken)
+            : throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, $"The token's scope does not allow {Name}. Use the command line instead."));
 }

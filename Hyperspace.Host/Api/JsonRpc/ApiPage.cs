@@ -17,7 +17,7 @@ internal static class ApiPage
 
             The peer serves JSON-RPC 2.0 at `POST http://127.0.0.1:7420/rpc` (single calls and batches) and on the WebSocket `/ws`.
 
-            - **Authentication.** Send `Authorization: Bearer TOKEN`. The token is in `<data>/api-token`.
+            - **Authentication.** Send `Authorization: Bearer TOKEN`. See [Local access](access.md) for tokens and their scopes.
             - **Parameters.** Pass parameters by name. An unknown parameter is rejected, and the error suggests the closest match.
             - **Amounts.** An amount is a JSON number or a decimal string with at most 6 decimal places.
             - **Streaming over HTTP.** Send a POST with `Accept: application/x-ndjson` to read a stream without a WebSocket. The response has one JSON

@@ -1,11 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Client;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
-/// <summary>The local API's bearer token. The token is stored in a file that only the file's owner can read.</summary>
+/// <summary>The owner's token, which allows the whole local API. The token is stored in a file that only the file's owner can read.</summary>
 internal sealed class ApiToken
 {
     private readonly byte[] _hash;
@@ -22,14 +24,7 @@ internal sealed class ApiToken
         var path = Path.Combine(dataDirectory, PeerLocation.TokenFileName);
         if (!File.Exists(path))
         {
-            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-            {
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            }
-
-            using var file = new StreamWriter(path, Encoding.ASCII, options);
-            file.Write(Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(32)));
+            PrivateFiles.Write(path, Encoding.ASCII.GetBytes(RandomNumberGenerator.GetHexString(64, lowercase: true)));
         }
 
         var token = File.ReadAllText(path).Trim();
@@ -41,8 +36,8 @@ internal sealed class ApiToken
     /// <summary>Compares a string with the token in constant time.</summary>
     public bool Matches(string? token) => token is not null && CryptographicOperations.FixedTimeEquals(Hash(token), _hash);
 
-    /// <summary>Derives a secret key for the given purpose. The key changes when the token changes.</summary>
-    public byte[] DeriveKey(string purpose) => HMACSHA256.HashData(_hash, Encoding.UTF8.GetBytes(purpose));
+    /// <summary>Returns the token's SHA-256 hash if the token has the given ID, and otherwise null.</summary>
+    public byte[]? FindHash(string id) => id == ScopedToken.GetId(_hash) ? _hash : null;
 
     private static byte[] Hash(string token) => SHA256.HashData(Encoding.UTF8.GetBytes(token));
 }

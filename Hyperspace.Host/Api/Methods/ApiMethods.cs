@@ -30,7 +30,7 @@ internal static class ApiMethods
             ).All(),
             .. new CircleMethods(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<ISwitch>()).All(),
             .. new SharedMethods(services.GetRequiredService<SharedLog>(), services.GetRequiredService<IPeerDirectory>()).All(),
-            .. DashboardMethods.All(services),
+            .. ActivatorUtilities.CreateInstance<TokenMethods>(services).All(),
             .. StateMethods.All(actors, services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ActorSystem>()),
             .. ToolMethods.All(
                 actors,

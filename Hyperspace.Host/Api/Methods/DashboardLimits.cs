@@ -6,9 +6,6 @@ internal static class DashboardLimits
     /// <summary>The time after which an unused login link expires.</summary>
     public static readonly TimeSpan CodeLifetime = TimeSpan.FromMinutes(2);
 
-    /// <summary>The maximum number of unused login links. The oldest link is evicted first.</summary>
-    public const int MaxCodes = 16;
-
     /// <summary>The time after which a browser's dashboard session expires.</summary>
     public static readonly TimeSpan SessionLifetime = TimeSpan.FromHours(12);
 

@@ -1,7 +1,5 @@
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Inference.Keys;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Api.JsonRpc;
@@ -12,7 +10,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>models.*</c> API methods.</summary>
-internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, InferenceKeys keys, IServiceProvider services)
+internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, IServiceProvider services)
 {
     // Selling waits for the backend to list its models.
     private static readonly TimeSpan SellTimeout = TimeSpan.FromMinutes(2);
@@ -28,16 +26,6 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
                     )
             ),
             ApiMethod.Create(async (Dto.ModelsRemove r, CancellationToken ct) => (await AskAsync(new ModelCommands.Remove(r.Name), null, ct))[0]),
-            ApiMethod.Create(
-                async (Dto.ModelsKeyCreate r, CancellationToken _) =>
-                {
-                    var (created, secret) = await keys.CreateAsync(r.Name, r.Limit.ToAmount(Currency.Usdc));
-                    var key = ToApi(created);
-                    return new Dto.CreatedModelKey(key.Name, key.Limit, secret);
-                }
-            ),
-            ApiMethod.Create(async (Dto.ModelsKeyList _, CancellationToken _) => ApiResults.MapAll(await keys.ListAsync(), key => ToApi(key))),
-            ApiMethod.Create(async (Dto.ModelsKeyRevoke r, CancellationToken _) => ToApi(await keys.RevokeAsync(r.Name))),
         ];
 
     private async Task<IReadOnlyList<Dto.OfferedModel>> AskAsync(object command, TimeSpan? timeout, CancellationToken cancellationToken) =>
@@ -96,9 +84,4 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
             model.Seller,
             ApiResults.FormatEnum(model.Relation)
         );
-
-    private static Dto.ModelKey ToApi(Reply<InferenceKey> reply) =>
-        reply.Value is { } key
-            ? new(key.Name, key.Limit.ToDecimal(), key.Spent.ToDecimal(), key.Reserved.ToDecimal(), key.CreatedAt)
-            : throw JsonRpcException.FromRefusal(reply.Refusal!);
 }

@@ -105,7 +105,8 @@ internal static class ToolMethods
                     {
                         IdempotencyKey = request.IdempotencyKey,
                         Traceparent = TraceContext.Current,
-                        Folder = ValidateFolder(request.Folder),
+                        // Naming a folder grants access to its files, which only the owner may do.
+                        Folder = ApiCaller.Current.IsOwner ? ValidateFolder(request.Folder) : null,
                         MaxPrice = request.MaxPrice is { } maxPrice
                             ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
                             : null,

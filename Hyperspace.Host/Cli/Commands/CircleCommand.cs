@@ -228,7 +228,7 @@ internal static class CircleCommand
             ? "New runs, lessons and shared notes go to its members."
             : $"To make it the default audience, run 'hyperspace circle use {circle["name"]}'.";
 
-    private static long ParseSeconds(string text)
+    public static long ParseSeconds(string text)
     {
         var unitSeconds = text.LastOrDefault() switch
         {

@@ -16,14 +16,7 @@ internal static class ModelsCommand
     private static readonly string[] OfferColumns = ["name", "priceIn", "priceOut", "priceCached", "contextTokens"];
 
     public static Command Create() =>
-        new("models", "Sell language models, and use those of other peers.")
-        {
-            Sell(),
-            List(),
-            Remove(),
-            ModelCheckCommand.Create(),
-            new Command("key", "Manage inference keys, which allow only model requests.") { CreateKey(), ListKeys(), RevokeKey() },
-        };
+        new("models", "Sell language models, and use those of other peers.") { Sell(), List(), Remove(), ModelCheckCommand.Create() };
 
     private static Command Sell()
     {
@@ -99,7 +92,7 @@ internal static class ModelsCommand
 
                 Print.Lines("Available to this peer:");
                 Print.Table(catalog["available"], [.. OfferColumns, "features", "seller", "trust"]);
-                Print.Lines($"{PriceNote}\nTo use a model, create a key with 'hyperspace models key create NAME', and set these variables:");
+                Print.Lines($"{PriceNote}\nTo use a model, create a token with 'hyperspace token create NAME --scope models', and set these variables:");
                 PrintEnvironment(parsed, "KEY");
             }
         );
@@ -113,38 +106,7 @@ internal static class ModelsCommand
         );
     }
 
-    private static Command CreateKey()
-    {
-        var name = new Argument<string>("NAME") { Description = ApiHelp.For<ModelsKeyCreate>(nameof(ModelsKeyCreate.Name)) };
-        var limit = CreateAmountOption("--limit", ApiHelp.For<ModelsKeyCreate>(nameof(ModelsKeyCreate.Limit)));
-        return new Command("create", "Create a key with a spending limit, and print its secret once.") { name, limit }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync("models.key.create", new JsonObject { ["name"] = parsed.GetValue(name), ["limit"] = parsed.GetValue(limit) }, ct),
-            (parsed, key) =>
-            {
-                // Only the variables go to stdout, so that a shell can evaluate the output.
-                Console.Error.WriteLine($"Created key '{key!["name"]}', which can spend {key["limit"]} USDC in total. Its secret is shown only once.");
-                PrintEnvironment(parsed, $"{key["secret"]}");
-            }
-        );
-    }
-
-    private static Command ListKeys() =>
-        new Command("list", "List the keys and their spending, in USDC.").WithApiCall(
-            (_, client, ct) => client.CallAsync("models.key.list", null, ct),
-            keys => Print.Table(keys, ["name", "limit", "spent", "reserved", "createdAt"])
-        );
-
-    private static Command RevokeKey()
-    {
-        var name = new Argument<string>("NAME") { Description = ApiHelp.For<ModelsKeyRevoke>(nameof(ModelsKeyRevoke.Name)) };
-        return new Command("revoke", "Revoke and delete a key.") { name }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("models.key.revoke", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
-            key => Print.Lines($"Revoked key '{key!["name"]}', which spent {key["spent"]} of {key["limit"]} USDC.")
-        );
-    }
-
-    private static Option<string?> CreateAmountOption(string name, string description)
+    public static Option<string?> CreateAmountOption(string name, string description)
     {
         var option = new Option<string?>(name) { Description = description };
         option.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
@@ -163,7 +125,7 @@ internal static class ModelsCommand
         Print.Table(models, [.. OfferColumns, "audience", "backend", "concurrency"]);
     }
 
-    private static void PrintEnvironment(ParseResult parsed, string key)
+    public static void PrintEnvironment(ParseResult parsed, string key)
     {
         var origin = PeerLocation.Read(parsed.GetValue(CommonOptions.Data)!.FullName)?.Url.GetLeftPart(UriPartial.Authority);
         Print.Lines($"export OPENAI_BASE_URL={origin}/v1 OPENAI_API_KEY={key}\nexport ANTHROPIC_BASE_URL={origin} ANTHROPIC_API_KEY={key}");

@@ -20,6 +20,6 @@ internal static class CommandGroups
         ("Tasks", ["task"]),
         ("Money", ["session", "fetch", "income", "wallet", "channel", "ledger", "chain"]),
         ("Network", ["network", "peers", "connect", "identity", "reputation", "rate", "net"]),
-        ("Operations", ["doctor", "logs", "config", "backup", "restore", "cluster", "akka", "completion"]),
+        ("Operations", ["doctor", "logs", "config", "token", "backup", "restore", "cluster", "akka", "completion"]),
     ];
 }

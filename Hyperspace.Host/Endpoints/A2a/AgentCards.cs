@@ -105,11 +105,7 @@ internal static class AgentCards
             {
                 ["type"] = "http",
                 ["scheme"] = "Bearer",
-                ["httpAuthSecurityScheme"] = new JsonObject
-                {
-                    ["scheme"] = "Bearer",
-                    ["description"] = "Use the token from the api-token file in the peer's data directory.",
-                },
+                ["httpAuthSecurityScheme"] = new JsonObject { ["scheme"] = "Bearer", ["description"] = "Create a token with 'hyperspace token create NAME'." },
             },
         };
         card["securityRequirements"] = new JsonArray(

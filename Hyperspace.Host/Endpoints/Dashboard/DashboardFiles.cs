@@ -21,11 +21,8 @@ internal static class DashboardFiles
         .Where(file => file.Path.StartsWith(Prefix, StringComparison.Ordinal))
         .ToFrozenDictionary(file => "/" + file.Path[Prefix.Length..], file => new DashboardFile(GetContentType(file.Path), Read(file.Resource)));
 
-    /// <summary>The page for an authenticated browser.</summary>
+    /// <summary>The dashboard's page.</summary>
     public static DashboardFile Page => Files["/index.html"];
-
-    /// <summary>The page for an unauthenticated browser.</summary>
-    public static DashboardFile Locked => Files["/locked.html"];
 
     /// <summary>Returns the asset at a path, or null if there is none. An asset's path changes whenever its content changes.</summary>
     public static DashboardFile? Find(string path) => path.StartsWith("/assets/", StringComparison.Ordinal) ? Files.GetValueOrDefault(path) : null;

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
@@ -16,9 +17,6 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
 
     /// <summary>The header that names the session whose budget and guards apply.</summary>
     public const string SessionHeader = "Hyperspace-Session";
-
-    /// <summary>The key in <see cref="HttpContext.Items"/> of the ID of the inference key that authorized the request.</summary>
-    public const string KeyIdItem = "InferenceKeyId";
 
     private const string ModelPath = "/v1/models/";
 
@@ -60,7 +58,7 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
         {
             SessionId = GetHeader(SessionHeader),
             Seller = GetHeader(ChatResponder.SellerHeader),
-            KeyId = (string?)context.Items[KeyIdItem],
+            TokenId = ApiCaller.Current.TokenId,
         };
     }
 
@@ -121,9 +119,9 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
                 encoder = new MessagesEncoder(request.Model, CreateId());
                 break;
             case "/v1/responses":
-                var translated = ResponsesTranslator.Translate(body, id => _responses.Find(options.KeyId, id));
+                var translated = ResponsesTranslator.Translate(body, id => _responses.Find(options.TokenId, id));
                 request = translated.Chat;
-                encoder = new ResponsesEncoder(translated, CreateId(), time.GetUtcNow(), (id, items) => _responses.Add(options.KeyId, id, items));
+                encoder = new ResponsesEncoder(translated, CreateId(), time.GetUtcNow(), (id, items) => _responses.Add(options.TokenId, id, items));
                 break;
             default:
                 request = ChatRequestBuilder.Validate(JsonObject.Create(body)!);

@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>
-/// Holds recent items of the Responses API in memory, for <c>previous_response_id</c> and <c>item_reference</c>. Each inference key sees only its own entries.
+/// Holds recent items of the Responses API in memory, for <c>previous_response_id</c> and <c>item_reference</c>. Each scoped token sees only its own entries.
 /// The least recently used entries are evicted first. This type is thread-safe.
 /// </summary>
 /// <param name="maxEntries">The maximum number of entries.</param>
@@ -17,7 +17,7 @@ internal sealed class ResponseStore(int maxEntries = ModelApiLimits.MaxStoredEnt
     private long _bytes;
 
     /// <summary>Stores a response's conversation, or a single output item.</summary>
-    /// <param name="owner">The inference key's ID, or null for the API token.</param>
+    /// <param name="owner">The scoped token's ID, or null for the API token.</param>
     /// <param name="id">The new, unique ID of the response or item.</param>
     /// <param name="items">The items. They must not belong to a document that will be disposed.</param>
     public void Add(string? owner, string id, IReadOnlyList<JsonElement> items)

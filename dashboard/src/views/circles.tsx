@@ -1,8 +1,7 @@
 import { useState } from 'preact/hooks'
-import type { Circle, CircleInvitation, CircleMember } from '../../../sdk/typescript/src/api'
-import { Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status } from '../components'
+import type { Circle, CircleMember } from '../../../sdk/typescript/src/api'
+import { Card, Commands, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status } from '../components'
 import { refreshNames, useQuery } from '../data'
-import { date } from '../format'
 import { peer } from '../peer'
 
 type Change =
@@ -144,11 +143,11 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
     case 'create':
       return <Prompt {...dialog} title="Create a circle" action="Create" label="Name" hint="Lowercase letters, digits and hyphens. Only members see the name." submit={name => peer.circle.create({ name })} />
     case 'join':
-      return <Prompt {...dialog} title="Join a circle" action="Join" label="Ticket" hint="The inviting peer must be running." submit={ticket => peer.circle.join({ ticket })} />
+      return <Commands {...dialog} title="Join a circle" commands={['circle join TICKET']} />
     case 'trust':
-      return <Trust {...dialog} />
+      return <Commands {...dialog} title="Trust or block a peer" commands={['trust PEER', 'block PEER']} />
     case 'invite':
-      return <Invite {...dialog} circle={change.circle} />
+      return <Commands {...dialog} title={`Invite a peer to ${change.circle}`} commands={[`circle invite ${change.circle}`]} />
     case 'review':
       return (
         <Confirm {...dialog} title={`Turn lesson review ${change.isOn ? 'on' : 'off'}?`} action={change.isOn ? 'Turn on' : 'Turn off'} submit={() => peer.circle.configure({ name: change.circle, reviewLessons: change.isOn })}>
@@ -162,11 +161,7 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
         </Confirm>
       )
     case 'promote':
-      return (
-        <Confirm {...dialog} title={`Promote ${change.member.displayName}?`} action="Promote" submit={() => peer.circle.promote({ name: change.circle, peerId: change.member.peerId })}>
-          An admin can invite, remove and promote members.
-        </Confirm>
-      )
+      return <Commands {...dialog} title={`Promote ${change.member.displayName}`} commands={[`circle promote ${change.circle} ${change.member.peerId}`]} />
     case 'remove':
       return (
         <Confirm {...dialog} title={`Remove ${change.member.displayName}?`} action="Remove" danger submit={() => peer.circle.remove({ name: change.circle, peerId: change.member.peerId })}>
@@ -174,11 +169,7 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
         </Confirm>
       )
     case 'clear':
-      return (
-        <Confirm {...dialog} title="Clear the setting?" action="Clear" submit={() => peer.trust.set({ peerId: change.peerId, relation: 'stranger' })}>
-          The peer becomes a stranger, unless it is a member of one of your circles.
-        </Confirm>
-      )
+      return <Commands {...dialog} title="Clear the setting" commands={[`trust ${change.peerId} --undo`]} />
   }
 }
 
@@ -189,58 +180,6 @@ function Prompt(props: DialogProps & { title: string; action: string; label: str
       <Form action={props.action} submit={() => props.submit(value.trim())} onDone={props.onDone} onCancel={props.onClose}>
         <Field label={props.label} hint={props.hint}>
           {id => <input id={id} required autofocus autocomplete="off" value={value} onInput={e => setValue(e.currentTarget.value)} />}
-        </Field>
-      </Form>
-    </Dialog>
-  )
-}
-
-function Invite({ circle, onClose }: DialogProps & { circle: string }) {
-  const [reusable, setReusable] = useState(false)
-  const [invitation, setInvitation] = useState<CircleInvitation>()
-  return (
-    <Dialog title={`Invite a peer to ${circle}`} onClose={onClose}>
-      {invitation ? (
-        <form onSubmit={event => (event.preventDefault(), onClose())}>
-          <Field label="Ticket" hint={`Admits ${reusable ? 'any number of peers' : 'one peer'} until ${date(invitation.expiresAt)}. Send it privately and keep this peer running.`}>
-            {id => <textarea id={id} class="code" rows={5} readOnly value={invitation.ticket} onFocus={e => e.currentTarget.select()} />}
-          </Field>
-          <p>
-            On the other machine, run <code>hyperspace circle join TICKET</code>.
-          </p>
-          <footer>
-            <button class="primary">Done</button>
-          </footer>
-        </form>
-      ) : (
-        <Form action="Create ticket" submit={() => peer.circle.invite({ name: circle, reusable }).then(setInvitation)} onDone={() => undefined} onCancel={onClose}>
-          <p>The ticket expires in 24 hours. A new member can read all of the circle’s records.</p>
-          <label class="choice">
-            <input type="checkbox" checked={reusable} onChange={e => setReusable(e.currentTarget.checked)} /> Admit any number of peers, such as servers or CI jobs
-          </label>
-        </Form>
-      )}
-    </Dialog>
-  )
-}
-
-function Trust({ onClose, onDone }: DialogProps) {
-  const [peerId, setPeerId] = useState('')
-  const [relation, setRelation] = useState<'trusted' | 'blocked'>('trusted')
-  const hint = relation === 'trusted' ? 'The peer gets credit, and its public lessons reach your agents.' : 'The peer’s connections and records are rejected.'
-  return (
-    <Dialog title="Trust or block a peer" onClose={onClose}>
-      <Form action="Save" submit={() => peer.trust.set({ peerId: peerId.trim(), relation })} onDone={onDone} onCancel={onClose}>
-        <Field label="Peer ID or display name">
-          {id => <input id={id} required autofocus autocomplete="off" value={peerId} onInput={e => setPeerId(e.currentTarget.value)} />}
-        </Field>
-        <Field label="Relation" hint={hint}>
-          {id => (
-            <select id={id} value={relation} onChange={e => setRelation(e.currentTarget.value as typeof relation)}>
-              <option value="trusted">Trusted</option>
-              <option value="blocked">Blocked</option>
-            </select>
-          )}
         </Field>
       </Form>
     </Dialog>

@@ -2,10 +2,9 @@ import { useState } from 'preact/hooks'
 import type { Income, Tool } from '../../../sdk/typescript/src/api'
 import { useQuery } from '../data'
 import { amount, day, number } from '../format'
-import { Audience, QueryResult, Card, Dialog, Empty, Field, Form, Money, Peer } from '../components'
+import { Audience, QueryResult, Card, Commands, Dialog, Empty, Field, Form, Money, Peer } from '../components'
 import { peer } from '../peer'
 import { Models } from './models'
-import { Offer } from './offer'
 
 type Change = { kind: 'offer' } | { kind: 'price' | 'remove'; tool: Tool }
 
@@ -60,7 +59,7 @@ export function Tools() {
         <DailyEarnings />
         <Buyers />
       </div>
-      {change?.kind === 'offer' && <Offer onClose={close} onDone={done} />}
+      {change?.kind === 'offer' && <Commands title="Offer a tool" commands={['tools import -- COMMAND', 'tools --help']} onClose={close} />}
       {change?.kind === 'price' && <Price tool={change.tool} onClose={close} onDone={done} />}
       {change?.kind === 'remove' && <Remove tool={change.tool} onClose={close} onDone={done} />}
     </>

@@ -492,15 +492,13 @@ class ConnectedPeer(Record):
     """Whether the relay limits the data and duration of the connection."""
 
 
-class CreatedModelKey(Record):
-    """A new inference key."""
+class CreatedToken(Record):
+    """A new token."""
 
-    name: str
-    """The key's name."""
-    limit: float
-    """The maximum amount, in USDC, that the key can spend in total."""
+    token: TokenInfo
+    """The token's settings."""
     secret: str
-    """The API key for model clients. The peer stores only its hash."""
+    """The bearer token. The peer stores only its hash, so it cannot be read again."""
 
 
 class Credit(Record):
@@ -546,7 +544,7 @@ class DashboardAddress(Record):
     """A single-use sign-in link for the dashboard."""
 
     url: str
-    """The link. The first person to open it gets full access to this API."""
+    """The link. The first person to open it gets a dashboard session."""
     expires_at: str
     """The time at which the link expires."""
 
@@ -1071,21 +1069,6 @@ class ModelCatalog(Record):
     """The models that this peer sells."""
     available: List[AvailableModel]
     """The models that this peer can use, including its own, with one entry per seller."""
-
-
-class ModelKey(Record):
-    """An inference key."""
-
-    name: str
-    """The key's name."""
-    limit: float
-    """The maximum amount, in USDC, that the key can spend in total."""
-    spent: float
-    """The amount spent, in USDC. It includes the reservations of requests that a crash interrupted."""
-    reserved: float
-    """The amount, in USDC, that is reserved for requests in flight."""
-    created_at: str
-    """The creation time."""
 
 
 class Neighbour(Record):
@@ -1937,6 +1920,25 @@ class TaskStepResult(Record):
     not run."""
 
 
+class TokenInfo(Record):
+    """A scoped token."""
+
+    name: str
+    """The token's name."""
+    scope: str
+    """The token's purpose: "agent", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link."""
+    audience: Optional[str]
+    """The only audience that the token may use, or null if the token is not bound."""
+    limit: Optional[float]
+    """The maximum amount, in USDC, that a "models" token can spend in total. Null for other scopes."""
+    spent: float
+    """The amount spent on models, in USDC. It includes the reservations of requests that a crash interrupted."""
+    reserved: float
+    """The amount, in USDC, that is reserved for model requests in flight."""
+    expires_at: Optional[str]
+    """The expiry time, or null for an inference key of an earlier version."""
+
+
 class Tool(Record):
     """A tool offered by this peer or another peer."""
 
@@ -2210,6 +2212,7 @@ TaskStep._records = {"budget": BudgetTerms}
 AccountBalances._records = {"balances": AccountBalance}
 AccountStatement._records = {"lines": StatementLine}
 Audit._records = {"skipped": SkippedEvents}
+CreatedToken._records = {"token": TokenInfo}
 Diagnosis._records = {"findings": Finding, "disk": DiskUse}
 Discovery._records = {"tools": Tool, "tiers": DiscoveryTier}
 DiskUse._records = {"stores": StoreUse}
@@ -2296,7 +2299,6 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "micropayments.channel.list",
         "micropayments.channel.open",
         "micropayments.channel.transferred",
-        "models.key.list",
         "models.list",
         "models.sell",
         "node.connect",
@@ -2326,6 +2328,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "state.end",
         "state.get",
         "state.list",
+        "token.list",
         "tool.discover",
         "tool.list",
         "tool.price",

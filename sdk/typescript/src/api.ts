@@ -121,9 +121,6 @@ export const methods = {
   "micropayments.channel.transferred": true,
   "micropayments.fetch": "idempotencyKey",
   "models.check": false,
-  "models.key.create": false,
-  "models.key.list": true,
-  "models.key.revoke": false,
   "models.list": true,
   "models.remove": false,
   "models.sell": true,
@@ -162,6 +159,9 @@ export const methods = {
   "state.end": true,
   "state.get": true,
   "state.list": true,
+  "token.create": false,
+  "token.list": true,
+  "token.revoke": false,
   "tool.discover": true,
   "tool.invoke": "idempotencyKey",
   "tool.list": true,
@@ -348,14 +348,6 @@ export interface Api {
   models: {
     /** Checks that sellers serve the chat model that they advertise. Sends 8 generated prompts to each seller and to a trusted reference seller, and compares the top logprobs of the first token. The requests are paid, within the daily limit. If a seller fails, its reputation is halved until it passes a later check. */
     check(params: ModelsCheckParams, options?: CallOptions): Promise<SellerCheck[]>
-    key: {
-      /** Creates an inference key, which allows only the model endpoints under /v1. Only this call returns the key's secret. */
-      create(params: ModelsKeyCreateParams, options?: CallOptions): Promise<CreatedModelKey>
-      /** Lists the inference keys and their spending, without their secrets. */
-      list(params?: Record<string, never>, options?: CallOptions): Promise<ModelKey[]>
-      /** Revokes and deletes an inference key, and returns it. A paid request in flight ends at its next voucher batch. */
-      revoke(params: ModelsKeyRevokeParams, options?: CallOptions): Promise<ModelKey>
-    }
     /** Lists the models that this peer sells, and the models that it can use. */
     list(params?: Record<string, never>, options?: CallOptions): Promise<ModelCatalog>
     /** Stops selling a model, and returns it. */
@@ -446,6 +438,14 @@ export interface Api {
     get(params: StateGetParams, options?: CallOptions): Promise<Session>
     /** Lists sessions, newest first. */
     list(params?: StateListParams, options?: CallOptions): Promise<ListedSession[]>
+  }
+  token: {
+    /** Creates a token that allows part of this API. No token can register programs, read keys or create tokens. */
+    create(params: TokenCreateParams, options?: CallOptions): Promise<CreatedToken>
+    /** Lists the valid tokens and dashboard sessions, without their secrets. */
+    list(params?: Record<string, never>, options?: CallOptions): Promise<TokenInfo[]>
+    /** Revokes and deletes a token, closes its open connections, and returns it. */
+    revoke(params: TokenRevokeParams, options?: CallOptions): Promise<TokenInfo>
   }
   tool: {
     /** Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools. */
@@ -1155,20 +1155,6 @@ export interface ModelsCheckParams {
   reference?: string | null | undefined
 }
 
-/** The parameters of models.key.create. */
-export interface ModelsKeyCreateParams {
-  /** The key's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens. */
-  name: string
-  /** The maximum amount, in USDC, that the key can spend in total. With 0, the key can use only free models. Default: 1. */
-  limit?: number | string | null | undefined
-}
-
-/** The parameters of models.key.revoke. */
-export interface ModelsKeyRevokeParams {
-  /** The key's name. */
-  name: string
-}
-
 /** The parameters of models.remove. */
 export interface ModelsRemoveParams {
   /** The model's name. */
@@ -1487,6 +1473,26 @@ export interface StateGetParams {
 export interface StateListParams {
   /** The maximum number of sessions to return. Default: 20. */
   limit?: number | null | undefined
+}
+
+/** The parameters of token.create. */
+export interface TokenCreateParams {
+  /** The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens. */
+  name: string
+  /** The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or "search". Default: "agent". */
+  scope?: "agent" | "models" | "metrics" | "search" | null | undefined
+  /** The token's lifetime, in seconds. The default is 90 days. Default: 7776000. */
+  expiresInSeconds?: number | null | undefined
+  /** The only audience that the token may use: a circle's name, or "private". If omitted, the token is not bound. */
+  audience?: string | null | undefined
+  /** The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free models. */
+  limit?: number | string | null | undefined
+}
+
+/** The parameters of token.revoke. */
+export interface TokenRevokeParams {
+  /** The token's name. */
+  name: string
 }
 
 /** The parameters of tool.discover. */
@@ -2069,13 +2075,11 @@ export interface ConnectedPeer {
   limited: boolean
 }
 
-/** A new inference key. */
-export interface CreatedModelKey {
-  /** The key's name. */
-  name: string
-  /** The maximum amount, in USDC, that the key can spend in total. */
-  limit: number
-  /** The API key for model clients. The peer stores only its hash. */
+/** A new token. */
+export interface CreatedToken {
+  /** The token's settings. */
+  token: TokenInfo
+  /** The bearer token. The peer stores only its hash, so it cannot be read again. */
   secret: string
 }
 
@@ -2117,7 +2121,7 @@ export interface DailyUsage {
 
 /** A single-use sign-in link for the dashboard. */
 export interface DashboardAddress {
-  /** The link. The first person to open it gets full access to this API. */
+  /** The link. The first person to open it gets a dashboard session. */
   url: string
   /** The time at which the link expires. */
   expiresAt: string
@@ -2603,20 +2607,6 @@ export interface ModelCatalog {
   sold: OfferedModel[]
   /** The models that this peer can use, including its own, with one entry per seller. */
   available: AvailableModel[]
-}
-
-/** An inference key. */
-export interface ModelKey {
-  /** The key's name. */
-  name: string
-  /** The maximum amount, in USDC, that the key can spend in total. */
-  limit: number
-  /** The amount spent, in USDC. It includes the reservations of requests that a crash interrupted. */
-  spent: number
-  /** The amount, in USDC, that is reserved for requests in flight. */
-  reserved: number
-  /** The creation time. */
-  createdAt: string
 }
 
 /** A summary of a connected peer. */
@@ -3403,6 +3393,24 @@ export interface TaskStepResult {
   blocks: unknown[]
   /** The attempts, oldest first. If a busy worker declined several times, only its latest refusal is listed. Empty for a step that was not run. */
   history: TaskAttempt[]
+}
+
+/** A scoped token. */
+export interface TokenInfo {
+  /** The token's name. */
+  name: string
+  /** The token's purpose: "agent", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link. */
+  scope: string
+  /** The only audience that the token may use, or null if the token is not bound. */
+  audience: string | null
+  /** The maximum amount, in USDC, that a "models" token can spend in total. Null for other scopes. */
+  limit: number | null
+  /** The amount spent on models, in USDC. It includes the reservations of requests that a crash interrupted. */
+  spent: number
+  /** The amount, in USDC, that is reserved for model requests in flight. */
+  reserved: number
+  /** The expiry time, or null for an inference key of an earlier version. */
+  expiresAt: string | null
 }
 
 /** A tool offered by this peer or another peer. */

@@ -130,6 +130,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly selfImproving: Api['selfImproving']
   readonly shared: Api['shared']
   readonly state: StateApi
+  readonly token: Api['token']
   readonly tool: ToolApi
   readonly trust: Api['trust']
   readonly wallet: Api['wallet']
@@ -156,6 +157,7 @@ export class Hyperspace implements AsyncDisposable {
     this.memory = api.memory
     this.models = api.models
     this.node = api.node
+    this.token = api.token
     this.reputation = api.reputation
     this.selfImproving = api.selfImproving
     this.shared = api.shared

@@ -45,12 +45,13 @@ async function respond(text) {
   return reply.text()
 }
 
-const server = createServer((request, response) => {
+const server = createServer(async (request, response) => {
+  if (request.url.startsWith('/proof')) return response.writeHead(204, Object.fromEntries((await fetch(new URL(request.url, link))).headers)).end()
   const path = request.url === '/' ? 'index.html' : request.url.slice(1)
   response.setHeader('content-type', types[extname(path)])
   response.end(readFileSync(new URL(path, files)))
 })
-new WebSocketServer({ server, handleProtocols: () => 'hyperspace' }).on('connection', socket => {
+new WebSocketServer({ server }).on('connection', socket => {
   socket.on('message', async text => socket.send(await respond(String(text))))
   const batch = () => Array.from({ length: (Number(events) * interval) / 1000 }, createEvent)
   const timer = setInterval(() => socket.send(JSON.stringify({ jsonrpc: '2.0', method: 'node.events', params: { events: batch(), leftOut: 0 } })), interval)
@@ -91,6 +92,7 @@ try {
     paints.push(await page.evaluate(() => performance.getEntriesByName('first-contentful-paint')[0].startTime))
   }
 
+  await page.addInitScript(key => localStorage.setItem('hyperspace-key', key), await page.evaluate(() => localStorage.getItem('hyperspace-key')))
   await page.goto(`http://127.0.0.1:${server.address().port}/`)
   await page.getByText(`Show all ${Number(peers).toLocaleString('en-US')}`).waitFor()
   await browser.startTracing(page, { categories: ['toplevel', 'devtools.timeline', 'disabled-by-default-devtools.timeline'] })

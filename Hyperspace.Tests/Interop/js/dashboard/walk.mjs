@@ -46,7 +46,6 @@ try {
   await page.goto(link)
   await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor()
 
-  // Listen only after sign-in: the sign-in page has status 401, which Chromium logs as an error.
   page.on('console', message => message.type() === 'error' && errors.push(message.text()))
   seen.address = page.url().slice(new URL(link).origin.length)
 
@@ -58,12 +57,10 @@ try {
   await page.getByRole('link', { name: 'Tools' }).click()
   await page.getByText('No tools yet').waitFor()
   await page.getByRole('button', { name: 'Offer a tool' }).click()
-  await page.getByLabel('Name').fill('shout')
-  await page.getByLabel('Description').fill('Shouts a text back')
-  await page.getByLabel('URL').fill(`http://127.0.0.1:${program.address().port}/`)
-  await page.getByLabel('Audience').selectOption('public')
-  await page.getByLabel('USDC per call').fill('0.02')
-  await page.getByRole('button', { name: 'Offer', exact: true }).click()
+  await page.getByText('hyperspace tools import').waitFor()
+  await page.getByRole('button', { name: 'Done' }).click()
+  const shout = { type: 'http', url: `http://127.0.0.1:${program.address().port}/` }
+  await sell('tool.register', { name: 'shout', description: 'Shouts a text back', inputSchema: {}, provider: shout, price: 0.02, audience: 'public' })
   const row = page.getByRole('row', { name: /shout/ })
   await row.getByText('0.02').waitFor()
 
@@ -91,8 +88,8 @@ try {
   await page.getByLabel('Name').fill('team')
   await page.getByRole('button', { name: 'Create', exact: true }).click()
   await page.getByRole('button', { name: 'Invite a peer to team' }).click()
-  await page.getByRole('button', { name: 'Create ticket' }).click()
-  await buy('circle.join', { ticket: await page.getByRole('textbox', { name: 'Ticket' }).inputValue() })
+  await page.getByText('hyperspace circle invite team').waitFor()
+  await buy('circle.join', { ticket: (await sell('circle.invite', { name: 'team' })).ticket })
   await page.getByRole('button', { name: 'Done' }).click()
   await page.getByRole('button', { name: 'Remove buyer' }).waitFor()
   await page.getByRole('link', { name: 'Shared' }).click()
@@ -224,15 +221,18 @@ try {
   await page.getByRole('button', { name: 'Remove buyer' }).click()
   await page.getByRole('button', { name: 'Remove', exact: true }).click()
   await page.getByRole('button', { name: 'Remove buyer' }).waitFor({ state: 'detached' })
-  await page.getByRole('button', { name: 'Trust or block a peer' }).click()
-  await page.getByLabel('Peer ID or display name').fill((await buy('node.info', {})).peerId)
-  await page.getByLabel('Relation').selectOption('blocked')
-  await page.getByRole('button', { name: 'Save' }).click()
+  await sell('trust.set', { peerId: (await buy('node.info', {})).peerId, relation: 'blocked' })
   await page.getByRole('cell', { name: 'blocked' }).waitFor()
   await page.getByRole('button', { name: 'Leave team' }).click()
   await page.getByRole('button', { name: 'Leave', exact: true }).click()
   await page.getByText('No circles yet').waitFor()
   seen.problems.push(...errors)
+
+  // Revoke the session. The page must not send its token to a listener with a wrong proof.
+  await page.route('**/proof?*', route => route.fulfill({ status: 204, headers: { 'Hyperspace-Proof': '0'.repeat(64) } }))
+  page.on('websocket', () => seen.problems.push('The page connected to an impostor.'))
+  await sell('token.revoke', { name: (await sell('token.list', {})).find(token => token.scope === 'dashboard').name })
+  await page.getByRole('heading', { name: 'Sign in to the dashboard' }).waitFor()
 } finally {
   await browser.close()
   program.close()

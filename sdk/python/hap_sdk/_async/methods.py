@@ -1123,10 +1123,6 @@ class MicropaymentsChannelMethods(Methods):
 class ModelsMethods(Methods):
     """models.*"""
 
-    def __init__(self, caller: Caller) -> None:
-        super().__init__(caller)
-        self.key: ModelsKeyMethods = ModelsKeyMethods(caller)
-
     async def check(self, name: str, *, seller: Optional[str] = None, reference: Optional[str] = None) -> List[api.SellerCheck]:
         """Checks that sellers serve the chat model that they advertise. Sends 8 generated prompts to each seller and to a trusted
         reference seller, and compares the top logprobs of the first token. The requests are paid, within the daily limit. If a seller
@@ -1188,31 +1184,6 @@ class ModelsMethods(Methods):
             "concurrency": concurrency,
         }
         return await self._caller.call("models.sell", params, api.OfferedModel)
-
-
-class ModelsKeyMethods(Methods):
-    """models.key.*"""
-
-    async def create(self, name: str, *, limit: Optional[api.Amount] = None) -> api.CreatedModelKey:
-        """Creates an inference key, which allows only the model endpoints under /v1. Only this call returns the key's secret.
-
-        name: The key's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.
-        limit: The maximum amount, in USDC, that the key can spend in total. With 0, the key can use only free models. Default: 1.
-        """
-        params = {"name": name, "limit": limit}
-        return await self._caller.call("models.key.create", params, api.CreatedModelKey)
-
-    async def list(self) -> List[api.ModelKey]:
-        """Lists the inference keys and their spending, without their secrets."""
-        return await self._caller.call("models.key.list", {}, api.ModelKey)
-
-    async def revoke(self, name: str) -> api.ModelKey:
-        """Revokes and deletes an inference key, and returns it. A paid request in flight ends at its next voucher batch.
-
-        name: The key's name.
-        """
-        params = {"name": name}
-        return await self._caller.call("models.key.revoke", params, api.ModelKey)
 
 
 class NodeMethods(Methods):
@@ -1698,6 +1669,44 @@ class StateMethods(Methods):
         return await self._caller.call("state.list", params, api.ListedSession)
 
 
+class TokenMethods(Methods):
+    """token.*"""
+
+    async def create(
+        self,
+        name: str,
+        *,
+        scope: Optional[Literal["agent", "models", "metrics", "search"]] = None,
+        expires_in_seconds: Optional[int] = None,
+        audience: Optional[str] = None,
+        limit: Optional[api.Amount] = None,
+    ) -> api.CreatedToken:
+        """Creates a token that allows part of this API. No token can register programs, read keys or create tokens.
+
+        name: The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.
+        scope: The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or
+            "search". Default: agent.
+        expires_in_seconds: The token's lifetime, in seconds. The default is 90 days. Default: 7776000.
+        audience: The only audience that the token may use: a circle's name, or "private". If omitted, the token is not bound.
+        limit: The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free
+            models.
+        """
+        params = {"name": name, "scope": scope, "expiresInSeconds": expires_in_seconds, "audience": audience, "limit": limit}
+        return await self._caller.call("token.create", params, api.CreatedToken)
+
+    async def list(self) -> List[api.TokenInfo]:
+        """Lists the valid tokens and dashboard sessions, without their secrets."""
+        return await self._caller.call("token.list", {}, api.TokenInfo)
+
+    async def revoke(self, name: str) -> api.TokenInfo:
+        """Revokes and deletes a token, closes its open connections, and returns it.
+
+        name: The token's name.
+        """
+        params = {"name": name}
+        return await self._caller.call("token.revoke", params, api.TokenInfo)
+
+
 class ToolMethods(ToolMixin, Methods):
     """tool.*"""
 
@@ -2024,6 +2033,7 @@ class Api(Methods):
         self.self_improving: SelfImprovingMethods = SelfImprovingMethods(caller)
         self.shared: SharedMethods = SharedMethods(caller)
         self.state: StateMethods = StateMethods(caller)
+        self.token: TokenMethods = TokenMethods(caller)
         self.tool: ToolMethods = ToolMethods(caller)
         self.trust: TrustMethods = TrustMethods(caller)
         self.wallet: WalletMethods = WalletMethods(caller)

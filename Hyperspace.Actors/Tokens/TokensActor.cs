@@ -4,12 +4,12 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Inference.Keys;
+namespace Hyperspace.Actors.Tokens;
 
 /// <summary>
-/// Persists the inference keys and their spending. A reservation is persisted before it is granted, so a crash can lose part of a limit but never exceed it.
+/// Persists the scoped tokens and their spending. A reservation is persisted before it is granted, so a crash can lose part of a limit but never exceed it.
 /// </summary>
-internal sealed class KeysActor : JournaledActor
+internal sealed class TokensActor : JournaledActor
 {
     /// <summary>The actor's persistence ID.</summary>
     public const string Id = "inference-keys";
@@ -17,32 +17,32 @@ internal sealed class KeysActor : JournaledActor
     /// <summary>The number of events between snapshots. A snapshot deletes the earlier events.</summary>
     public const int SnapshotEvery = 200;
 
-    private readonly Action<KeysState> _publish;
-    private KeysState _state = KeysState.Empty;
+    private readonly Action<TokensState> _publish;
+    private TokensState _state = TokensState.Empty;
 
     /// <summary>Creates the actor.</summary>
     /// <param name="publish">Receives the state after recovery and after each change, before the reply is sent.</param>
-    public KeysActor(Action<KeysState> publish)
+    public TokensActor(Action<TokensState> publish)
         : base(Id, Journals.Default)
     {
         _publish = publish;
-        Recover<SnapshotOffer>(offer => _state = (KeysState)offer.Snapshot);
-        Recover<InferenceKey>(key => _state = _state.Apply(key));
+        Recover<SnapshotOffer>(offer => _state = (TokensState)offer.Snapshot);
+        Recover<ScopedToken>(token => _state = _state.Apply(token));
         Recover<RecoveryCompleted>(_ => publish(_state));
-        Command<KeyCommand>(Handle);
+        Command<ScopedTokenCommand>(Handle);
     }
 
     /// <summary>The reply while the journal is unavailable.</summary>
     public static Refusal JournalFailed { get; } =
-        new(ErrorCodes.JournalFailed, "The inference keys could not be read or written. Check the data directory's disk or the database, then retry.");
+        new(ErrorCodes.JournalFailed, "The tokens could not be read or written. Check the data directory's disk or the database, then retry.");
 
     protected override bool RetainsEvents => false;
 
     protected override object WriteFailedReply => JournalFailed;
 
-    private void Handle(KeyCommand command)
+    private void Handle(ScopedTokenCommand command)
     {
-        var replyTo = command is KeyCommand.Commit ? ActorRefs.Nobody : Sender;
+        var replyTo = command is ScopedTokenCommand.Commit ? ActorRefs.Nobody : Sender;
         var decision = _state.Decide(command);
         if (decision.IsRefused)
         {
@@ -50,9 +50,9 @@ internal sealed class KeysActor : JournaledActor
         }
         else if (_state.MustPersist(decision.Value))
         {
-            PersistFor(replyTo, decision.Value, key =>
+            PersistFor(replyTo, decision.Value, token =>
             {
-                Apply(key, replyTo);
+                Apply(token, replyTo);
                 SaveSnapshotEvery(SnapshotEvery, () => _state);
             });
         }
@@ -62,10 +62,10 @@ internal sealed class KeysActor : JournaledActor
         }
     }
 
-    private void Apply(InferenceKey key, IActorRef replyTo)
+    private void Apply(ScopedToken token, IActorRef replyTo)
     {
-        _state = _state.Apply(key);
+        _state = _state.Apply(token);
         _publish(_state);
-        replyTo.Tell(key);
+        replyTo.Tell(token);
     }
 }

@@ -1,20 +1,20 @@
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Inference.Keys;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 
-namespace Hyperspace.Tests.Inference;
+namespace Hyperspace.Tests.Tokens;
 
-public class KeysStateTests
+public class TokensStateTests
 {
     private const ulong Limit = 600;
-    private static readonly InferenceKey Key = CreateKey("app", 0);
+    private static readonly ScopedToken Key = CreateKey("app", 0);
 
     [Property(MaxTest = 300)]
     public void Payments_never_exceed_the_limit_under_any_interleaving_and_crash((byte Action, byte Request, byte Micro)[] steps)
     {
-        var state = KeysState.Empty.Apply(Key);
+        var state = TokensState.Empty.Apply(Key);
         var journal = state;
 
         // The amounts that requests in flight may pay, and the amount that finished requests have paid.
@@ -31,25 +31,25 @@ public class KeysStateTests
             {
                 granted.Remove(id, out var allowed);
                 paid += Math.Min(allowed, micro);
-                Assert.True(Run(new KeyCommand.Commit(Key.Id, id, Amount.MicroUsdc(Math.Min(allowed, micro)))));
+                Assert.True(Run(new ScopedTokenCommand.Commit(Key.Id, id, Amount.MicroUsdc(Math.Min(allowed, micro)))));
             }
             else
             {
                 var total = granted.GetValueOrDefault(id) + micro;
                 var fits = paid + Sum() + micro <= Limit;
-                var isGranted = Run(new KeyCommand.Reserve(Key.Id, id, Amount.MicroUsdc(total)));
+                var isGranted = Run(new ScopedTokenCommand.Reserve(Key.Id, id, Amount.MicroUsdc(total)));
                 Assert.True(hasCrashed || isGranted == fits);
                 granted[id] = isGranted ? total : total - micro;
             }
 
-            var key = state.Keys[Key.Id];
+            var key = state.Tokens[Key.Id];
             Assert.InRange((key.Spent + key.Reserved).MicroUnits, paid + Sum(), Limit);
             Assert.True(hasCrashed || (key.Spent.MicroUnits, key.Reserved.MicroUnits) == (paid, Sum()));
         }
 
         ulong Sum() => granted.Values.Aggregate(0UL, (a, b) => a + b);
 
-        bool Run(KeyCommand command)
+        bool Run(ScopedTokenCommand command)
         {
             if (state.Decide(command).Value is not { } changed)
             {
@@ -65,10 +65,17 @@ public class KeysStateTests
     [Fact]
     public void Request_of_a_revoked_key_is_refused_even_if_it_is_free_and_the_name_is_reused()
     {
-        var state = KeysState.Empty.Apply(Key);
-        state = state.Apply(state.Decide(new KeyCommand.Revoke("app")).Value!);
-        state = state.Apply(state.Decide(new KeyCommand.Create(CreateKey("app", 1))).Value!);
-        Assert.Equal(ErrorCodes.OperationDenied, state.Decide(new KeyCommand.Reserve(Key.Id, "r", Amount.MicroUsdc(0))).Refusal?.Code);
+        var state = TokensState.Empty.Apply(Key);
+        state = state.Apply(state.Decide(new ScopedTokenCommand.Revoke("app")).Value!);
+        state = state.Apply(state.Decide(new ScopedTokenCommand.Create(CreateKey("app", 1))).Value!);
+        Assert.Equal(ErrorCodes.OperationDenied, state.Decide(new ScopedTokenCommand.Reserve(Key.Id, "r", Amount.MicroUsdc(0))).Refusal?.Code);
+    }
+
+    [Fact]
+    public void Expired_token_frees_its_name_and_slot()
+    {
+        var (state, next) = (TokensState.Empty.Apply(Key with { ExpiresAt = Key.CreatedAt }), CreateKey("app", 1));
+        Assert.Equal([next.Id], state.Apply(state.Decide(new ScopedTokenCommand.Create(next)).Value!).Tokens.Keys);
     }
 
     [Theory]
@@ -79,33 +86,33 @@ public class KeysStateTests
     [InlineData("another", ErrorCodes.TooLarge)]
     public void Invalid_duplicate_or_surplus_key_is_refused(string name, string code)
     {
-        var full = Enumerable.Range(0, KeyLimits.MaxKeys).Aggregate(KeysState.Empty, (state, i) => state.Apply(CreateKey($"key-{i}", (byte)i)));
-        Assert.Equal(code, full.Decide(new KeyCommand.Create(CreateKey(name, 255))).Refusal?.Code);
+        var full = Enumerable.Range(0, TokenLimits.MaxTokens).Aggregate(TokensState.Empty, (state, i) => state.Apply(CreateKey($"key-{i}", (byte)i)));
+        Assert.Equal(code, full.Decide(new ScopedTokenCommand.Create(CreateKey(name, 255))).Refusal?.Code);
     }
 
     [Fact]
     public void Reservations_are_bounded_but_a_request_in_flight_can_continue()
     {
-        var state = KeysState.Empty.Apply(Key with { Limit = Amount.MicroUsdc(Amount.Scale) });
-        for (var i = 0; i < KeyLimits.MaxReservations; i++)
+        var state = TokensState.Empty.Apply(Key with { Limit = Amount.MicroUsdc(Amount.Scale) });
+        for (var i = 0; i < TokenLimits.MaxReservations; i++)
         {
-            state = state.Apply(state.Decide(new KeyCommand.Reserve(Key.Id, $"r{i}", Amount.MicroUsdc(1))).Value!);
+            state = state.Apply(state.Decide(new ScopedTokenCommand.Reserve(Key.Id, $"r{i}", Amount.MicroUsdc(1))).Value!);
         }
 
-        Assert.Equal(ErrorCodes.RateLimited, state.Decide(new KeyCommand.Reserve(Key.Id, "new", Amount.MicroUsdc(1))).Refusal?.Code);
-        Assert.Null(state.Decide(new KeyCommand.Reserve(Key.Id, "r0", Amount.MicroUsdc(2))).Refusal);
+        Assert.Equal(ErrorCodes.RateLimited, state.Decide(new ScopedTokenCommand.Reserve(Key.Id, "new", Amount.MicroUsdc(1))).Refusal?.Code);
+        Assert.Null(state.Decide(new ScopedTokenCommand.Reserve(Key.Id, "r0", Amount.MicroUsdc(2))).Refusal);
     }
 
     [Fact]
     public void Journal_bytes_are_stable()
     {
         var key = Key with { SecretHash = ByteString.CopyFrom(9), UsedMicro = 5, IsRevoked = true };
-        Assert.Equal("0a0361707012010918d804200528013001", Convert.ToHexStringLower(KeysJournal.Format.ToBytes(key)));
+        Assert.Equal("0a0361707012010918d804200528013001", Convert.ToHexStringLower(TokensJournal.Format.ToBytes(key)));
     }
 
-    private static InferenceKey CreateKey(string name, byte seed) =>
+    private static ScopedToken CreateKey(string name, byte seed) =>
         new(name, Amount.MicroUsdc(Limit), DateTimeOffset.FromUnixTimeMilliseconds(1)) { SecretHash = ByteString.CopyFrom([seed, .. new byte[31]]) };
 
     private static T RoundTrip<T>(T record)
-        where T : class => (T)KeysJournal.Format.FromBytes(KeysJournal.Format.GetManifest(record), KeysJournal.Format.ToBytes(record));
+        where T : class => (T)TokensJournal.Format.FromBytes(TokensJournal.Format.GetManifest(record), TokensJournal.Format.ToBytes(record));
 }

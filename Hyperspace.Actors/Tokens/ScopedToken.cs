@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using Google.Protobuf;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Tokens;
+
+/// <summary>The purpose of a token, which determines its permissions. The numbers are stored in the journal.</summary>
+public enum TokenScope
+{
+    /// <summary>Model requests, up to the token's spending limit.</summary>
+    Models = 0,
+
+    /// <summary>An agent's work: calling tools, delegating tasks, and using lessons and notes.</summary>
+    Agent = 1,
+
+    /// <summary>Reading metrics.</summary>
+    Metrics = 2,
+
+    /// <summary>Capability searches, for another peer's <c>--matrix</c> option.</summary>
+    Search = 3,
+
+    /// <summary>A browser's dashboard session.</summary>
+    Dashboard = 4,
+
+    /// <summary>The code in a sign-in link, which can only be exchanged for a dashboard session.</summary>
+    Link = 5,
+}
+
+/// <summary>A token that allows part of the local API. It does not contain the secret.</summary>
+/// <param name="Name">The name that the user chose.</param>
+/// <param name="Limit">The maximum amount that the token can spend on models over its lifetime.</param>
+/// <param name="CreatedAt">The creation time.</param>
+public sealed record ScopedToken(string Name, Amount Limit, DateTimeOffset CreatedAt)
+{
+    /// <summary>The token's purpose.</summary>
+    public TokenScope Scope { get; init; }
+
+    /// <summary>The only audience that the token may use, or null if the token is not bound.</summary>
+    public Audience? Audience { get; init; }
+
+    /// <summary>The expiry time, or null for an inference key of an earlier version.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
+    /// <summary>The cost of the finished requests, and the reservations of requests that a crash interrupted.</summary>
+    public Amount Spent => Amount.MicroUsdc(UsedMicro) - Reserved;
+
+    /// <summary>The amount that is reserved for requests in flight.</summary>
+    public Amount Reserved => Amount.MicroUsdc(Reservations.Values.Aggregate(0UL, (sum, micro) => sum + micro));
+
+    /// <summary>The token's ID. Unlike the name, it is never reused.</summary>
+    public string Id => GetId(SecretHash.Span);
+
+    /// <summary>The SHA-256 hash of the secret.</summary>
+    public ByteString SecretHash { get; init; } = ByteString.Empty;
+
+    /// <summary>The sum of <see cref="Spent"/> and <see cref="Reserved"/>, in micro-USDC.</summary>
+    internal ulong UsedMicro { get; init; }
+
+    /// <summary>The reserved micro-USDC by request ID. They are not persisted, so after a crash they count as spent.</summary>
+    internal ImmutableDictionary<string, ulong> Reservations { get; init; } = [];
+
+    internal bool IsRevoked { get; init; }
+
+    // A browser's token must end with the process, because the next program on the port can serve a page that reads it.
+    internal bool IsPersistent => Scope is not (TokenScope.Dashboard or TokenScope.Link);
+
+    /// <summary>Returns the ID of the token whose secret has a SHA-256 hash.</summary>
+    public static string GetId(ReadOnlySpan<byte> secretHash) => Convert.ToHexStringLower(secretHash[..8]);
+
+    internal bool IsExpired(DateTimeOffset now) => ExpiresAt <= now;
+}

@@ -1,0 +1,127 @@
+using System.Security.Cryptography;
+using System.Text;
+using Akka.Actor;
+using Akka.Hosting;
+using Google.Protobuf;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Tokens;
+
+/// <summary>Creates, authenticates and revokes scoped tokens, and enforces their spending limits. Only the hash of a secret is stored.</summary>
+public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider time)
+{
+    /// <summary>The prefix of every secret. Secret scanners, including this peer's redaction, recognize <c>sk-</c>.</summary>
+    public const string Prefix = "sk-hs-";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+
+    // Timers pause while the machine sleeps, so a long wait could miss the expiry.
+    private static readonly TimeSpan MaxExpiryWait = TimeSpan.FromMinutes(1);
+
+    private readonly TaskCompletionSource _recovered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TokensState _state = TokensState.Empty;
+    private TaskCompletionSource _revoked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Returns the token that has a secret, or null if the secret is unknown, expired or revoked. The method reads only memory.</summary>
+    /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
+    public async Task<ScopedToken?> AuthenticateAsync(string secret)
+    {
+        var hash = Hash(secret);
+        var token = await FindAsync(ScopedToken.GetId(hash)).ConfigureAwait(false);
+        return token is not null && CryptographicOperations.FixedTimeEquals(token.SecretHash.Span, hash) ? token : null;
+    }
+
+    /// <summary>Returns the token that has an ID, or null if it is unknown, expired or revoked.</summary>
+    /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
+    public async Task<ScopedToken?> FindAsync(string id) =>
+        (await GetStateAsync().ConfigureAwait(false)).Tokens.GetValueOrDefault(id) is { } token && !token.IsExpired(time.GetUtcNow()) ? token : null;
+
+    /// <summary>Lists the valid tokens, ordered by name.</summary>
+    /// <exception cref="TimeoutException">The tokens could not be recovered from the journal.</exception>
+    public async Task<IReadOnlyList<ScopedToken>> ListAsync() =>
+        [.. (await GetStateAsync().ConfigureAwait(false)).WithoutExpired(time.GetUtcNow()).Tokens.Values.OrderBy(token => token.Name, StringComparer.Ordinal)];
+
+    /// <summary>Calls <paramref name="onEnded"/> when a token is revoked or expires. Cancellation ends the task without an exception.</summary>
+    public async Task WatchAsync(ScopedToken token, Action onEnded, CancellationToken cancellationToken)
+    {
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            var revoked = Volatile.Read(ref _revoked).Task;
+            var remaining = (token.ExpiresAt - time.GetUtcNow()) ?? MaxExpiryWait;
+            if (remaining <= TimeSpan.Zero || !_state.Tokens.ContainsKey(token.Id))
+            {
+                onEnded();
+                return;
+            }
+
+            var wait = remaining < MaxExpiryWait ? remaining : MaxExpiryWait;
+            await revoked.WaitAsync(wait, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Creates a token. Returns the token or a refusal, and the secret, which cannot be read again.</summary>
+    public async Task<(Reply<ScopedToken> Token, string Secret)> CreateAsync(
+        string name,
+        TokenScope scope,
+        TimeSpan lifetime,
+        Amount? limit = null,
+        Audience? audience = null
+    )
+    {
+        var (secret, now) = (Prefix + RandomNumberGenerator.GetHexString(48, lowercase: true), time.GetUtcNow());
+        var token = new ScopedToken(name, limit ?? Amount.MicroUsdc(0), now)
+        {
+            SecretHash = ByteString.CopyFrom(Hash(secret)),
+            Scope = scope,
+            Audience = audience,
+            ExpiresAt = now + lifetime,
+        };
+        return (await AskAsync(new ScopedTokenCommand.Create(token)).ConfigureAwait(false), secret);
+    }
+
+    /// <summary>Revokes and deletes a token. Of several concurrent calls, only one succeeds.</summary>
+    public Task<Reply<ScopedToken>> RevokeAsync(string name) => AskAsync(new ScopedTokenCommand.Revoke(name));
+
+    /// <summary>Raises a request's reservation to <paramref name="total"/>. Returns a refusal if the token is revoked or its limit is too low.</summary>
+    public async Task<Refusal?> ReserveAsync(string tokenId, string requestId, Amount total) =>
+        (await AskAsync(new ScopedTokenCommand.Reserve(tokenId, requestId, total)).ConfigureAwait(false)).Refusal;
+
+    /// <summary>Replaces a request's reservation with its cost, which may be zero. A reservation that is never committed counts as spent.</summary>
+    public void Commit(string tokenId, string requestId, Amount cost) =>
+        registry.Get<TokensActor>().Tell(new ScopedTokenCommand.Commit(tokenId, requestId, cost), ActorRefs.Nobody);
+
+    internal void Publish(TokensState state)
+    {
+        var hasShrunk = state.Tokens.Count < _state.Tokens.Count;
+        _state = state;
+        _recovered.TrySetResult();
+        if (hasShrunk)
+        {
+            Interlocked.Exchange(ref _revoked, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+        }
+    }
+
+    // A secret has 192 random bits, so a fast hash without a salt is enough.
+    private static byte[] Hash(string secret) => SHA256.HashData(Encoding.UTF8.GetBytes(secret));
+
+    private async ValueTask<TokensState> GetStateAsync()
+    {
+        await _recovered.Task.WaitAsync(Timeout, time).ConfigureAwait(false);
+        return _state;
+    }
+
+    private async Task<Reply<ScopedToken>> AskAsync(ScopedTokenCommand command)
+    {
+        try
+        {
+            return Reply<ScopedToken>.FromMessage(await registry.Get<TokensActor>().Ask<object>(command, Timeout).ConfigureAwait(false));
+        }
+        catch (AskTimeoutException)
+        {
+            return TokensActor.JournalFailed;
+        }
+    }
+}

@@ -1,0 +1,14 @@
+namespace Hyperspace.Actors.Tokens;
+
+/// <summary>The limits of scoped tokens.</summary>
+internal static class TokenLimits
+{
+    /// <summary>The maximum number of tokens, including dashboard sessions and links. Revoked and expired tokens do not count.</summary>
+    public const int MaxTokens = 100;
+
+    /// <summary>The maximum length of a token's name.</summary>
+    public const int MaxNameLength = 64;
+
+    /// <summary>The maximum number of paid requests that one token can have in flight. Each holds a reservation in memory.</summary>
+    public const int MaxReservations = 1024;
+}

@@ -1,0 +1,20 @@
+using Akka.Hosting;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence.Journal;
+
+namespace Hyperspace.Actors.Tokens;
+
+/// <summary>Extension methods that add scoped tokens to a peer.</summary>
+internal static class TokensExtensions
+{
+    /// <summary>Starts the actor that persists the tokens. The peer's start does not wait for its recovery.</summary>
+    public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder) =>
+        builder
+            .WithJournalFormat("hyperspace-inference-keys", SerializerIds.ScopedTokens, TokensJournal.Format)
+            .WithLocalSingleton<TokensActor>(TokensActor.Id, (_, _, resolver) =>
+            {
+                var tokens = resolver.GetService<ScopedTokens>();
+                return Supervision.RestartAfterStop(ActorProps.Create(() => new TokensActor(tokens.Publish)), "tokens", TokensActor.JournalFailed);
+            });
+}

@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+
+namespace Hyperspace.Actors.Tokens;
+
+/// <summary>The tokens that are not revoked, by ID. An event is a token after a change. This type is immutable and does no I/O.</summary>
+internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Tokens)
+{
+    private static readonly Refusal Revoked = new(
+        ErrorCodes.OperationDenied,
+        "The token was revoked. Create another token with 'hyperspace token create NAME --scope models'."
+    );
+
+    public static TokensState Empty { get; } = new(ImmutableDictionary<string, ScopedToken>.Empty);
+
+    /// <summary>Returns the state without the tokens that have expired.</summary>
+    public TokensState WithoutExpired(DateTimeOffset now) =>
+        new(Tokens.RemoveRange(Tokens.Values.Where(token => token.IsExpired(now)).Select(token => token.Id)));
+
+    /// <summary>Returns the event for a command, or a refusal.</summary>
+    public Reply<ScopedToken> Decide(ScopedTokenCommand command) =>
+        command switch
+        {
+            ScopedTokenCommand.Create create => WithoutExpired(create.Token.CreatedAt).Create(create.Token),
+            ScopedTokenCommand.Revoke revoke when FindByName(revoke.Name) is { } token => token with { IsRevoked = true },
+            ScopedTokenCommand.Revoke revoke => new Refusal(
+                ErrorCodes.NotFound,
+                $"No token is named '{revoke.Name}'. List the tokens with 'hyperspace token list'."
+            ),
+            ScopedTokenCommand.Reserve reserve when Tokens.TryGetValue(reserve.TokenId, out var token) => Reserve(token, reserve),
+            ScopedTokenCommand.Commit commit when Tokens.TryGetValue(commit.TokenId, out var token) => Commit(token, commit),
+            _ => Revoked,
+        };
+
+    /// <summary>Returns whether an event changes anything that is persisted. The requests to a free model never do.</summary>
+    public bool MustPersist(ScopedToken token) => token.IsPersistent && (token.IsRevoked || Tokens.GetValueOrDefault(token.Id)?.UsedMicro != token.UsedMicro);
+
+    /// <summary>Returns the state after an event.</summary>
+    public TokensState Apply(ScopedToken token) =>
+        new(token.IsRevoked ? Tokens.Remove(token.Id) : WithoutExpired(token.CreatedAt).Tokens.SetItem(token.Id, token));
+
+    private ScopedToken? FindByName(string name) => Tokens.Values.FirstOrDefault(token => token.Name == name);
+
+    private Reply<ScopedToken> Create(ScopedToken token) =>
+        token.Name.Length is 0 or > TokenLimits.MaxNameLength || !char.IsAsciiLetterOrDigit(token.Name[0]) || !token.Name.All(IsNameCharacter)
+            ? new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid token name: expected 1 to {TokenLimits.MaxNameLength} ASCII letters, digits, '.', '_' or '-', starting with a letter or digit."
+            )
+        : FindByName(token.Name) is not null
+            ? new Refusal(ErrorCodes.Conflict, $"A token named '{token.Name}' already exists. Choose another name, or revoke that token first.")
+        : Tokens.Count >= TokenLimits.MaxTokens
+            ? new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {TokenLimits.MaxTokens} scoped tokens. Revoke a token first.")
+        : token;
+
+    private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
+
+    private static Reply<ScopedToken> Reserve(ScopedToken token, ScopedTokenCommand.Reserve reserve)
+    {
+        var (reserved, total) = (token.Reservations.GetValueOrDefault(reserve.RequestId), reserve.Total.MicroUnits);
+        if (total <= reserved)
+        {
+            return token;
+        }
+
+        var remaining = token.Limit.MicroUnits - token.UsedMicro;
+        if (total - reserved > remaining)
+        {
+            return new Refusal(
+                ErrorCodes.BudgetExceeded,
+                $"The token '{token.Name}' has {Amount.MicroUsdc(remaining)} left of its limit of {token.Limit}, and the request must reserve "
+                    + $"{Amount.MicroUsdc(total - reserved)}{(reserved > 0 ? " more" : "")}. That amount was not charged. "
+                    + "Lower max_tokens, or create a token with a higher limit: 'hyperspace token create NAME --scope models --limit USDC'."
+            );
+        }
+
+        return reserved == 0 && token.Reservations.Count >= TokenLimits.MaxReservations
+            ? new Refusal(
+                ErrorCodes.RateLimited,
+                $"The token '{token.Name}' has the maximum of {TokenLimits.MaxReservations} requests in flight. Nothing was paid. Retry later."
+            )
+            : token with
+            {
+                UsedMicro = token.UsedMicro + (total - reserved),
+                Reservations = token.Reservations.SetItem(reserve.RequestId, total),
+            };
+    }
+
+    // A cost can exceed the reservation only after a restart, which has already counted the earlier reservation as spent.
+    private static ScopedToken Commit(ScopedToken token, ScopedTokenCommand.Commit commit)
+    {
+        var reserved = token.Reservations.GetValueOrDefault(commit.RequestId);
+        var unused = reserved - Math.Min(reserved, commit.Cost.MicroUnits);
+        return token with { UsedMicro = token.UsedMicro - unused, Reservations = token.Reservations.Remove(commit.RequestId) };
+    }
+}

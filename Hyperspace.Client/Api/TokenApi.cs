@@ -1,0 +1,42 @@
+using System.ComponentModel.DataAnnotations;
+
+namespace Hyperspace.Client.Api;
+
+/// <summary>Creates a token that allows part of this API. No token can register programs, read keys or create tokens.</summary>
+/// <param name="Name">The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.</param>
+/// <param name="Scope">The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or "search".</param>
+/// <param name="ExpiresInSeconds">The token's lifetime, in seconds. The default is 90 days.</param>
+/// <param name="Audience">The only audience that the token may use: a circle's name, or "private". If omitted, the token is not bound.</param>
+/// <param name="Limit">The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free models.</param>
+[Method("token.create")]
+public sealed record TokenCreate(
+    [MaxLength(64)] string Name,
+    [AllowedValues("agent", "models", "metrics", "search")] string Scope = "agent",
+    [Range(1, 366 * 86_400)] int ExpiresInSeconds = 90 * 86_400,
+    [MaxLength(64)] string? Audience = null,
+    decimal? Limit = null
+) : IRequest<CreatedToken>;
+
+/// <summary>Lists the valid tokens and dashboard sessions, without their secrets.</summary>
+[Method("token.list"), Repeatable]
+public sealed record TokenList : IRequest<IReadOnlyList<TokenInfo>>;
+
+/// <summary>Revokes and deletes a token, closes its open connections, and returns it.</summary>
+/// <param name="Name">The token's name.</param>
+[Method("token.revoke")]
+public sealed record TokenRevoke([MaxLength(64)] string Name) : IRequest<TokenInfo>;
+
+/// <summary>A scoped token.</summary>
+/// <param name="Name">The token's name.</param>
+/// <param name="Scope">The token's purpose: "agent", "models", "metrics", "search", "dashboard", or "link" for an unused sign-in link.</param>
+/// <param name="Audience">The only audience that the token may use, or null if the token is not bound.</param>
+/// <param name="Limit">The maximum amount, in USDC, that a "models" token can spend in total. Null for other scopes.</param>
+/// <param name="Spent">The amount spent on models, in USDC. It includes the reservations of requests that a crash interrupted.</param>
+/// <param name="Reserved">The amount, in USDC, that is reserved for model requests in flight.</param>
+/// <param name="ExpiresAt">The expiry time, or null for an inference key of an earlier version.</param>
+public sealed record TokenInfo(string Name, string Scope, string? Audience, decimal? Limit, decimal Spent, decimal Reserved, DateTimeOffset? ExpiresAt);
+
+/// <summary>A new token.</summary>
+/// <param name="Token">The token's settings.</param>
+/// <param name="Secret">The bearer token. The peer stores only its hash, so it cannot be read again.</param>
+public sealed record CreatedToken(TokenInfo Token, string Secret);

@@ -1,0 +1,64 @@
+using System.Security.Cryptography;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tokens;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Http.Features;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the <c>token.*</c> and <c>dashboard.link</c> API methods.</summary>
+internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory, IServer server)
+{
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.TokenCreate r, CancellationToken _) => CreateAsync(r)),
+            ApiMethod.Create(async (Dto.TokenList _, CancellationToken _) => ApiResults.MapAll(await tokens.ListAsync(), token => ToApi(token))),
+            ApiMethod.Create(async (Dto.TokenRevoke r, CancellationToken _) => ToApi(await tokens.RevokeAsync(r.Name))),
+            ApiMethod.Create((Dto.DashboardLink _, CancellationToken _) => CreateLinkAsync()),
+        ];
+
+    private async Task<Dto.CreatedToken> CreateAsync(Dto.TokenCreate request)
+    {
+        var scope = Enum.Parse<TokenScope>(request.Scope, ignoreCase: true);
+        if (request.Limit is not null && scope != TokenScope.Models)
+        {
+            throw JsonRpcException.BadParams("A limit requires the scope 'models'. The peer's daily limit bounds the spending of other tokens.");
+        }
+
+        var audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience);
+        if (audience is { IsPublic: true })
+        {
+            throw JsonRpcException.BadParams("A token cannot be bound to the public. Pass a circle's name, or 'private'.");
+        }
+
+        var limit = (request.Limit ?? 1).ToAmount(Currency.Usdc);
+        var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience);
+        return new(ToApi(token), secret);
+    }
+
+    private async Task<Dto.DashboardAddress> CreateLinkAsync()
+    {
+        var name = $"link-{RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+        var (link, code) = await tokens.CreateAsync(name, TokenScope.Link, DashboardLimits.CodeLifetime);
+        return new($"{server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First()}/#code={code}", ToApi(link).ExpiresAt!.Value);
+    }
+
+    private Dto.TokenInfo ToApi(Reply<ScopedToken> reply) =>
+        reply.Value is { } token
+            ? new(
+                token.Name,
+                ApiResults.FormatEnum(token.Scope),
+                token.Audience is { } audience ? directory.GetAudienceName(audience) ?? audience.Value : null,
+                token.Scope == TokenScope.Models ? token.Limit.ToDecimal() : null,
+                token.Spent.ToDecimal(),
+                token.Reserved.ToDecimal(),
+                token.ExpiresAt
+            )
+            : throw JsonRpcException.FromRefusal(reply.Refusal!);
+}

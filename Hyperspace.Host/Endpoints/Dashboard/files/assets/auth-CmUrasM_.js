@@ -1,1 +1,0 @@
-const a="hyperspace-key",o=()=>localStorage.getItem(a)??"";async function s(){const e=/^#code=(\w+)$/.exec(location.hash)?.[1];if(!e)return null;history.replaceState(null,"",location.pathname);const t=await fetch("/dashboard/session",{method:"POST",body:e});return t.ok?(localStorage.setItem(a,await t.text()),!0):!1}export{o as p,s};

@@ -1,1 +1,0 @@
-import{s as a}from"./auth-CmUrasM_.js";async function n(){const e=await a().catch(()=>!1);e&&location.reload(),e===!1&&(document.getElementById("message").textContent="This link has expired or was already used. To get a new link, run:")}addEventListener("hashchange",()=>{n()});addEventListener("storage",()=>location.reload());n();
