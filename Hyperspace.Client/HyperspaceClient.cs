@@ -65,9 +65,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     {
         _options = options ?? new HyperspaceClientOptions();
         _dataDirectory = Path.GetFullPath(_options.DataDirectory ?? PeerLocation.DefaultDataDirectory);
-
-        // A proxy from the environment would receive the API token.
-        _http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = _options.Timeout };
+        _http = LocalConnection.CreateHttpClient(_dataDirectory, _options.Timeout);
     }
 
     /// <inheritdoc/>

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -12,10 +13,37 @@ public static class ListenerProof
     /// <summary>The response header that contains the proof.</summary>
     public const string Header = "Hyperspace-Proof";
 
+    private const int MaxResponseBytes = 4096;
+
     /// <summary>Returns the proof as 64 hex digits.</summary>
     /// <param name="tokenHash">The SHA-256 hash of the token.</param>
     /// <param name="address">The listener's IP address and port, or an empty string. It prevents a listener from relaying the challenge to the peer.</param>
     /// <param name="nonce">The client's random challenge.</param>
     public static string Compute(byte[] tokenHash, string address, string nonce) =>
         Convert.ToHexStringLower(HMACSHA256.HashData(tokenHash, Encoding.UTF8.GetBytes($"{address} {nonce}")));
+
+    /// <summary>Challenges the listener of a new connection, and throws <see cref="IOException"/> unless the proof is valid.</summary>
+    internal static async Task VerifyAsync(NetworkStream stream, string token, CancellationToken cancellationToken)
+    {
+        var (hash, nonce) = (SHA256.HashData(Encoding.UTF8.GetBytes(token)), RandomNumberGenerator.GetHexString(32));
+        var (query, address) = stream.Socket.AddressFamily == AddressFamily.Unix ? ("", "") : ("&tcp", $"{stream.Socket.RemoteEndPoint}");
+        var request = $"GET {Path}?id={Convert.ToHexStringLower(hash, 0, 8)}&nonce={nonce}{query} HTTP/1.1\r\nHost: localhost\r\n\r\n";
+        await stream.WriteAsync(Encoding.ASCII.GetBytes(request), cancellationToken).ConfigureAwait(false);
+
+        var (buffer, head) = (new byte[MaxResponseBytes], "");
+        for (var count = 1; count > 0 && head.Length < MaxResponseBytes && !head.Contains("\r\n\r\n", StringComparison.Ordinal); )
+        {
+            count = await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+            head += Encoding.ASCII.GetString(buffer, 0, count);
+        }
+
+        if (!head.Contains($"{Header}: {Compute(hash, address, nonce)}", StringComparison.Ordinal))
+        {
+            throw new IOException(
+                head.StartsWith("HTTP/1.1 503", StringComparison.Ordinal)
+                    ? "The peer is still starting, or its cluster has no reachable leader"
+                    : "The listener did not prove that it is this peer, so the token was not sent"
+            );
+        }
+    }
 }

@@ -11,6 +11,9 @@ public sealed record PeerLocation(Uri Url, string Token)
     /// <summary>The name of the file in the data directory that contains the API's bearer token.</summary>
     public const string TokenFileName = "api-token";
 
+    /// <summary>The name of the Unix domain socket in the data directory, which serves the API and the hooks of coding agents.</summary>
+    public const string SocketFileName = "api.sock";
+
     /// <summary>The default data directory: the HYPERSPACE_DATA environment variable if set, otherwise .hyperspace in the home directory.</summary>
     public static string DefaultDataDirectory =>
         Environment.GetEnvironmentVariable("HYPERSPACE_DATA") is { Length: > 0 } configured

@@ -1,6 +1,6 @@
-using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
+using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
@@ -20,18 +20,20 @@ internal sealed class ApiClient : IDisposable
     /// <param name="api">The base address of the API, with a trailing slash.</param>
     /// <param name="token">The bearer token.</param>
     /// <param name="timeout">The timeout per call. The default is 11 minutes, because a tool call can take up to 10 minutes.</param>
-    public ApiClient(Uri api, string token, TimeSpan? timeout = null)
+    /// <param name="dataDirectory">The directory with the peer's socket, or null to connect to the address.</param>
+    public ApiClient(Uri api, string token, TimeSpan? timeout = null, string? dataDirectory = null)
     {
-        _http = CreateHttpClient(timeout ?? TimeSpan.FromMinutes(11));
+        _http = LocalConnection.CreateHttpClient(dataDirectory, timeout ?? TimeSpan.FromMinutes(11));
         _http.BaseAddress = api;
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
     }
 
-    /// <summary>The API's address and bearer token, for opening other connections such as WebSockets.</summary>
+    /// <summary>The API's address and bearer token.</summary>
     public (Uri Url, string Token) Address => (_http.BaseAddress!, _http.DefaultRequestHeaders.Authorization!.Parameter!);
 
-    /// <summary>Creates an HTTP client for the local peer. It ignores HTTP_PROXY and similar variables, because a proxy would receive the API token.</summary>
-    public static HttpClient CreateHttpClient(TimeSpan timeout) => new(new SocketsHttpHandler { UseProxy = false }) { Timeout = timeout };
+    /// <summary>Connects a WebSocket to <c>/ws</c>.</summary>
+    public Task ConnectAsync(ClientWebSocket socket, CancellationToken cancellationToken) =>
+        socket.ConnectAsync(new UriBuilder(Address.Url) { Scheme = "ws", Path = "/ws" }.Uri, _http, cancellationToken);
 
     /// <summary>Returns the location of the ready peer that uses a data directory, or null if none responds within two seconds.</summary>
     /// <remarks>A killed peer leaves its URL behind, and another peer or another program may have taken the port since.</remarks>
@@ -44,12 +46,9 @@ internal sealed class ApiClient : IDisposable
                 return null;
             }
 
-            using var client = new ApiClient(peer.Url, peer.Token, TimeSpan.FromSeconds(2));
+            using var client = new ApiClient(peer.Url, peer.Token, TimeSpan.FromSeconds(2), dataDirectory);
             using var ready = await client._http.GetAsync("readyz", cancellationToken);
-
-            // The readiness check needs no token, so any peer passes it.
-            using var authorized = ready.IsSuccessStatusCode ? await client._http.GetAsync("rpc", cancellationToken) : null;
-            return authorized is { StatusCode: not HttpStatusCode.Unauthorized } ? peer : null;
+            return ready.IsSuccessStatusCode ? peer : null;
         }
         catch (Exception e)
             when (e is HttpRequestException or IOException or FormatException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
@@ -66,7 +65,7 @@ internal sealed class ApiClient : IDisposable
         try
         {
             return PeerLocation.Read(dataDirectory) is { } peer
-                ? new ApiClient(peer.Url, peer.Token)
+                ? new ApiClient(peer.Url, peer.Token, dataDirectory: dataDirectory)
                 : throw new CommandException(
                     $"No peer is running on {dataDirectory}. Start one with 'hyperspace start --data {dataDirectory}', or specify another directory "
                         + $"with --data."

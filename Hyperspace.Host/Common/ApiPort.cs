@@ -10,8 +10,8 @@ using Hyperspace.Client;
 namespace Hyperspace.Host.Common;
 
 /// <summary>
-/// Manages the local API's port and the file that holds the API's URL. While this process is a follower in a cluster, connections to the port are forwarded to
-/// the leader.
+/// Manages the local API's port, its Unix domain socket and the file that holds its URL. While this process is a follower in a cluster, connections are
+/// forwarded to the leader.
 /// </summary>
 /// <param name="options">The peer's options.</param>
 /// <param name="port">The port to listen on, or 0 for any free port.</param>
@@ -23,9 +23,12 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
 
     private readonly string _standbyFile = Path.Combine(options.DataDirectory, StandbyFileName);
     private readonly string _urlFile = Path.Combine(options.DataDirectory, PeerLocation.UrlFileName);
+    private readonly string _socketFile = LocalConnection.GetSocketPath(options.DataDirectory);
     private ApiRequestForwarder? _forwarder;
+    private ApiRequestForwarder? _unixForwarder;
     private ApiRequestForwarder? _defaultPortForwarder;
     private bool _isPortInUse;
+    private bool _hasUnixSocket;
 
     /// <summary>The published URL of the API, or null if this process serves no API yet.</summary>
     public Uri? Url { get; private set; }
@@ -46,6 +49,7 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
         {
             var socket = Bind();
             _forwarder = new ApiRequestForwarder(socket, status, options.DataDirectory, TimeProvider.System);
+            _unixForwarder = BindUnixSocket(warn) is { } unix ? new ApiRequestForwarder(unix, status, options.DataDirectory, TimeProvider.System) : null;
             PublishUrl(new Uri($"http://{socket.LocalEndPoint}"));
         }
         catch (CommandException e)
@@ -81,6 +85,10 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
         }
     }
 
+    /// <summary>Returns the Unix domain socket for the API server, or null after a warning. The caller must hold the data directory's lock.</summary>
+    public async Task<Socket?> AcquireUnixSocketAsync(IPEndPoint api, Action<string> warn) =>
+        _unixForwarder is null ? BindUnixSocket(warn) : await _unixForwarder.HandOverAsync(api);
+
     /// <summary>Writes the API's URL to the data directory so that clients can find it.</summary>
     public void PublishUrl(Uri url)
     {
@@ -93,13 +101,40 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
     /// </summary>
     public ValueTask ReleaseDefaultPortAsync() => Interlocked.Exchange(ref _defaultPortForwarder, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    /// <summary>Stops forwarding and deletes the URL file and the follower marker file.</summary>
+    /// <summary>Stops forwarding and deletes the socket, the URL file and the follower marker file.</summary>
     public async ValueTask DisposeAsync()
     {
         await ReleaseDefaultPortAsync();
         await (_forwarder?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_unixForwarder?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_hasUnixSocket)
+        {
+            File.Delete(_socketFile);
+        }
+
         File.Delete(_standbyFile);
         File.Delete(_urlFile);
+    }
+
+    // The socket does not listen yet, so nobody can connect before it is restricted, and hooks fail immediately until the server starts.
+    private Socket? BindUnixSocket(Action<string> warn)
+    {
+        try
+        {
+            return LocalConnection.OpenSocket(options.DataDirectory, (socket, endpoint) =>
+            {
+                // A killed peer leaves its socket file behind.
+                File.Delete(_socketFile);
+                socket.Bind(endpoint);
+                PrivateFiles.RestrictToOwner(_socketFile);
+                _hasUnixSocket = true;
+            });
+        }
+        catch (IOException e)
+        {
+            warn($"Cannot create the socket {_socketFile} ({e.Message}). Hooks are disabled, and clients use the port. Use a data directory on a local disk.");
+            return null;
+        }
     }
 
     /// <summary>

@@ -18,9 +18,6 @@ internal static class HostFiles
     /// <summary>The name of the file that lists the runs imported from transcripts.</summary>
     public const string ImportedRuns = "imported-runs";
 
-    /// <summary>The name of the Unix domain socket that serves the hooks of coding agents.</summary>
-    public const string HookSocket = "hooks.sock";
-
     /// <summary>The name of the folder that holds the patches with which <c>hyperspace mcp uninstall</c> restores a file's original formatting.</summary>
     public const string InstallPatches = "mcp-install";
 
@@ -39,7 +36,7 @@ internal static class HostFiles
             new DataFile(ImportedRuns, DataFileUses.Backup),
             new DataFile(NetworkMode, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(NetworkNotice),
-            new DataFile(HookSocket),
+            new DataFile(PeerLocation.SocketFileName),
             new DataFile(InstallPatches, Kind: DataFileKind.Folder),
             new DataFile(DataDirectoryLock.FileName),
             new DataFile(PeerLocation.UrlFileName),

@@ -243,7 +243,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             shared.Status.JoinProblem = ClusterFindings.ValidateListen(shared) ?? warnings.FirstOrDefault();
         }
 
-        var hooks = HookEndpoint.Bind(options.DataDirectory, warnings.Add);
+        var unix = await port.AcquireUnixSocketAsync((IPEndPoint)api.LocalEndPoint!, warnings.Add);
         Socket? pay = null;
         WebApplication? app = null;
         PayServer? payServer = null;
@@ -255,7 +255,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 options = options with { Pay = options.Pay with { Listen = (IPEndPoint)pay.LocalEndPoint! } };
             }
 
-            app = Build(options, api, hooks, log, warnings, configureServices);
+            app = Build(options, api, unix, log, warnings, configureServices);
             app.UseHookEndpoint();
             app.MapApi(token, options.Database?.Cluster is null ? TimeSpan.Zero : ForwardingLimits.LeaderWaitTimeout);
             app.MapDashboard();
@@ -298,7 +298,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             await (payServer?.DisposeAsync() ?? ValueTask.CompletedTask);
             await (app?.DisposeAsync() ?? ValueTask.CompletedTask);
             pay?.Dispose();
-            hooks?.Dispose();
+            unix?.Dispose();
             api.Dispose();
             throw;
         }
@@ -307,7 +307,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private static WebApplication Build(
         PeerOptions options,
         Socket api,
-        Socket? hooks,
+        Socket? unix,
         LogSettings log,
         List<string> warnings,
         Action<IServiceCollection>? configureServices
@@ -323,8 +323,11 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         }
 
         builder.Services.AddSingleton<MetricsEndpoint>();
-        builder.WebHost.UseUrls([$"http://{api.LocalEndPoint}", .. hooks is null ? [] : (string[])[HookEndpoint.PlaceholderUrl]]);
-        builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = endpoint => endpoint is UnixDomainSocketEndPoint ? hooks! : api);
+
+        // The path is unused, because the socket is already bound.
+        var placeholder = OperatingSystem.IsWindows() ? "http://unix:/c:/api" : "http://unix:/api";
+        builder.WebHost.UseUrls([$"http://{api.LocalEndPoint}", .. unix is null ? [] : (string[])[placeholder]]);
+        builder.WebHost.UseSockets(o => o.CreateBoundListenSocket = endpoint => endpoint is UnixDomainSocketEndPoint ? unix! : api);
         builder.WebHost.ConfigureKestrel(ConfigureLimits);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
         PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options, () => PeerStores.All).AddPeerHealth(options));

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
+using Hyperspace.Tests.Host;
 using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Tests.CommandLine;
@@ -25,7 +26,7 @@ public class ApiClientTests
     [InlineData("K")]
     public async Task Paid_result_is_returned_even_if_the_session_cannot_be_ended(string? idempotencyKey)
     {
-        await using var peer = await LoopbackSite.StartAsync(app =>
+        await using var peer = await FakePeerSite.StartAsync(app =>
             app.MapPost("/rpc", (JsonObject request) =>
                 request["method"]!.GetValue<string>() == "state.begin"
                     ? new JsonObject { ["result"] = new JsonObject { ["id"] = "ses_1" } }

@@ -164,7 +164,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
     public async Task Aborted_call_is_retried_only_with_an_idempotency_key()
     {
         var (arrived, last) = (new List<string?>(), "");
-        await using var breaking = await LoopbackSite.StartAsync(app => app.MapPost("/rpc", (HttpContext context, JsonObject request) =>
+        await using var breaking = await FakePeerSite.StartAsync(app => app.MapPost("/rpc", (HttpContext context, JsonObject request) =>
             {
                 lock (arrived)
                 {

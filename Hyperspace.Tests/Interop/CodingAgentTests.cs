@@ -55,7 +55,7 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
         var data = Directory.CreateDirectory(Path.Combine(agent.Home, "Ann's peer")).FullName;
         await File.WriteAllTextAsync(Path.Combine(data, PeerLocation.UrlFileName), $"http://{unresponsivePeer.LocalEndpoint}/");
         await File.WriteAllTextAsync(Path.Combine(data, PeerLocation.TokenFileName), "token");
-        File.CreateSymbolicLink(HookEndpoint.GetSocketPath(data), HookEndpoint.GetSocketPath(peer.DataDirectory));
+        File.CreateSymbolicLink(LocalConnection.GetSocketPath(data), LocalConnection.GetSocketPath(peer.DataDirectory));
 
         var (program, arguments) = SelfProcess.GetCommand();
         var installer = new ClientInstaller(client, data);

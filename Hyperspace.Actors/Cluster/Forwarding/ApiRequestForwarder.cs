@@ -45,12 +45,13 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     /// Stops accepting connections and returns the listening socket, so that this process's own API server can take it over. New connections queue until that
     /// server starts accepting. Accepted connections that were waiting to be forwarded to a leader process go to that server instead.
     /// </summary>
-    public async Task<Socket> HandOverAsync()
+    /// <param name="api">The server's port, if the forwarder listens on a Unix domain socket.</param>
+    public async Task<Socket> HandOverAsync(IPEndPoint? api = null)
     {
         await _handingOver.CancelAsync().ConfigureAwait(false);
         await _accepting.ConfigureAwait(false);
         _isHandedOver = true;
-        ForwardToLocalApi((IPEndPoint)_socket.LocalEndPoint!);
+        ForwardToLocalApi(api ?? (IPEndPoint)_socket.LocalEndPoint!);
         return _socket;
     }
 
@@ -100,7 +101,11 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     {
         try
         {
-            socket.NoDelay = true;
+            if (socket.AddressFamily != AddressFamily.Unix)
+            {
+                socket.NoDelay = true;
+            }
+
             await using var caller = new NetworkStream(socket, ownsSocket: true);
             var (server, place) = await ConnectToLeaderAsync(socket).ConfigureAwait(false);
             if (server is null)

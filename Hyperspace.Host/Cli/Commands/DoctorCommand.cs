@@ -96,7 +96,7 @@ internal static class DoctorCommand
                 return null;
             }
 
-            using var client = new ApiClient(peer.Url, peer.Token, DiagnoseTimeout);
+            using var client = new ApiClient(peer.Url, peer.Token, DiagnoseTimeout, data);
             return await GetDiagnosisAsync(client, cancellationToken);
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or FormatException)

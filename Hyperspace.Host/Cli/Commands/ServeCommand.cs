@@ -115,7 +115,7 @@ internal static class ServeCommand
                 try
                 {
                     using var client = ApiClient.ForDataDirectory(data);
-                    await ServeAsync(client.Address, cancellationToken);
+                    await ServeAsync(client, cancellationToken);
                 }
                 catch (Exception e) when (IsPeerUnavailable(e) && !cancellationToken.IsCancellationRequested)
                 {
@@ -132,14 +132,10 @@ internal static class ServeCommand
         /// </summary>
         private static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null };
 
-        private async Task ServeAsync((Uri Url, string Token) peer, CancellationToken cancellationToken)
+        private async Task ServeAsync(ApiClient peer, CancellationToken cancellationToken)
         {
             using var socket = new ClientWebSocket();
-
-            // A proxy from the environment would receive the API token.
-            socket.Options.Proxy = null;
-            socket.Options.SetRequestHeader("Authorization", "Bearer " + peer.Token);
-            await socket.ConnectAsync(new UriBuilder(peer.Url) { Scheme = "ws", Path = "/ws" }.Uri, cancellationToken);
+            await peer.ConnectAsync(socket, cancellationToken);
             var call = new JsonObject
             {
                 ["jsonrpc"] = "2.0",

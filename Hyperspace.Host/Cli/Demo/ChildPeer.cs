@@ -65,7 +65,7 @@ internal sealed class ChildPeer : IAsyncDisposable
         LogFile = logFile;
         ApiUrl = new Uri(ready["api"]!.GetValue<string>() + "/");
         Token = File.ReadAllText(ready["tokenFile"]!.GetValue<string>());
-        Api = new ApiClient(ApiUrl, Token);
+        Api = new ApiClient(ApiUrl, Token, dataDirectory: options.DataDirectory);
     }
 
     public string Name { get; }

@@ -38,7 +38,7 @@ internal sealed class McpForwarder(
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly HttpClient _http = ApiClient.CreateHttpClient(Timeout.InfiniteTimeSpan);
+    private readonly HttpClient _http = LocalConnection.CreateHttpClient(dataDirectory, Timeout.InfiniteTimeSpan);
     private readonly SemaphoreSlim _resolveLock = new(1);
     private volatile PeerLocation? _peer;
 

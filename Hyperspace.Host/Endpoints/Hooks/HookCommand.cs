@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hyperspace.Client;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 
@@ -9,14 +10,21 @@ namespace Hyperspace.Host.Endpoints.Hooks;
 internal static class HookCommand
 {
     /// <summary>The start of the URL in every hook command, which distinguishes the command from the user's own hooks.</summary>
-    public const string Marker = "http://hyperspace.localhost/";
+    public const string Marker = $"http://{HookEndpoint.HostName}/";
+
+    public static string Curl => OperatingSystem.IsWindows() ? "curl.exe" : "curl";
 
     /// <summary>Returns the program and its arguments.</summary>
     /// <param name="dataDirectory">The peer's data directory.</param>
     /// <param name="client">The client's name in <c>hyperspace mcp install</c>.</param>
     public static IReadOnlyList<string> GetArguments(string dataDirectory, string client) =>
+        LocalConnection.IsPathTooLong(dataDirectory) && !OperatingSystem.IsWindows()
+            ? ["sh", "-c", "cd \"$0\" && exec \"$@\"", Path.GetFullPath(dataDirectory), .. GetCurlArguments(PeerLocation.SocketFileName, client)]
+            : GetCurlArguments(LocalConnection.GetSocketPath(dataDirectory), client);
+
+    private static string[] GetCurlArguments(string socket, string client) =>
         [
-            OperatingSystem.IsWindows() ? "curl.exe" : "curl",
+            Curl,
             // -q must come first. It skips the user's .curlrc, which could add a proxy or change the output.
             "-q",
             "-sf",
@@ -25,7 +33,7 @@ internal static class HookCommand
             "--noproxy",
             "*",
             "--unix-socket",
-            HookEndpoint.GetSocketPath(dataDirectory),
+            socket,
             "--data-binary",
             "@-",
             Marker + client,

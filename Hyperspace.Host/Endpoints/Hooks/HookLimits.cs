@@ -24,11 +24,6 @@ internal static class HookLimits
     /// <summary>The maximum number of bytes at the end of a Codex transcript that are searched for a command's exit code.</summary>
     public const int MaxTranscriptBytes = 4 * 1024 * 1024;
 
-    /// <summary>
-    /// The maximum length of a data directory's path, in UTF-8 bytes. With a longer path, some operating systems cannot create the hook socket.
-    /// </summary>
-    public const int MaxDataDirectoryBytes = 90;
-
     /// <summary>The maximum time that a hook waits for the peer.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 

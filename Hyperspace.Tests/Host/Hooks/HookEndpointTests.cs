@@ -41,16 +41,22 @@ public sealed class HookEndpointTests(PeerProcessFixture peer) : IClassFixture<P
     }
 
     [SkippableFact]
-    public async Task Hooks_are_served_only_to_the_owner_and_their_socket_serves_no_api()
+    public async Task Hooks_are_served_only_to_the_owner_and_the_api_on_their_socket_needs_a_token()
     {
-        var socket = HookEndpoint.GetSocketPath(peer.DataDirectory);
+        var socket = LocalConnection.GetSocketPath(peer.DataDirectory);
         var rpc = $$"""curl -q -s --noproxy '*' --unix-socket {{socket}} -d '{"jsonrpc":"2.0","id":1,"method":"node.info"}' http://localhost/rpc""";
-        Assert.Equal("", await Shell.OutputAsync(rpc, new Dictionary<string, string> { ["PATH"] = PatientCurl.CreatePath(_directory.FullName) }));
+        Assert.Matches(
+            "token is missing",
+            await Shell.OutputAsync(rpc, new Dictionary<string, string> { ["PATH"] = PatientCurl.CreatePath(_directory.FullName) })
+        );
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(socket));
 
         using var body = new StringContent("{}");
         using var response = await peer.Http.PostAsync("claude", body);
         Assert.Equal(HttpStatusCode.NotFound, response.StatusCode);
+
+        using var forged = new HttpRequestMessage(HttpMethod.Post, "claude") { Headers = { Host = HookEndpoint.HostName } };
+        Assert.Equal(HttpStatusCode.Forbidden, (await peer.Http.SendAsync(forged)).StatusCode);
     }
 
     [SkippableTheory]
@@ -61,7 +67,7 @@ public sealed class HookEndpointTests(PeerProcessFixture peer) : IClassFixture<P
     public async Task Hook_succeeds_silently_when_the_peer_is_unavailable(string state)
     {
         var data = _directory.CreateSubdirectory("Ann's peer").FullName;
-        using var socket = state is "starting" or "hung" ? HookEndpoint.Bind(data, Assert.Fail) : null;
+        using var socket = state is "starting" or "hung" ? LocalConnection.OpenSocket(data, (unbound, endpoint) => unbound.Bind(endpoint)) : null;
         if (state == "hung")
         {
             socket!.Listen();
@@ -76,18 +82,6 @@ public sealed class HookEndpointTests(PeerProcessFixture peer) : IClassFixture<P
         var environment = state == "without curl" ? new Dictionary<string, string> { ["PATH"] = data } : [];
         var script = $"(printf %200000s . || echo 'Broken pipe.' >&2) | ({HookCommand.GetShellCommand(data, "claude")})";
         Assert.Equal(new CliResult(0, "", ""), await Shell.RunAsync($"trap '' PIPE; {script}", environment));
-    }
-
-    [Fact]
-    public void Stale_socket_is_replaced_and_an_unusable_path_only_disables_hooks()
-    {
-        File.WriteAllText(HookEndpoint.GetSocketPath(_directory.FullName), "");
-        HookEndpoint.Bind(_directory.FullName, Assert.Fail)!.Dispose();
-        Assert.Empty(_directory.EnumerateFileSystemInfos());
-
-        var warnings = new List<string>();
-        Assert.Null(HookEndpoint.Bind(_directory.CreateSubdirectory(new string('d', 120)).FullName, warnings.Add));
-        Assert.StartsWith("Hooks for coding agents are disabled", Assert.Single(warnings), StringComparison.Ordinal);
     }
 
     private async Task<string> SubmitAsync(string prompt, string session, string? subagent = null)
@@ -110,7 +104,9 @@ public sealed class HookEndpointTests(PeerProcessFixture peer) : IClassFixture<P
             ["http_proxy"] = "http://127.0.0.1:9",
             ["INPUT"] = JsonSerializer.Serialize(input),
         };
-        var data = Path.Combine(_directory.FullName, "Ann's $peer");
+
+        // The second session's path is too long for a socket address.
+        var data = Path.Combine(_directory.FullName, "Ann's $peer" + new string('d', session == "second" ? 120 : 0));
         if (!Directory.Exists(data))
         {
             Directory.CreateSymbolicLink(data, peer.DataDirectory);

@@ -68,12 +68,6 @@ public sealed class HookInstallTests : IDisposable
     }
 
     [Fact]
-    public void Install_warns_about_a_data_directory_that_is_too_long_for_the_socket() =>
-        Assert.Contains(CreateInstaller("claude").PlanInstall(GetServer(new string('é', 45))).Notes, note =>
-            note.Contains("longer than 90 bytes", StringComparison.Ordinal)
-        );
-
-    [Fact]
     public void Uninstall_keeps_a_hook_that_the_user_added_to_the_same_group()
     {
         CreateInstaller("codex").Install(GetServer("data"));

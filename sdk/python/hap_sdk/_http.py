@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import hashlib
+import hmac
 import io
+import secrets
 from dataclasses import dataclass, field
 from http.client import HTTPException, HTTPResponse
 from typing import Any, Optional, Tuple
@@ -13,19 +16,20 @@ from .errors import HAPError
 
 @dataclass(frozen=True)
 class Address:
-    """The host, port and token of a peer's API."""
+    """The host, port and token of a peer's API, and its Unix domain socket if the data directory is known."""
 
     host: str
     port: int
     token: str = field(repr=False)
+    socket_path: Optional[str] = None
 
     @classmethod
-    def of(cls, url: str, token: str) -> Address:
+    def of(cls, url: str, token: str, socket_path: Optional[str] = None) -> Address:
         """Parse a URL in the format of the peer's api-url file. Only http is accepted, because the API listens only on loopback."""
         parts = urlsplit(url.strip())
         if parts.scheme != "http" or not parts.hostname:
             raise HAPError("NO_PEER", f"Invalid API URL '{url}': expected a URL such as http://127.0.0.1:7420.")
-        return cls(parts.hostname, parts.port or 80, token.strip())
+        return cls(parts.hostname, parts.port or 80, token.strip(), socket_path)
 
     def __str__(self) -> str:
         return f"http://{self.host}:{self.port}"
@@ -46,6 +50,29 @@ class NoResponse(Exception):
         super().__init__(advice)
         self.code = code or ("CONNECTION_LOST" if was_sent else "NO_PEER")
         self.advice, self.was_sent, self.is_starting, self.was_running = advice, was_sent, is_starting, was_running
+
+
+class Challenge:
+    """Asks a listener to prove that it already knows the token, before the token is sent."""
+
+    def __init__(self, address: Address, remote: Any) -> None:
+        """Create a challenge. ``remote`` is the connection's peer name, which is a tuple for TCP."""
+        key, nonce = hashlib.sha256(address.token.encode()).digest(), secrets.token_hex(16)
+        query, listener = ("&tcp", f"{remote[0]}:{remote[1]}") if isinstance(remote, tuple) else ("", "")
+        self.request = f"GET /proof?id={key[:8].hex()}&nonce={nonce}{query} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode()
+        self._proof = hmac.new(key, f"{listener} {nonce}".encode(), "sha256").hexdigest()
+        self._address = address
+
+    def verify(self, head: bytes) -> None:
+        """Raise NoResponse unless the head of the response contains the proof."""
+        if f"Hyperspace-Proof: {self._proof}".encode() in head:
+            return
+        if head.startswith(b"HTTP/1.1 503"):
+            raise NoResponse(f"The peer at {self._address} is still starting. Check its log.", is_starting=True)
+        advice = f"The listener at {self._address} did not prove that it knows the token, so the token was not sent."
+        if head and self._address.socket_path is None:
+            raise NoResponse(f"{advice} Check the URL, and run 'hyperspace token list'.", code="UNAUTHORIZED")
+        raise NoResponse(f"{advice} Check that the peer is running.", was_running=True)
 
 
 def call(address: Address, body: bytes) -> bytes:
@@ -99,7 +126,7 @@ def check(address: Address, response: HTTPResponse, body: bytes) -> None:
     if response.status == 503:
         raise NoResponse(f"The peer at {address} is still starting. Check its log.", is_starting=True)
     if response.status == 401:
-        advice = f"The peer at {address} rejected the API token. Pass its data directory, or the token from its api-token file."
+        advice = f"The peer at {address} rejected the token. Pass its data directory, or a token from 'hyperspace token create'."
         raise NoResponse(advice, code="UNAUTHORIZED")
     text = body.decode("utf-8", "replace").strip()[:500]
     advice = f"{address} returned HTTP {response.status}: {text or response.reason}"

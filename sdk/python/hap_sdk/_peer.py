@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import os
+import socket
 import subprocess
+import sys
+import tempfile
 import threading
 from pathlib import Path
 from typing import Optional, Sequence, Union
@@ -29,7 +32,29 @@ class DataDirectory:
             raise HAPError("NO_PEER", f"Cannot read the peer's api-url or api-token file: {error}.") from error
         if not url or not token:
             raise NoResponse(f"The peer in {self.path} is starting and has not written its address yet.", is_starting=True)
-        return Address.of(url, token)
+        return Address.of(url, token, str(self.path / "api.sock"))
+
+
+_MAX_SOCKET_PATH_BYTES = 103
+
+
+def connect_unix(path: Optional[str]) -> Optional[socket.socket]:
+    """Connect to a Unix domain socket without blocking. Returns None if it is unavailable, because the peer may still serve its port."""
+    if sys.platform == "win32" or path is None:
+        return None
+    connection = socket.socket(socket.AF_UNIX)
+    connection.setblocking(False)
+    try:
+        if len(os.fsencode(path)) <= _MAX_SOCKET_PATH_BYTES:
+            connection.connect(path)
+        else:
+            with tempfile.TemporaryDirectory() as private:
+                os.symlink(path, f"{private}/api.sock")
+                connection.connect(f"{private}/api.sock")
+        return connection
+    except OSError:
+        connection.close()
+        return None
 
 
 def working_folder() -> Optional[str]:

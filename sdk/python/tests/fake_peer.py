@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import hashlib
+import hmac
 import json
 import tempfile
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, Callable, Dict, List, Optional
+from urllib.parse import parse_qs
 
 TOKEN = "secret"
 
@@ -63,6 +66,12 @@ class FakePeer:
 class _Handler(BaseHTTPRequestHandler):
     owner: FakePeer
     protocol_version = "HTTP/1.1"
+
+    def do_GET(self) -> None:
+        message = f"127.0.0.1:{self.connection.getsockname()[1]} {parse_qs(self.path)['nonce'][0]}"
+        self.send_response(204)
+        self.send_header("Hyperspace-Proof", hmac.new(hashlib.sha256(TOKEN.encode()).digest(), message.encode(), "sha256").hexdigest())
+        self.end_headers()
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))

@@ -1,10 +1,11 @@
 import { randomUUID } from 'node:crypto'
-import { Agent, type IncomingMessage, request } from 'node:http'
+import { type IncomingMessage, request } from 'node:http'
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type CallOptions, type Method, errorCodes, methods } from './api.js'
 import { HyperspaceError } from './errors.js'
 import { type Endpoint, LocalPeer, type PeerOptions } from './peer.js'
+import { PeerAgent, ProofError } from './socket.js'
 
 // The backoff before each retry, in milliseconds. The total covers a peer restart.
 const retryDelays = [100, 300, 1000, 3000, 3000]
@@ -33,7 +34,7 @@ class NoResponseError extends Error {
 /** A client for a peer's local API. Retries after a lost response only if the call cannot be executed or paid twice. */
 export class Connection {
   // Close idle connections before the peer does, because a server-side close looks like a lost response.
-  readonly #agent = new Agent({ keepAlive: true, timeout: 30_000 })
+  readonly #agent = new PeerAgent({ keepAlive: true, timeout: 30_000 })
   readonly #peer: LocalPeer
 
   constructor(options: PeerOptions) {
@@ -118,8 +119,20 @@ export class Connection {
     const url = new URL(endpoint.url.replace(/\/?(rpc)?$/, '/rpc'))
     const headers = { authorization: `Bearer ${endpoint.token}`, accept, 'content-type': 'application/json', 'content-length': call.body.length }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const sending = request(url, { method: 'POST', agent: this.#agent, headers, ...(signal ? { signal } : {}) }, resolve)
-      sending.on('error', error => reject(new NoResponseError((error as NodeJS.ErrnoException).syscall !== 'connect', error)))
+      const options = { method: 'POST', agent: this.#agent, endpoint, headers, ...(signal ? { signal } : {}) }
+      const sending = request(url, options, resolve)
+
+      // Node.js reports an abort only after the agent has supplied a connection.
+      const abort = () => reject(signal!.reason)
+      signal?.addEventListener('abort', abort)
+      sending.once('close', () => signal?.removeEventListener('abort', abort))
+      sending.on('error', error =>
+        reject(
+          error instanceof ProofError && !endpoint.data
+            ? call.createError('UNAUTHORIZED', `${error.message} Check the URL, and run 'hyperspace token list'.`)
+            : new NoResponseError((error as NodeJS.ErrnoException).syscall !== 'connect', error),
+        ),
+      )
       sending.end(call.body)
     })
     if (response.statusCode === 200) return response

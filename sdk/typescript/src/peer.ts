@@ -13,7 +13,7 @@ export interface PeerOptions {
   data?: string
   /** The URL of the peer's API. Default: read from the data directory. */
   url?: string
-  /** The API token. Default: read from the data directory. */
+  /** A token from `hyperspace token create`. Default: the API token from the data directory. */
   token?: string
   /**
    * The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is the home directory or one
@@ -30,6 +30,8 @@ export interface PeerOptions {
 export interface Endpoint {
   readonly url: string
   readonly token: string
+  /** The directory with the peer's socket, unless the URL was specified. */
+  readonly data: string | undefined
 }
 
 const startTimeoutMs = 60_000
@@ -97,7 +99,7 @@ export class LocalPeer {
   async #read(): Promise<Endpoint | undefined> {
     const url = this.#options.url ?? (await this.#file('api-url'))
     const token = this.#options.token ?? (await this.#file('api-token'))
-    return url && token ? { url, token } : undefined
+    return url && token ? { url, token, data: this.#options.url ? undefined : this.#data } : undefined
   }
 
   async #file(name: string): Promise<string | undefined> {

@@ -1,6 +1,7 @@
 // Tests the SDK against a fake peer that drops responses, restarts or is absent. See also the tests with real peers in Hyperspace.Tests/Interop.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { createHash, createHmac } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -23,6 +24,11 @@ after(() => {
 async function startFakePeer(handler) {
   const calls = []
   const server = createServer(async (request, response) => {
+    if (request.method === 'GET') {
+      const nonce = new URL(request.url, peer.url).searchParams.get('nonce')
+      const proof = createHmac('sha256', createHash('sha256').update('t').digest()).update(`127.0.0.1:${bound} ${nonce}`).digest('hex')
+      return response.writeHead(204, { 'Hyperspace-Proof': proof }).end()
+    }
     const parts = []
     for await (const part of request) parts.push(part)
     const call = JSON.parse(Buffer.concat(parts).toString())
@@ -46,6 +52,12 @@ async function startFakePeer(handler) {
 
 const reply = (response, id, result) => response.end(JSON.stringify({ jsonrpc: '2.0', id, result }))
 const dropFirstResponse = (response, { id }, count) => (count === 1 ? response.destroy() : reply(response, id, { ok: true, trace: [] }))
+
+test('a listener that does not know the token receives no call', async () => {
+  const peer = await startFakePeer((response, { id }) => reply(response, id, {}))
+  await assert.rejects(new Hyperspace({ url: peer.url, token: 'other' }).node.info(), { code: 'UNAUTHORIZED' })
+  assert.deepEqual(peer.calls, [])
+})
 
 test('an unpaired surrogate is sent as a replacement character', async () => {
   const peer = await startFakePeer((response, { id }) => reply(response, id, {}))
@@ -133,7 +145,7 @@ test("a session's trace is built from out-of-order responses and fetched only wh
 
 test('tool.invoke sends the working directory unless a folder or URL is specified', async () => {
   const peer = await startFakePeer((response, { id }) => reply(response, id, { ok: true }))
-  writeFileSync(join(folder, 'api-token'), 'token')
+  writeFileSync(join(folder, 'api-token'), 't')
   writeFileSync(join(folder, 'api-url'), `${peer.url}/`)
   const call = { toolId: 'a/b', sessionId: 's' }
   await new Hyperspace({ data: folder }).tool.invoke(call)
@@ -146,7 +158,7 @@ test('tool.invoke sends the working directory unless a folder or URL is specifie
 
 test('the client reconnects to a peer that restarts on another port', async () => {
   const first = await startFakePeer((response, { id }) => reply(response, id, { peerId: 'first' }))
-  writeFileSync(join(folder, 'api-token'), 'token')
+  writeFileSync(join(folder, 'api-token'), 't')
   writeFileSync(join(folder, 'api-url'), `${first.url}/`)
   const hyperspace = new Hyperspace({ data: folder })
   assert.equal((await hyperspace.node.info()).peerId, 'first')

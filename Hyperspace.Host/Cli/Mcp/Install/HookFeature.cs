@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
@@ -25,14 +24,6 @@ internal sealed class HookFeature : IClientFeature
             return;
         }
 
-        if (Encoding.UTF8.GetByteCount(Path.TrimEndingDirectorySeparator(data)) > HookLimits.MaxDataDirectoryBytes)
-        {
-            changes.Notes.Add(
-                $"The hooks may have no effect, because the data directory's path is longer than {HookLimits.MaxDataDirectoryBytes} bytes: {data}. "
-                    + "Move the directory, then install again with --data."
-            );
-        }
-
         var isChanged =
             client.Name == McpClientConfiguration.OpenCode
                 ? ManagedFile.Write(file, CreatePlugin(data), changes)
@@ -49,7 +40,7 @@ internal sealed class HookFeature : IClientFeature
             changes.Notes.Add("Codex runs a new or changed hook only after you trust it. Start Codex, enter /hooks and review the two hooks.");
         }
 
-        var program = HookCommand.GetArguments(data, client.Name)[0];
+        var program = HookCommand.Curl;
         if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(folder => File.Exists(Path.Combine(folder, program))))
         {
             changes.Notes.Add("curl was not found. The hooks have no effect until you install it.");

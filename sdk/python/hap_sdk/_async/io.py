@@ -1,9 +1,10 @@
-"""I/O primitives that differ between the async and sync clients: TCP connections, sleeping, background tasks and the user's handlers."""
+"""I/O primitives that differ between the async and sync clients: connections, sleeping, background tasks and the user's handlers."""
 
 from __future__ import annotations
 
 import asyncio
 import inspect
+import socket
 from contextvars import ContextVar, copy_context
 from threading import current_thread
 from typing import Any, Awaitable, Callable, Coroutine, Optional, Tuple
@@ -79,7 +80,7 @@ class BackgroundTask:
 
 
 class Connection:
-    """A TCP connection with one deadline for all operations. Raises TimeoutError after the deadline."""
+    """A connection with one deadline for all operations. Raises TimeoutError after the deadline."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, timeout: float) -> None:
         self._reader, self._writer = reader, writer
@@ -88,8 +89,12 @@ class Connection:
         self._deadline = asyncio.get_running_loop().call_later(timeout, self._expire)
 
     @classmethod
-    async def open(cls, host: str, port: int, timeout: float) -> Connection:
-        return cls(*await asyncio.open_connection(host, port), timeout)
+    async def open(cls, connected: Optional[socket.socket], host: str, port: int, timeout: float) -> Connection:
+        """Use a connected socket, or else connect to the port."""
+        return cls(*await (asyncio.open_connection(sock=connected) if connected else asyncio.open_connection(host, port)), timeout)
+
+    def remote(self) -> Any:
+        return self._writer.get_extra_info("peername")
 
     async def write(self, data: bytes) -> None:
         self._writer.write(data)

@@ -8,9 +8,11 @@ from typing import Optional
 from .. import _http as http
 from ..errors import HAPError
 from .._http import Address, NoResponse
+from .._peer import connect_unix
 from .io import Connection
 
 _MAX_RESPONSE_BYTES = 256 << 20
+_MAX_PROOF_BYTES = 4096
 _YEAR = 365 * 24 * 3600.0
 
 
@@ -89,8 +91,20 @@ class Lines:
 
 
 def _connect(address: Address, timeout: float) -> Connection:
-    """Connect to the peer. Raises NoResponse on failure."""
+    """Connect to the peer and verify its identity. Raises NoResponse on failure."""
     try:
-        return Connection.open(address.host, address.port, timeout)
+        connection = Connection.open(connect_unix(address.socket_path), address.host, address.port, timeout)
+        try:
+            challenge = http.Challenge(address, connection.remote())
+            connection.write(challenge.request)
+            head = part = connection.read()
+            while part and b"\r\n\r\n" not in head and len(head) < _MAX_PROOF_BYTES:
+                part = connection.read()
+                head += part
+            challenge.verify(head)
+            return connection
+        except BaseException:
+            connection.close()
+            raise
     except OSError as error:
         raise NoResponse(f"Cannot connect to the peer at {address} ({error or 'timed out'}). Check that it is running.", was_running=True) from error

@@ -1,4 +1,4 @@
-"""I/O primitives that differ between the async and sync clients: TCP connections, sleeping, background tasks and the user's handlers."""
+"""I/O primitives that differ between the async and sync clients: connections, sleeping, background tasks and the user's handlers."""
 
 from __future__ import annotations
 
@@ -65,19 +65,23 @@ class BackgroundTask:
 
 
 class Connection:
-    """A TCP connection with one deadline for all operations. Raises TimeoutError after the deadline."""
+    """A connection with one deadline for all operations. Raises TimeoutError after the deadline."""
 
     def __init__(self, connected: socket.socket, deadline: float) -> None:
         self._socket, self._deadline = connected, deadline
 
     @classmethod
-    def open(cls, host: str, port: int, timeout: float) -> Connection:
+    def open(cls, connected: Optional[socket.socket], host: str, port: int, timeout: float) -> Connection:
+        """Use a connected socket, or else connect to the port."""
         deadline = time.monotonic() + timeout
         try:
-            return cls(socket.create_connection((host, port), timeout), deadline)
+            return cls(connected or socket.create_connection((host, port), timeout), deadline)
         except socket.timeout:
             # socket.timeout is an alias of TimeoutError only from Python 3.10.
             raise TimeoutError from None
+
+    def remote(self) -> Any:
+        return self._socket.getpeername()
 
     def write(self, data: bytes) -> None:
         try:

@@ -1,0 +1,80 @@
+import { createHash, createHmac, randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { Agent, type ClientRequestArgs } from 'node:http'
+import { type NetConnectOpts, type Socket, connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import type { Duplex } from 'node:stream'
+import type { Endpoint } from './peer.js'
+
+const maxSocketPathBytes = 103
+const maxProofBytes = 4096
+
+// A follower in a cluster holds a connection while it waits for a leader.
+const proofTimeoutMs = 90_000
+
+/** The listener responded without a valid proof, so it did not receive the token. */
+export class ProofError extends Error {}
+
+/** An agent that uses a connection only after the listener has proved that it knows the token. Each request must pass its `endpoint`. */
+export class PeerAgent extends Agent {
+  override createConnection(options: ClientRequestArgs, done?: (error: Error | null, socket: Duplex) => void): undefined {
+    openProven(options as ClientRequestArgs & { endpoint: Endpoint }).then(
+      socket => done!(null, socket),
+      (error: Error) => done!(Object.assign(error, { syscall: 'connect' }), undefined!),
+    )
+  }
+}
+
+async function openProven({ endpoint, host, port }: ClientRequestArgs & { endpoint: Endpoint }): Promise<Socket> {
+  // A peer without a socket still serves its port. Node.js has no Unix domain sockets on Windows.
+  const local = endpoint.data && process.platform !== 'win32' ? await openUnix(resolve(endpoint.data)).catch(() => undefined) : undefined
+  const socket = local ?? (await open({ host: host!, port: Number(port), noDelay: true }))
+  const hash = createHash('sha256').update(endpoint.token).digest()
+  const nonce = randomUUID()
+  const proof = createHmac('sha256', hash).update(`${local ? '' : `${socket.remoteAddress}:${socket.remotePort}`} ${nonce}`).digest('hex')
+  socket.write(`GET /proof?id=${hash.toString('hex', 0, 8)}&nonce=${nonce}${local ? '' : '&tcp'} HTTP/1.1\r\nHost: localhost\r\n\r\n`)
+  const head = await readHead(socket)
+  if (head.includes(`Hyperspace-Proof: ${proof}`)) return socket
+  socket.destroy()
+  if (!head || head.startsWith('HTTP/1.1 503')) throw new Error('The peer is starting or stopping.')
+  throw new ProofError(`The listener at ${endpoint.url} did not prove that it knows the token, so the token was not sent.`)
+}
+
+async function open(options: NetConnectOpts): Promise<Socket> {
+  const socket = connect(options)
+  await once(socket, 'connect')
+  return socket
+}
+
+/** Connects to the socket in a data directory. A long path is shortened with a link in a private temporary directory. */
+async function openUnix(data: string): Promise<Socket> {
+  const path = join(data, 'api.sock')
+  if (Buffer.byteLength(path) <= maxSocketPathBytes) return open({ path })
+  const temporary = mkdtempSync(join(tmpdir(), 'hs-'))
+  try {
+    symlinkSync(path, join(temporary, 'api.sock'))
+    return await open({ path: join(temporary, 'api.sock') })
+  } finally {
+    rmSync(temporary, { recursive: true })
+  }
+}
+
+/** Returns the head of an HTTP response, or the part that arrived before the connection ended. */
+function readHead(socket: Socket): Promise<string> {
+  return new Promise(resolve => {
+    let head = ''
+    const finish = () => {
+      clearTimeout(timer)
+      socket.off('data', read).off('close', finish)
+      resolve(head)
+    }
+    const read = (part: Buffer) => {
+      head += part.toString('latin1')
+      if (head.includes('\r\n\r\n') || head.length > maxProofBytes) finish()
+    }
+    const timer = setTimeout(finish, proofTimeoutMs)
+    socket.on('data', read).on('close', finish).once('error', finish)
+  })
+}
