@@ -245,7 +245,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
 
     private async Task StartPeerAsync(CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo(_options.Command, ["start", "--detach", "--data", _dataDirectory])
+        var start = new ProcessStartInfo(_options.Command, ["start", "--autostart", "--detach", "--data", _dataDirectory])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

@@ -8,7 +8,4 @@ internal static class BackgroundFiles
 
     /// <summary>The size above which the log file is rotated, in bytes.</summary>
     public const long MaxLogBytes = 10_000_000;
-
-    /// <summary>The file that stores the options of the last start.</summary>
-    public const string ArgumentsFileName = "start-options";
 }

@@ -38,6 +38,7 @@ internal sealed class DataDirectoryLock : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private static bool IsHeldByAnother(IOException e) =>
+    /// <summary>Returns whether opening a file failed because the file is locked.</summary>
+    public static bool IsHeldByAnother(IOException e) =>
         OperatingSystem.IsWindows() ? (e.HResult & 0xFFFF) == WindowsSharingViolation : e.HResult is LinuxWouldBlock or BsdWouldBlock;
 }

@@ -21,8 +21,14 @@ internal static class HostFiles
     /// <summary>The name of the folder that holds the patches with which <c>hyperspace mcp uninstall</c> restores a file's original formatting.</summary>
     public const string InstallPatches = "mcp-install";
 
-    /// <summary>The name of the file that stores the most recently selected network mode.</summary>
-    public const string NetworkMode = "network-mode";
+    /// <summary>The name of the file that writers of the settings lock. It is empty until the settings are first written.</summary>
+    public const string ConfigurationLock = "config.lock";
+
+    /// <summary>The name of the file in which earlier versions saved the network mode.</summary>
+    public const string LegacyNetworkMode = "network-mode";
+
+    /// <summary>The name of the file in which earlier versions saved the arguments of the last start.</summary>
+    public const string LegacyStartOptions = "start-options";
 
     /// <summary>The name of the file that stores the network mode for which the disclosure notice was shown.</summary>
     public const string NetworkNotice = "network-notice";
@@ -34,7 +40,8 @@ internal static class HostFiles
             new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ChainMode, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ImportedRuns, DataFileUses.Backup),
-            new DataFile(NetworkMode, DataFileUses.Backup | DataFileUses.Export),
+            new DataFile(LegacyNetworkMode, DataFileUses.Backup),
+            new DataFile(LegacyStartOptions, DataFileUses.Backup),
             new DataFile(NetworkNotice),
             new DataFile(PeerLocation.SocketFileName),
             new DataFile(InstallPatches, Kind: DataFileKind.Folder),
@@ -42,6 +49,6 @@ internal static class HostFiles
             new DataFile(PeerLocation.UrlFileName),
             new DataFile(ApiPort.StandbyFileName),
             new DataFile(BackgroundFiles.LogFileName) { MaxLogBytes = BackgroundFiles.MaxLogBytes },
-            new DataFile(BackgroundFiles.ArgumentsFileName)
+            new DataFile(ConfigurationLock)
         );
 }

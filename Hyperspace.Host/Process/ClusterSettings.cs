@@ -1,44 +1,26 @@
-using System.Globalization;
 using System.Text.Json;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Process;
 
 /// <summary>
-/// The settings that must be equal in all processes of a cluster, so that every process offers a buyer the same terms. A new leader reads them from the
+/// The settings that must be equal in all processes of a cluster, so that a failover changes no limit and no terms of sale. A new leader reads them from the
 /// database and publishes them to its members. The settings therefore change only when the leader changes.
 /// </summary>
 internal static partial class ClusterSettings
 {
-    private const decimal Micro = 1_000_000;
+    private static readonly Setting[] Shared = [.. PeerSettings.All.Where(setting => setting.ReadShared is not null)];
 
-    private static readonly SharedSetting[] All =
-    [
-        Of("profile", o => o.Profile.ToString().ToLowerInvariant(), (o, v) => o with { Profile = Enum.Parse<PeerProfile>(v, ignoreCase: true) }),
-        Usdc("max-credit", o => o.MaxCreditMicro, (o, v) => o with { MaxCreditMicro = v }),
-        Usdc("stranger-credit", o => o.StrangerCreditMicro, (o, v) => o with { StrangerCreditMicro = v }),
-        Of("stranger-calls", o => o.StrangerCalls, (o, v) => o with { StrangerCalls = v }),
-        Usdc("daily-limit", o => o.DailyLimitMicro, (o, v) => o with { DailyLimitMicro = v }),
-        Of("no-refunds", o => o.RefundsFailedCalls ? "false" : "true", (o, v) => o with { RefundsFailedCalls = !bool.Parse(v) }),
-        Usdc("deposit-per-seller", o => o.Deposits.PerSellerMicro, (o, v) => o with { Deposits = o.Deposits with { PerSellerMicro = v } }),
-        Usdc("deposit-total", o => o.Deposits.TotalMicro, (o, v) => o with { Deposits = o.Deposits with { TotalMicro = v } }),
-        Of("deposit-idle", o => o.Deposits.IdleTimeout, (o, v) => o with { Deposits = o.Deposits with { IdleTimeout = v } }),
-        Of("max-withdraw-delay", o => o.Deposits.MaxWithdrawDelay, (o, v) => o with { Deposits = o.Deposits with { MaxWithdrawDelay = v } }),
-        Of(
-            "chains",
-            o => JsonSerializer.Serialize(o.Chains.Select(ChainTerms.From), JsonSerializerOptions.Web),
-            (o, v) => o with { Chains = [.. JsonSerializer.Deserialize<ChainTerms[]>(v, JsonSerializerOptions.Web)!.Select(terms => terms.Apply(o.Chains))] }
-        ),
-    ];
-
-    /// <summary>The names of the shared settings, which are also the names of their options.</summary>
-    public static IEnumerable<string> Names => All.Select(setting => setting.Name);
-
-    /// <summary>Returns the shared settings by name. The values contain no secrets.</summary>
-    public static Dictionary<string, string> Read(PeerOptions options) => All.ToDictionary(setting => setting.Name, setting => setting.Read(options));
+    /// <summary>Returns the shared settings by name.</summary>
+    public static Dictionary<string, string> Read(PeerOptions options) =>
+        new(Shared.ToDictionary(setting => setting.Name, setting => setting.ReadShared!(options)))
+        {
+            [PeerSettings.Chains.Name] = JsonSerializer.Serialize(options.Chains.Select(ChainTerms.From), JsonSerializerOptions.Web),
+        };
 
     /// <summary>Returns the shared settings in the form that the leader publishes.</summary>
     public static string Serialize(PeerOptions options) => JsonSerializer.Serialize(Read(options));
@@ -51,44 +33,51 @@ internal static partial class ClusterSettings
     /// <exception cref="CommandException">The process lacks one of the cluster's chains, or a stored value is invalid.</exception>
     public static async Task<PeerOptions> LoadAsync(PeerOptions local, ILogger logger, CancellationToken cancellationToken)
     {
-        var (own, defaults) = (Read(local), Read(new PeerOptions { DataDirectory = local.DataDirectory }));
-        var stored = await SettingsTable.MergeAsync(local.Database!.Url, own, overwrite: false, cancellationToken);
-        foreach (var name in Names.Where(name => own[name] != stored[name]))
+        var own = Read(local);
+        var options = Apply(local, await SettingsTable.MergeAsync(local.Database!.Url, own, overwrite: false, cancellationToken));
+        foreach (var (name, _) in Read(options).Except(own))
         {
-            LogOverridden(logger, own[name] == defaults[name] ? LogLevel.Information : LogLevel.Warning, name, stored[name], own[name]);
-        }
-
-        return Apply(local, stored);
-    }
-
-    private static PeerOptions Apply(PeerOptions options, IReadOnlyDictionary<string, string> values)
-    {
-        foreach (var (name, _, apply) in All)
-        {
-            try
-            {
-                options = apply(options, values[name]);
-            }
-            catch (Exception e) when (e is FormatException or OverflowException or ArgumentException or JsonException)
-            {
-                throw new CommandException($"The cluster setting {name} is invalid: '{values[name]}'. Run 'hyperspace cluster settings --{name} VALUE'.");
-            }
+            LogOverridden(logger, own[name] == PeerSettings.Get(name).Default ? LogLevel.Information : LogLevel.Warning, name);
         }
 
         return options;
     }
 
-    private static SharedSetting Of<T>(string name, Func<PeerOptions, T> get, Func<PeerOptions, T, PeerOptions> set)
-        where T : IParsable<T> =>
-        new(name, o => Convert.ToString(get(o), CultureInfo.InvariantCulture)!, (o, text) => set(o, T.Parse(text, CultureInfo.InvariantCulture)));
+    /// <summary>Stores each selected value of a starting process that is stricter than the cluster's, so that no later leader ignores the value.</summary>
+    public static async Task TightenAsync(PeerOptions local, IEnumerable<Setting> selected, Action<string> warn, CancellationToken cancellationToken)
+    {
+        var own = Shared.Intersect(selected).ToDictionary(setting => setting.Name, setting => setting.ReadShared!(local));
+        var stored = await SettingsTable.MergeAsync(local.Database!.Url, own, overwrite: false, cancellationToken);
+        var stricter = own.Where(s => PeerSettings.Get(s.Key).IsStricter(new(s.Value, s.Key), GetValue(stored, s.Key))).ToDictionary();
+        if (stricter.Count > 0)
+        {
+            await SettingsTable.MergeAsync(local.Database.Url, stricter, overwrite: true, cancellationToken);
+            warn(
+                $"This process has stricter settings than the cluster: {string.Join(", ", stricter.Keys)}. They apply to all processes under the next leader."
+            );
+        }
+    }
 
-    private static SharedSetting Usdc(string name, Func<PeerOptions, ulong> get, Func<PeerOptions, ulong, PeerOptions> set) =>
-        Of(name, o => get(o) / Micro, (o, usdc) => set(o, (ulong)(usdc * Micro)));
+    private static PeerOptions Apply(PeerOptions local, IReadOnlyDictionary<string, string> values)
+    {
+        var options = Shared.Aggregate(local, (o, setting) =>
+            setting.ReadShared!(o) == values[setting.Name] ? o : setting.Apply(o, GetValue(values, setting.Name))
+        );
+        try
+        {
+            var chains = JsonSerializer.Deserialize<ChainTerms[]>(values[PeerSettings.Chains.Name], JsonSerializerOptions.Web)!;
+            return options with { Chains = [.. chains.Select(terms => terms.Apply(local.Chains))] };
+        }
+        catch (Exception e) when (e is FormatException or ArgumentException or JsonException)
+        {
+            throw new CommandException("The cluster's setting chains is invalid. Run 'hyperspace config set chains FILE'.");
+        }
+    }
 
-    [LoggerMessage(EventId = 4017, Message = "Using the cluster's {Name} {Stored} instead of the local {Local}. Change it with 'hyperspace cluster settings'")]
-    private static partial void LogOverridden(ILogger logger, LogLevel level, string name, string stored, string local);
+    private static SettingValue GetValue(IReadOnlyDictionary<string, string> values, string name) => new(values[name], $"The cluster's setting {name}");
 
-    private sealed record SharedSetting(string Name, Func<PeerOptions, string> Read, Func<PeerOptions, string, PeerOptions> Apply);
+    [LoggerMessage(EventId = 4017, Message = "Using the cluster's {Name} instead of the local value. Show or change it with 'hyperspace config'")]
+    private static partial void LogOverridden(ILogger logger, LogLevel level, string name);
 
     /// <summary>The public part of a chain's settings. URLs may contain API keys, so they stay local. Never rename the stored properties.</summary>
     private sealed record ChainTerms(

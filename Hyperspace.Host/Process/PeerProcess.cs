@@ -15,6 +15,7 @@ using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Common.Telemetry;
 using Hyperspace.Host.Endpoints.A2a;
@@ -95,7 +96,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
     /// <summary>
     /// Starts a peer. In a cluster, first waits until this process becomes the leader. If the process has to wait, <paramref name="onFollower"/> receives the
-    /// URL of its API, or null if it serves no API.
+    /// URL of its API, or null if it serves no API. <paramref name="selected"/> lists the settings with which this process may tighten the cluster's.
     /// </summary>
     /// <exception cref="CommandException">The peer cannot start. The message includes the remedy.</exception>
     public static async Task<PeerProcess> StartAsync(
@@ -104,7 +105,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         LogSettings log,
         CancellationToken cancellationToken,
         Action<Uri?>? onFollower = null,
-        Action<IServiceCollection>? configureServices = null
+        Action<IServiceCollection>? configureServices = null,
+        IReadOnlyList<Setting>? selected = null
     )
     {
         if (options.Remote is { } remote)
@@ -122,6 +124,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
             var directoryLock = DataDirectoryLock.Acquire(options.DataDirectory);
             PeerDatabase? database = null;
             var port = new ApiPort(options, apiPort);
+            Task? tightening = null;
             var standby = new FollowerServices(options, log, Warn);
             try
             {
@@ -134,7 +137,12 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
                 database = await PeerDatabase.OpenAsync(options, OnFollower, Warn, cancellationToken);
                 await standby.CancelAsync();
-                options = options.Database?.Cluster is null ? options : await ClusterSettings.LoadAsync(options, logger, cancellationToken);
+                if (options.Database?.Cluster is not null)
+                {
+                    await (tightening is { IsCompletedSuccessfully: true } ? tightening : TightenAsync());
+                    options = await ClusterSettings.LoadAsync(options, logger, cancellationToken);
+                }
+
                 var peer = await StartAsync(
                     options with
                     {
@@ -150,8 +158,12 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                 peer._standbyShutdown = standby.DisposeAsync().AsTask();
                 return peer;
 
+                Task TightenAsync() => ClusterSettings.TightenAsync(options, selected ?? [], Warn, cancellationToken);
+
                 void OnFollower(ProcessInfo? leader)
                 {
+                    // Another follower may win the next election. If this attempt fails, it is repeated before this process leads.
+                    tightening ??= TightenAsync();
                     port.StartForwarding(Warn);
                     options.Database!.Status.JoinProblem = ClusterFindings.ValidateListen(options.Database);
                     LogFollowing(logger, leader is null ? "another process" : $"process {leader.ProcessId} on {leader.Host}");

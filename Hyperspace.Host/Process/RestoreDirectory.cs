@@ -19,6 +19,7 @@ internal sealed class RestoreDirectory : IDisposable
         "lost+found",
         DataDirectoryLock.FileName,
         BackgroundFiles.LogFileName,
+        HostFiles.ConfigurationLock,
         HostFiles.InstallPatches,
         StagingFolderName,
     ];

@@ -27,14 +27,35 @@ public class ClusterOperationTests(PostgresServer server)
         var options = new PeerOptions { DataDirectory = directories.Next(), Database = new DatabaseOptions(PostgresServer.Parse(url), "shop") };
         await (await PeerProcess.StartAsync(options with { MaxCreditMicro = 7 }, 0, default)).DisposeAsync();
 
-        var environment = new Dictionary<string, string> { ["HYPERSPACE_DATABASE"] = url, ["HYPERSPACE_MAX_CREDIT"] = "99" };
-        var result = await Cli.RunAsync(environment, "cluster", "settings", "--daily-limit", "2.5", "--json", "--data", options.DataDirectory);
+        var environment = new Dictionary<string, string>
+        {
+            ["HYPERSPACE_DATABASE"] = url,
+            ["HYPERSPACE_CLUSTER"] = "shop",
+            ["HYPERSPACE_MAX_CREDIT"] = "99",
+        };
+        var result = await Cli.RunAsync(environment, "config", "set", "daily-limit", "2.5", "--data", options.DataDirectory);
         Assert.True(result.ExitCode == 0, result.Output + result.Errors);
-        Assert.Equal("0.000007", (string?)JsonNode.Parse(result.Output)!["max-credit"]);
+        Assert.Equal("0.000007", (await Cli.RunAsync(environment, "config", "get", "max-credit", "--data", options.DataDirectory)).Output.Trim());
 
         await using var next = await PeerProcess.StartAsync(options with { MaxCreditMicro = 8 }, 0, default);
         var used = next.Services.GetRequiredService<PeerOptions>();
         Assert.Equal((7UL, 2_500_000UL), (used.MaxCreditMicro, used.DailyLimitMicro));
+    }
+
+    [ThoroughFact]
+    public async Task Stricter_options_of_a_restarted_process_apply_to_the_next_leader()
+    {
+        using var directories = new TemporaryDirectories();
+        var (url, first) = (await server.CreateAsync(), Path.Combine(directories.Next(), "data"));
+        var options = new PeerOptions { DataDirectory = directories.Next(), Database = new DatabaseOptions(PostgresServer.Parse(url), "shop") };
+        await (await PeerProcess.StartAsync(options, 0, default)).DisposeAsync();
+        ClusterKeys.Read(options.DataDirectory).WriteTo(first);
+        string[] arguments = ["--database", url, "--cluster", "shop", "--share", "none", "--daily-limit", "0.1", "--max-credit", "99"];
+        await (await ChildPeer.StartAsync(new("first", first, Arguments: arguments), default)).DisposeAsync();
+
+        await using var next = await PeerProcess.StartAsync(options, 0, default);
+        var used = next.Services.GetRequiredService<PeerOptions>();
+        Assert.Equal((ShareMode.None, 100_000UL, options.MaxCreditMicro), (used.Share, used.DailyLimitMicro, used.MaxCreditMicro));
     }
 
     [ThoroughFact]

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Host.Cli.Commands;
+using Hyperspace.Contracts.Money;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Tests.Clusters;
@@ -20,7 +21,7 @@ public class ClusterSettingsTests
             MaxCreditMicro = 1,
             StrangerCreditMicro = 2_500_000,
             StrangerCalls = 3,
-            DailyLimitMicro = ulong.MaxValue,
+            DailyLimitMicro = Amount.MaxMicroUnits,
             RefundsFailedCalls = false,
             Deposits = new DepositOptions
             {
@@ -58,9 +59,8 @@ public class ClusterSettingsTests
     [InlineData("01:10:00", "70m")]
     [InlineData("01:00:00", "1h")]
     [InlineData("7.00:00:00", "7d")]
-    [InlineData("20", "20")]
-    public void Stored_value_is_shown_in_the_form_that_its_option_accepts(string stored, string shown) =>
-        Assert.Equal(shown, ClusterSettingsCommand.Format(stored));
+    public void Duration_that_an_earlier_version_stored_is_accepted(string stored, string shown) =>
+        Assert.Equal(shown, SettingTypes.Duration.Format!(SettingTypes.Duration.Parse(new(stored, "test"))));
 
     private static PeerOptions WithChain(string chain) => Defaults with { Chains = ChainsFile.Parse($$"""{"chains": [{{chain}}]}""", "test") };
 }

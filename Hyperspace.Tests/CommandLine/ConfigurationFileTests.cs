@@ -2,6 +2,7 @@ using System.CommandLine;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Tests.CommandLine;
 
@@ -29,21 +30,15 @@ public sealed class ConfigurationFileTests : IDisposable
             }
             """
         );
-        var options = new StartOptions();
-        var start = new Command("start");
-        options.All.ToList().ForEach(start.Add);
+        var start = new Command("start").WithSettings(PeerSettings.All);
         var parsed = new RootCommand { start, CommonOptions.Data }.Parse(["start", "--data", _directory.FullName, "--api-port", "7600"]);
-        var (peer, port) = options.Read(parsed);
+        var (peer, port) = Settings.For(parsed).Read();
         Assert.Equal((PeerProfile.Light, 2_500_000UL, true, 2, 7600), (peer.Profile, peer.MaxCreditMicro, peer.UsesMdns, peer.Listen.Count, port));
         Assert.Equal((20_000_000UL, 500_000UL, 0UL), (peer.DailyLimitMicro, peer.StrangerCreditMicro, peer.StrangerCalls));
         Assert.Equal((250_000UL, 2_000_000UL), (peer.Deposits.PerSellerMicro, peer.Deposits.TotalMicro));
         Assert.Equal((TimeSpan.FromMinutes(10), TimeSpan.FromHours(12)), (peer.Deposits.IdleTimeout, peer.Deposits.MaxWithdrawDelay));
         Assert.Equal((true, 500_000UL), (peer.Models.AllowsStrangers, peer.Models.MaxPriceMicro));
         Assert.Equal((7, 400), (peer.Retention.Traces.Days, peer.Retention.Ledger.Days));
-        Assert.Contains(new Setting("api-port", "7600", "--api-port"), Settings.For(parsed).Used);
-        Assert.Contains(new Setting("profile", "light", $"{FileName}: profile"), Settings.For(parsed).Used);
-        Assert.Contains(new Setting("max-credit", "2.5", $"{FileName}: max-credit"), Settings.For(parsed).Used);
-        Assert.Contains(new Setting("local-tools", "all", Settings.DefaultSource), Settings.For(parsed).Used);
     }
 
     [Theory]
@@ -58,12 +53,10 @@ public sealed class ConfigurationFileTests : IDisposable
     public void Mdns_and_port_mapping_follow_the_network_mode_unless_set(string file, string arguments, bool mdns, bool portMapping)
     {
         File.WriteAllText(FileName, file);
-        var options = new StartOptions();
-        var start = new Command("start");
-        options.All.ToList().ForEach(start.Add);
+        var start = new Command("start").WithSettings(PeerSettings.All);
         var parsed = new RootCommand { start, CommonOptions.Data }.Parse(["start", "--data", _directory.FullName, .. arguments.Split(' ')]);
         Assert.Empty(parsed.Errors);
-        var (peer, _) = options.Read(parsed);
+        var (peer, _) = Settings.For(parsed).Read();
         Assert.Equal((mdns, portMapping), (peer.UsesMdns, peer.UsesPortMapping));
     }
 
@@ -71,13 +64,13 @@ public sealed class ConfigurationFileTests : IDisposable
     [InlineData("""{""", "not valid JSON")]
     [InlineData("""[]""", "expected a JSON object")]
     [InlineData("""{"bootstraps":[]}""", "Unknown setting 'bootstraps'. Did you mean 'bootstrap'?")]
-    [InlineData("""{"profile":"lite"}""", "profile: invalid profile 'lite'")]
+    [InlineData("""{"profile":"lite"}""", "profile: invalid value 'lite'")]
     [InlineData("""{"profile":{}}""", "profile must be a string")]
-    [InlineData("""{"mdns":"yes"}""", "mdns must be true or false")]
+    [InlineData("""{"mdns":"yes"}""", "mdns: invalid value 'yes'")]
     public async Task Invalid_file_is_a_usage_error_that_names_the_file(string text, string named)
     {
         await File.WriteAllTextAsync(FileName, text);
-        var cliResult = await Cli.RunAsync(null, "config", "--data", _directory.FullName);
+        var cliResult = await Cli.RunAsync(null, "config", "get", "--data", _directory.FullName);
         Assert.Equal(2, cliResult.ExitCode);
         Assert.Contains(FileName, cliResult.Errors, StringComparison.Ordinal);
         Assert.Contains(named, cliResult.Errors, StringComparison.Ordinal);
@@ -86,19 +79,11 @@ public sealed class ConfigurationFileTests : IDisposable
     [Fact]
     public async Task Settings_are_printed_with_their_sources()
     {
-        await File.WriteAllTextAsync(FileName, """{"profile":"light"}""");
-        var cliResult = await Cli.RunAsync(
-            new Dictionary<string, string> { ["HYPERSPACE_PROFILE"] = "relay" },
-            "config",
-            "--print",
-            "--max-credit",
-            "3",
-            "--data",
-            _directory.FullName
-        );
+        await File.WriteAllTextAsync(FileName, """{"max-credit":3}""");
+        var cliResult = await Cli.RunAsync(new Dictionary<string, string> { ["HYPERSPACE_PROFILE"] = "relay" }, "config", "get", "--data", _directory.FullName);
         var rows = cliResult.Output.Split('\n').Select(line => string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries))).ToList();
         Assert.Contains("profile relay HYPERSPACE_PROFILE", rows);
-        Assert.Contains("max-credit 3 --max-credit", rows);
+        Assert.Contains($"max-credit 3 {FileName}: max-credit", rows);
         Assert.Contains("api-port 7420 default", rows);
     }
 }

@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Tests.CommandLine;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Host.Cli.Options;
+using Hyperspace.Client;
 
 namespace Hyperspace.Tests.CommandLine;
 
@@ -12,5 +12,5 @@ public class LocalToolsOptionTests
     [InlineData("/home", false)]
     [InlineData("/", false)]
     public void Working_directory_is_allowed_by_default_unless_it_contains_the_home_directory(string current, bool isOpen) =>
-        Assert.Equal(isOpen ? [current] : [], LocalToolsOption.GetDefaultFolders(current, "/home/ada"));
+        Assert.Equal(isOpen ? current : null, HyperspaceClientOptions.WorkingFolder(current, "/home/ada"));
 }

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Background;
+using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.CommandLine;
@@ -87,26 +88,16 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, true, null)]
-    [InlineData(false, true, null, "HYPERSPACE_API_PORT")]
-    [InlineData(false, false, null, "HYPERSPACE_API_PORT", "HYPERSPACE_LISTEN")]
-    [InlineData(false, false, "7500", "HYPERSPACE_LISTEN")]
-    public void Restarted_peer_changes_only_the_ports_that_are_in_use(bool isApiFree, bool isListenFree, string? apiPort, params string[] instead) =>
-        Assert.Equal(
-            instead,
-            BackgroundPeer
-                .GetPortOverrides(
-                    name => name == "HYPERSPACE_API_PORT" ? apiPort : null,
-                    (address, port) =>
-                        (address, port) switch
-                        {
-                            (_, 7420) when address.Equals(IPAddress.Loopback) => isApiFree,
-                            (_, 7421) when address.Equals(IPAddress.Any) => isListenFree,
-                            _ => throw new ArgumentOutOfRangeException(nameof(port)),
-                        }
-                )
-                .Keys.Order(StringComparer.Ordinal)
-        );
+    [InlineData(0, null, 7420, 7421)]
+    [InlineData(7420, null, 0, 7421)]
+    [InlineData(7421, null, 7420, 0)]
+    [InlineData(7420, "7500", 7500, 7421)]
+    public void Automatic_start_changes_only_the_default_ports_that_are_in_use(int taken, string? apiPort, int expectedApi, int expectedListen)
+    {
+        var settings = new Settings(Data, environment: name => name == "HYPERSPACE_API_PORT" ? apiPort : null);
+        var (options, api) = BackgroundPeer.ReadWithFreePorts(settings, (_, port) => port != taken);
+        Assert.Equal((expectedApi, $"/ip4/0.0.0.0/tcp/{expectedListen}"), (api, options.Listen[0].ToString()));
+    }
 
     [ThoroughFact]
     [UnsupportedOSPlatform("windows")]
@@ -130,14 +121,15 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [ThoroughFact]
-    public async Task Ports_from_the_environment_are_not_saved_for_the_next_start()
+    public async Task Loopback_address_from_the_environment_is_saved_but_the_api_port_is_not()
     {
         var ports = new Dictionary<string, string> { ["HYPERSPACE_API_PORT"] = "0", ["HYPERSPACE_LISTEN"] = "/ip4/127.0.0.1/tcp/0" };
         using var peer = Cli.Start(ports, "start", "--json", "--data", Data, "--max-credit", "3");
         Assert.Contains("ready", await peer.StandardOutput.ReadLineAsync(), StringComparison.Ordinal);
         Terminate(peer);
         await Cli.WaitForExitAsync(peer);
-        Assert.Equal("""["--max-credit","3"]""", await File.ReadAllTextAsync(Path.Combine(Data, "start-options")));
+        var (next, api) = new Settings(Data).Read();
+        Assert.Equal((true, 3_000_000UL, 7420), (next.IsLoopbackOnly, next.MaxCreditMicro, api));
     }
 
     private static void AssertJsonError(CliResult result, string named)

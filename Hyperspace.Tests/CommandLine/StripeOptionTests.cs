@@ -3,6 +3,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Tests.CommandLine;
 
@@ -16,15 +17,14 @@ public sealed class StripeOptionTests : IDisposable
     public void Account_is_read_from_the_config_file_and_its_key_is_masked()
     {
         File.WriteAllText(Path.Combine(_directory.FullName, ConfigurationFile.Name), """{"stripe-key":"rk_live_s3cret","stripe-payment-method":"pm_1"}""");
-        var (read, settings) = Read();
+        var read = Read();
         Assert.Equal(new StripeOptions("rk_live_s3cret", "pm_1", new Uri("https://api.stripe.com")), read);
         Assert.DoesNotContain("s3cret", read!.ToString(), StringComparison.Ordinal);
-        Assert.Contains(settings.Used, setting => setting is { Name: "stripe-key", Value: "rk_***" });
-        Assert.Equal("http://127.0.0.1:7/", Read("--stripe-url", "http://127.0.0.1:7").Options!.Url.ToString());
+        Assert.Equal("http://127.0.0.1:7/", Read("--stripe-url", "http://127.0.0.1:7")!.Url.ToString());
     }
 
     [Fact]
-    public void No_account_is_configured_without_a_key() => Assert.Null(Read().Options);
+    public void No_account_is_configured_without_a_key() => Assert.Null(Read());
 
     [Theory]
     [InlineData("--stripe-payment-method", "--stripe-key", "pm_1")]
@@ -40,11 +40,10 @@ public sealed class StripeOptionTests : IDisposable
         Assert.DoesNotContain("s3cret", wrong.Message, StringComparison.Ordinal);
     }
 
-    private (StripeOptions? Options, Settings Settings) Read(params string[] arguments)
+    private StripeOptions? Read(params string[] arguments)
     {
-        var option = new StripeOption();
-        var start = new Command("start") { option.Key, option.PaymentMethod, option.Url };
+        var start = new Command("start").WithSettings(PeerSettings.All);
         var parsed = new RootCommand { start, CommonOptions.Data }.Parse(["start", "--data", _directory.FullName, .. arguments]);
-        return (option.Read(parsed), Settings.For(parsed));
+        return Settings.For(parsed).Read().Options.Stripe;
     }
 }

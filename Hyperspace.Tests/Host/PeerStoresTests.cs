@@ -45,12 +45,12 @@ public class PeerStoresTests
     [InlineData(
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json chain-mode config.json challenge-key akka.pfx akka-clients.json database "
-            + "mcp-logins.json network-mode network-peers ipfs-servers replaced-wallets "
+            + "mcp-logins.json network-mode start-options network-peers ipfs-servers replaced-wallets "
             + "webhooks.json peers imported-runs threads circles.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
     )]
     [InlineData(
         DataFileUses.Export,
-        "identity.key wallet.key identity.binding memory.key cluster.pfx challenge-key akka.pfx akka-clients.json chains.json chain-mode network-mode "
+        "identity.key wallet.key identity.binding memory.key cluster.pfx challenge-key akka.pfx akka-clients.json chains.json chain-mode "
             + "api-token database"
     )]
     [InlineData(DataFileUses.Failover, "mcp-logins.json webhooks.json peers network-peers ipfs-servers akka-clients.json threads")]

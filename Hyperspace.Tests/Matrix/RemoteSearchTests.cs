@@ -5,7 +5,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Rpc;

@@ -19,12 +19,14 @@ export default async function (lab) {
     };
 
     assert.deepEqual(await start('--listen', '/ip4/127.0.0.1/tcp/0'), ['public', 0], 'A loopback start does not join.');
+    assert.deepEqual(await start(), ['public', 0], 'The loopback address persists.');
+    await peer.cli('config', 'unset', 'listen');
     assert.deepEqual(await start(), ['public', 3], 'The first start that joins prints the notice.');
     assert.deepEqual(await start(), ['public', 0], 'The notice is printed once.');
     assert.deepEqual(await start('--network', 'off'), ['off', 0]);
     assert.deepEqual(await start(), ['off', 0], 'The mode persists.');
 
-    for (const file of ['network-mode', 'network-notice']) rmSync(`${peer.data}/${file}`);
+    for (const file of ['config.json', 'config.lock', 'network-notice']) rmSync(`${peer.data}/${file}`);
     assert.deepEqual(await start(), ['off', 1], 'An older data directory stays off and prints a hint.');
     await peer.cli('network', 'public');
     assert.deepEqual(await start(), ['public', 3]);

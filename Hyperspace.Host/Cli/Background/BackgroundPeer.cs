@@ -1,11 +1,8 @@
-using System.CommandLine;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
@@ -13,6 +10,7 @@ using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Background;
 
@@ -22,11 +20,8 @@ namespace Hyperspace.Host.Cli.Background;
 /// </summary>
 internal static partial class BackgroundPeer
 {
-    // Options that apply to a single start and are not saved.
-    private static readonly string[] TransientOptions = ["--detach", "-d", "--json", "--stop-with-stdin"];
-
-    // Options with a value that are not saved. The network mode has its own file, and a saved option would override 'hyperspace network'.
-    private static readonly string[] TransientValueOptions = ["--data", NetworkConsent.OptionName];
+    /// <summary>The option of <c>start</c> that marks a start by a program, not by the user.</summary>
+    public const string AutostartOption = "--autostart";
 
     /// <summary>The environment variable that makes the background peer detach from its parent's terminal session.</summary>
     private const string BackgroundVariable = "HYPERSPACE_BACKGROUND";
@@ -44,71 +39,11 @@ internal static partial class BackgroundPeer
     /// starting or stopping.
     /// </summary>
     /// <param name="dataDirectory">The data directory.</param>
-    /// <param name="arguments">Additional arguments for the <c>start</c> command.</param>
+    /// <param name="options">The settings on the command line.</param>
+    /// <param name="isAutomatic">Whether a program starts the peer, not the user.</param>
     /// <param name="cancellationToken">Cancels the wait. The peer keeps running.</param>
     /// <exception cref="CommandException">The peer failed to start. The message includes the last line of its log.</exception>
-    public static Task<bool> StartAsync(string dataDirectory, IEnumerable<string> arguments, CancellationToken cancellationToken) =>
-        StartAsync(dataDirectory, arguments, [], cancellationToken);
-
-    /// <summary>
-    /// Starts a background peer with the options saved from its last start. If a default port is in use, the peer uses a free port instead, for this start
-    /// only. Clients find the actual port in the data directory.
-    /// </summary>
-    /// <inheritdoc cref="StartAsync(string, IEnumerable{string}, CancellationToken)"/>
-    public static Task<bool> StartWithSavedOptionsAsync(string dataDirectory, CancellationToken cancellationToken)
-    {
-        var file = ConfigurationFile.Read(dataDirectory);
-        string? Configured(string variable) =>
-            Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set
-                ? set
-                : file.GetString(variable["HYPERSPACE_".Length..].ToLowerInvariant().Replace('_', '-'));
-        return StartAsync(dataDirectory, ReadSavedOptions(dataDirectory), GetPortOverrides(Configured, IsPortFree), cancellationToken);
-    }
-
-    /// <summary>
-    /// Returns the options with which a peer was last started in the given data directory, or an empty list if no peer was ever started there.
-    /// </summary>
-    public static IReadOnlyList<string> ReadSavedOptions(string dataDirectory)
-    {
-        var file = Path.Combine(dataDirectory, BackgroundFiles.ArgumentsFileName);
-        return File.Exists(file) ? JsonSerializer.Deserialize<string[]>(File.ReadAllText(file))! : [];
-    }
-
-    /// <summary>Parses the options with which a peer was last started, for a command that needs the settings of a stopped peer.</summary>
-    public static ParseResult ParseSavedOptions(StartOptions options, string dataDirectory)
-    {
-        var command = new Command("start") { CommonOptions.Data };
-        foreach (var option in options.All)
-        {
-            command.Add(option);
-        }
-
-        return command.Parse(["--data", dataDirectory, .. ReadSavedOptions(dataDirectory)], new ParserConfiguration { ResponseFileTokenReplacer = null });
-    }
-
-    /// <summary>
-    /// Returns environment variables that replace each occupied default port with a free port. Command-line options are not used for this, because they are
-    /// saved and would apply to every later start of the peer.
-    /// </summary>
-    /// <param name="variable">
-    /// Returns a variable's value from the environment or the configuration file. Variables that are already set are not overridden.
-    /// </param>
-    /// <param name="isFree">Returns whether a port is free on an address.</param>
-    internal static IReadOnlyDictionary<string, string> GetPortOverrides(Func<string, string?> variable, Func<IPAddress, int, bool> isFree) =>
-        new[]
-        {
-            (Name: "HYPERSPACE_API_PORT", Free: "0", Address: IPAddress.Loopback, Port: PeerOptions.DefaultApiPort),
-            (Name: "HYPERSPACE_LISTEN", Free: PeerOptions.GetWildcardListen(0), Address: IPAddress.Any, Port: PeerOptions.DefaultPort),
-        }
-            .Where(defaultPort => string.IsNullOrEmpty(variable(defaultPort.Name)) && !isFree(defaultPort.Address, defaultPort.Port))
-            .ToDictionary(defaultPort => defaultPort.Name, defaultPort => defaultPort.Free);
-
-    private static async Task<bool> StartAsync(
-        string dataDirectory,
-        IEnumerable<string> arguments,
-        IEnumerable<KeyValuePair<string, string>> environment,
-        CancellationToken cancellationToken
-    )
+    public static async Task<bool> StartAsync(string dataDirectory, Dictionary<Setting, string> options, bool isAutomatic, CancellationToken cancellationToken)
     {
         PrivateFiles.CreateDirectory(dataDirectory);
         if (await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
@@ -123,10 +58,14 @@ internal static partial class BackgroundPeer
         // A killed peer leaves a stale URL file. The new peer rewrites the file when it is ready.
         var url = new FileInfo(Path.Combine(dataDirectory, PeerLocation.UrlFileName));
         var before = GetLastWriteTime(url);
-        var start = CreateStartInfo(["start", .. arguments], dataDirectory, log);
-        foreach (var (name, value) in environment)
+        var secrets = options.Where(option => option.Key.IsDeployment && option.Value.Length > 0).ToList();
+        var arguments = options.Except(secrets).SelectMany(option => (string[])[option.Key.Option, option.Value]);
+        var start = CreateStartInfo(["start", $"{AutostartOption}={isAutomatic}", .. arguments], dataDirectory, log);
+
+        // These values can contain credentials, and other users can read the peer's command line for as long as it runs.
+        foreach (var (setting, value) in secrets)
         {
-            start.Environment[name] = value;
+            start.Environment[setting.Variable] = value;
         }
 
         using var process = System.Diagnostics.Process.Start(start)!;
@@ -151,28 +90,15 @@ internal static partial class BackgroundPeer
         return true;
     }
 
-    /// <summary>Saves a peer's start options so that it can be started again with the same options.</summary>
-    /// <param name="dataDirectory">The data directory.</param>
-    /// <param name="arguments">The command-line arguments that followed <c>start</c>.</param>
-    public static void SaveOptions(string dataDirectory, IReadOnlyList<string> arguments)
+    /// <summary>Reads the settings of an automatic start, with a free port in place of each default port that is in use. These ports are not saved.</summary>
+    /// <exception cref="CommandException">A setting is invalid.</exception>
+    public static (PeerOptions Options, int ApiPort) ReadWithFreePorts(Settings settings, Func<IPAddress, int, bool>? isFree = null)
     {
-        var saved = new List<string>();
-        for (var i = 0; i < arguments.Count; i++)
-        {
-            if (TransientValueOptions.Contains(arguments[i]))
-            {
-                i++;
-            }
-            else if (!TransientOptions.Contains(arguments[i]) && !TransientValueOptions.Contains(arguments[i].Split('=', ':')[0]))
-            {
-                saved.Add(arguments[i]);
-            }
-        }
-
-        // The arguments may contain a password.
-        PrivateFiles.Write(
-            Path.Combine(dataDirectory, BackgroundFiles.ArgumentsFileName),
-            Encoding.UTF8.GetBytes(new JsonArray([.. saved.Select(argument => (JsonNode?)argument)]).ToJsonString())
+        isFree ??= IsPortFree;
+        return settings.Read(setting =>
+            setting == PeerSettings.ApiPort && !isFree(IPAddress.Loopback, PeerOptions.DefaultApiPort) ? "0"
+            : setting == PeerSettings.Listen && !isFree(IPAddress.Any, PeerOptions.DefaultPort) ? PeerOptions.GetWildcardListen(0)
+            : null
         );
     }
 

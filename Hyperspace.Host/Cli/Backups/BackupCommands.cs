@@ -90,7 +90,8 @@ internal static class BackupCommands
                         manifest,
                         source,
                         $"Restored {manifest.PeerId} to {data} from the backup made at {manifest.CreatedAt:u}. Before you start the restored peer, "
-                            + $"make sure that the original peer is not running anywhere else. Two peers with the same keys would spend the same funds."
+                            + $"make sure that the original peer is not running anywhere else. Two peers with the same keys would spend the same funds. "
+                            + "The settings are those of the backup. Review them with 'hyperspace config get'."
                     );
                     return 0;
                 }

@@ -4,7 +4,9 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Host.Cli.Backups;
@@ -13,7 +15,8 @@ namespace Hyperspace.Host.Cli.Backups;
 /// <param name="Version">The version of the export format.</param>
 /// <param name="PeerId">The ID of the peer that owns the keys.</param>
 /// <param name="Files">The file contents, by file name.</param>
-internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictionary<string, byte[]> Files)
+/// <param name="Limits">The network mode and the saved settings that are stricter than their defaults, by name.</param>
+internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictionary<string, byte[]> Files, IReadOnlyDictionary<string, string>? Limits)
 {
     private const int CurrentVersion = 1;
 
@@ -43,13 +46,22 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
             throw new CommandException($"Cannot use the keys in {dataDirectory}: {e.Message}");
         }
 
+        // Paths and listen addresses other than loopback are valid only on this machine.
+        var saved = ConfigurationFile.Read(dataDirectory);
+        var limits =
+            from setting in PeerSettings.All
+            let value = saved.Get(setting)
+            where setting == PeerSettings.Network || setting.IsStricter(value, setting.DefaultValue)
+            where setting.Type.ResolvePaths is null && (setting != PeerSettings.Listen || setting.Type.Rank!(value) == 0)
+            select (setting.Name, value.Text);
         return new ClusterKeys(
             CurrentVersion,
             IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString(),
             ExportedFiles
                 .Select(file => file.Name)
                 .Where(name => File.Exists(Path.Combine(dataDirectory, name)))
-                .ToDictionary(name => name, name => File.ReadAllBytes(Path.Combine(dataDirectory, name)))
+                .ToDictionary(name => name, name => File.ReadAllBytes(Path.Combine(dataDirectory, name))),
+            limits.ToDictionary()
         );
     }
 
@@ -92,11 +104,16 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
             );
         }
 
-        // A start before the import saves the mode of a new directory, which must not make a peer join whose owner never opted in.
-        if (Directory.Exists(dataDirectory))
+        ConfigurationFile.Update(dataDirectory, file =>
         {
-            File.Delete(Path.Combine(dataDirectory, HostFiles.NetworkMode));
-        }
+            foreach (var (name, text) in Limits ?? new Dictionary<string, string> { [PeerSettings.Network.Name] = SettingTypes.Off })
+            {
+                if (PeerSettings.Get(name) is var setting && setting.IsStricter(new(text, name), file.Get(setting)))
+                {
+                    file.Set(setting, text);
+                }
+            }
+        });
 
         // Without this marker file, the directory could start a second instance of the peer with separate journals. If the export has a marker with the
         // database address, that marker overwrites this one below.

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Endpoints.Remoting;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -15,21 +16,15 @@ namespace Hyperspace.Host.Cli.Commands;
 /// </summary>
 internal static class AkkaCommand
 {
-    public static Command Create()
-    {
-        var database = new DatabaseOption();
-        database.Url.Description = "The peer's PostgreSQL database, if it has one (default: from config.json). [env: HYPERSPACE_DATABASE]";
-        database.Url.Recursive = true;
-        return new("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.")
+    public static Command Create() =>
+        new Command("akka", "Allow your Akka.NET actor systems to call this peer. Requires a peer started with --akka-listen.")
         {
-            database.Url,
-            Allow(database),
-            Withdraw(database),
-            List(database),
-        };
-    }
+            Allow(),
+            Withdraw(),
+            List(),
+        }.WithSettings([PeerSettings.Database]);
 
-    private static Command Allow(DatabaseOption database)
+    private static Command Allow()
     {
         var name = new Argument<string>("NAME") { Description = "A name for the actor system." };
         var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create. The file must not exist yet." };
@@ -42,7 +37,7 @@ internal static class AkkaCommand
                     throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
                 }
 
-                var clients = OpenRemoteClients(parsed, database);
+                var clients = OpenRemoteClients(parsed);
                 var key = clients.Allow(client);
                 try
                 {
@@ -65,25 +60,25 @@ internal static class AkkaCommand
         );
     }
 
-    private static Command Withdraw(DatabaseOption database)
+    private static Command Withdraw()
     {
         var name = new Argument<string>("NAME") { Description = "The name of the actor system." };
         return new Command("withdraw", "Revoke an actor system's access. Its connections are closed within a second.") { name }.WithHandler(
             (parsed, _) =>
             {
                 var client = parsed.GetValue(name)!;
-                OpenRemoteClients(parsed, database).Revoke(client);
+                OpenRemoteClients(parsed).Revoke(client);
                 PrintResult(parsed, client, $"Revoked access for '{client}'.");
                 return Task.FromResult(0);
             }
         );
     }
 
-    private static Command List(DatabaseOption database) =>
+    private static Command List() =>
         new Command("list", "List the actor systems that have access.").WithHandler(
             (parsed, _) =>
             {
-                var names = OpenRemoteClients(parsed, database).Read().Keys;
+                var names = OpenRemoteClients(parsed).Read().Keys;
                 Console.Out.WriteLine(
                     parsed.GetValue(CommonOptions.Json) ? new JsonArray([.. names.Select(n => (JsonNode?)n)]).ToJsonString(JsonText.Plain)
                     : names.Any() ? string.Join('\n', names)
@@ -93,7 +88,7 @@ internal static class AkkaCommand
             }
         );
 
-    private static RemoteClientAllowlist OpenRemoteClients(ParseResult parsed, DatabaseOption database)
+    private static RemoteClientAllowlist OpenRemoteClients(ParseResult parsed)
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         PrivateFiles.CreateDirectory(data);
@@ -103,7 +98,7 @@ internal static class AkkaCommand
             data,
             !File.Exists(Path.Combine(data, DatabaseOptions.MarkerFileName))
                 ? null
-                : database.Read(parsed)
+                : Settings.For(parsed).ReadDatabase()
                     ?? throw new CommandException(
                         "The access list is stored in the peer's database, but no database is configured. Nothing was changed. "
                             + "Specify the database with --database, HYPERSPACE_DATABASE or 'database' in config.json."

@@ -8,6 +8,7 @@ using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -22,7 +23,6 @@ internal static class ClusterCommand
             Export(),
             Import(),
             Status(),
-            ClusterSettingsCommand.Create(),
         };
 
     private static Command Export()
@@ -107,21 +107,15 @@ internal static class ClusterCommand
 
     private static Command Status()
     {
-        var database = new DatabaseOption();
-        database.Url.Description =
-            "The peer's PostgreSQL database, as postgres://USER:PASSWORD@HOST/NAME (default: from config.json). [env: HYPERSPACE_DATABASE]";
-        database.Cluster.Description = "The name of the peer's cluster (default: from config.json). [env: HYPERSPACE_CLUSTER]";
-        return new Command(
+        var command = new Command(
             "status",
             "List the peer's processes with their states and call counts. Exits with code 1 if the cluster has no leader or the leader is not responding."
-        )
-        {
-            database.Url,
-            database.Cluster,
-        }.WithHandler(
+        );
+        command.WithSettings([PeerSettings.Database, PeerSettings.Cluster]);
+        return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
-                var options = database.Read(parsed)
+                var options = Settings.For(parsed).ReadDatabase()
                     ?? throw CommandException.Usage(
                         "No database is configured. Specify one with --database, HYPERSPACE_DATABASE or 'database' in config.json."
                     );

@@ -5,10 +5,10 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc.Contract;
-using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -20,22 +20,16 @@ internal static class DoctorCommand
 
     public static Command Create()
     {
-        var options = new StartOptions();
         var command = new Command(
             "doctor",
             "Diagnose problems and suggest fixes. The peer can be running or stopped. "
-                + "If the peer fails to start, pass the same options that you passed to 'start' (default: the options of the last start)."
+                + "If the peer fails to start, pass the same options that you passed to 'start' (default: the saved settings)."
         );
-        foreach (var option in options.All)
-        {
-            option.Hidden = true;
-            command.Add(option);
-        }
-
+        command.WithSettings(PeerSettings.All, isHidden: true);
         return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
-                var diagnosis = await DiagnoseAsync(parsed, options, cancellationToken);
+                var diagnosis = await DiagnoseAsync(parsed, cancellationToken);
                 if (parsed.GetValue(CommonOptions.Json))
                 {
                     Console.Out.WriteLine(JsonSerializer.Serialize(diagnosis, ApiJson.Options));
@@ -50,17 +44,14 @@ internal static class DoctorCommand
         );
     }
 
-    private static async Task<Diagnosis> DiagnoseAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken)
+    private static async Task<Diagnosis> DiagnoseAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         using var waiting = ProgressIndicator.Start("Checking the peer and its dependencies");
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         return await GetDiagnosisAsync(data, cancellationToken)
-            ?? await new StoppedPeerDiagnosis(
-                data,
-                PeerStores.All,
-                () => options.Read(GetEffectiveStartOptions(parsed, options, data)),
-                DirectoryFindings.GetFreeBytes
-            ).DiagnoseAsync(cancellationToken);
+            ?? await new StoppedPeerDiagnosis(data, PeerStores.All, () => Settings.For(parsed).Read(), DirectoryFindings.GetFreeBytes).DiagnoseAsync(
+                cancellationToken
+            );
     }
 
     /// <summary>Requests a diagnosis from a running peer. Returns a warning if the peer runs an older version that does not support diagnostics.</summary>
@@ -104,15 +95,6 @@ internal static class DoctorCommand
             return null;
         }
     }
-
-    /// <summary>
-    /// Returns the <c>start</c> options that the diagnosis should assume. If the user passed any such options to this command, those are used. Otherwise, the
-    /// options of the peer's last start are used.
-    /// </summary>
-    private static ParseResult GetEffectiveStartOptions(ParseResult parsed, StartOptions options, string data) =>
-        options.All.Any(option => parsed.GetResult(option) is { Implicit: false })
-            ? parsed
-            : parsed.RootCommandResult.Command.Parse([parsed.CommandResult.Command.Name, "--data", data, .. BackgroundPeer.ReadSavedOptions(data)]);
 
     private static void PrintDiagnosis(Diagnosis diagnosis)
     {

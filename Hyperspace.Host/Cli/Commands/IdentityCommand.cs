@@ -34,7 +34,7 @@ internal static class IdentityCommand
     public static PeerIdentity Load(ParseResult parsed)
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-        new NetworkConsent(data).Initialize();
+        ConfigurationFile.Update(data);
         return KeyErrors.Translate(() => IdentityStore.LoadOrCreate(data, TimeProvider.System));
     }
 }

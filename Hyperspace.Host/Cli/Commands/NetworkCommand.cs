@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
-using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -16,50 +16,31 @@ internal static class NetworkCommand
             Description = "'public' to find and serve any peer, 'circles' to serve only your circles, or 'off' to use only the addresses that you supply.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        argument.CompletionSources.Add("public", "circles", "off");
+        argument.CompletionSources.Add(SettingTypes.NetworkModes.Choices);
         return new Command("network", "Join or leave the public network. The mode applies from the next start. Without a mode, shows the current setting.")
         {
             argument,
         }.WithHandler(
-            (parsed, _) =>
+            async (parsed, cancellationToken) =>
             {
-                var consent = new NetworkConsent(parsed.GetValue(CommonOptions.Data)!.FullName);
-                var overriding = Environment.GetEnvironmentVariable(NetworkConsent.Variable) is { Length: > 0 } text
-                    ? (text, NetworkConsent.Variable)
-                    : consent.ReadConfigured();
-                var selected = parsed.GetValue(argument);
-                if (selected is not null)
+                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
+                if (parsed.GetValue(argument) is { } selected)
                 {
-                    Save(consent, selected, overriding);
+                    await ConfigCommand.ChangeAsync(data, PeerSettings.Network, selected, cancellationToken);
                 }
 
-                var setting = overriding ?? consent.ReadDefault();
-                var mode = NetworkConsent.Parse(setting);
+                var value = (await ConfigCommand.ReadAsync(data, [PeerSettings.Network], cancellationToken))[0];
+                var notice = new NetworkNotice(data).Describe(SettingTypes.NetworkModes.Parse(value));
                 if (parsed.GetValue(CommonOptions.Json))
                 {
-                    Print.Fields(new JsonObject { ["mode"] = NetworkConsent.Format(mode), ["source"] = setting.Source }, json: true);
-                    return Task.FromResult(0);
+                    Print.Fields(new JsonObject { ["mode"] = value.Text.ToLowerInvariant(), ["source"] = value.Source }, json: true);
+                    return 0;
                 }
 
-                Console.Out.WriteLine(
-                    selected is null
-                        ? $"The network mode is '{NetworkConsent.Format(mode)}' (source: {setting.Source})."
-                        : $"Saved the network mode '{NetworkConsent.Format(mode)}'. A running peer keeps its current mode until you restart it."
-                );
-                Console.Out.WriteLine(string.Join(Environment.NewLine, consent.Describe(mode)));
-                return Task.FromResult(0);
+                Console.Out.WriteLine($"The network mode for the next start is '{value.Text}' (source: {value.Source}).");
+                Console.Out.WriteLine(string.Join(Environment.NewLine, notice));
+                return 0;
             }
         );
-    }
-
-    private static void Save(NetworkConsent consent, string selected, (string Text, string Source)? overriding)
-    {
-        var mode = NetworkConsent.Parse((selected, "MODE"));
-        if (overriding is { } other && NetworkConsent.Parse(other) != mode)
-        {
-            throw new CommandException($"{other.Source} sets the network mode to '{other.Text}' and takes precedence. Change or remove that setting.");
-        }
-
-        consent.Save(mode);
     }
 }

@@ -8,7 +8,7 @@ using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Common.Logging;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -20,7 +20,6 @@ internal static class StartCommand
 
     public static Command Create()
     {
-        var options = new StartOptions();
         var stopWithStdin = new Option<bool>("--stop-with-stdin")
         {
             Description = "Stop when standard input closes, so that the peer never outlives its parent process.",
@@ -29,35 +28,38 @@ internal static class StartCommand
         {
             Description = "Run the peer in the background and return when it is ready. Manage it with 'hyperspace logs' and 'hyperspace stop'.",
         };
-        var command = new Command(Name, "Start a peer and join the network. The peer serves the local API, which most other commands call.")
+        var autostart = new Option<bool>(BackgroundPeer.AutostartOption)
+        {
+            Description = "Start on behalf of a program, as MCP clients and the SDKs do. Such a start never loosens a saved setting.",
+        };
+        var command = new Command(Name, "Start a peer and join the network. The settings that you pass are saved for later starts. See 'hyperspace config'.")
         {
             stopWithStdin,
             detach,
+            autostart,
         };
-        foreach (var option in options.All)
-        {
-            command.Add(option);
-        }
-
+        command.WithSettings(PeerSettings.All);
         return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
+                BackgroundPeer.DetachFromTerminal();
+                var settings = Settings.For(parsed, parsed.GetValue(autostart));
+                var (peerOptions, port) = parsed.GetValue(autostart) ? BackgroundPeer.ReadWithFreePorts(settings) : settings.Read();
+                settings.SaveLimits();
+                var password = await GetWalletPasswordAsync(parsed, settings, cancellationToken);
+
+                // Use stderr, because scripts parse stdout.
+                var notice = new NetworkNotice(peerOptions.DataDirectory).GetStartNotice(peerOptions, settings.IsSelected(PeerSettings.Network));
+                settings.Warnings.Concat(notice).ToList().ForEach(Console.Error.WriteLine);
                 if (parsed.GetValue(detach))
                 {
-                    return await DetachAsync(parsed, options, cancellationToken);
+                    WalletPassword.Inherited = password;
+                    return await DetachAsync(parsed, settings, peerOptions, parsed.GetValue(autostart), cancellationToken);
                 }
 
-                BackgroundPeer.DetachFromTerminal();
-                var (peerOptions, port) = options.Read(parsed);
-                if (await GetWalletPasswordAsync(parsed, options, cancellationToken) is { } password)
+                if (password is not null)
                 {
                     peerOptions = KeyErrors.Translate(() => IdentityStore.Unlock(peerOptions, password, TimeProvider.System));
-                }
-
-                var consent = PrintNetworkNotice(parsed, options, peerOptions);
-                if (options.IsNetworkSelected(parsed) || !consent.IsUndecided)
-                {
-                    consent.Save(peerOptions.Network);
                 }
 
                 using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -66,15 +68,15 @@ internal static class StartCommand
                     StopWithStdin(stop);
                 }
 
-                while (true)
+                for (var isFirst = true; ; isFirst = false)
                 {
-                    await using var peer = await StartAsync(parsed, peerOptions, port, options.ReadLog(parsed), stop.Token);
+                    await using var peer = await StartAsync(parsed, peerOptions, port, settings, isFirst, stop.Token);
                     if (peer is null)
                     {
                         return 0;
                     }
 
-                    SaveOptions(parsed, peerOptions);
+                    settings.SaveAll();
                     MarkNoticeShown(parsed, peerOptions);
                     PrintReady(peer, parsed.GetValue(CommonOptions.Json));
                     await peer.RunAsync(stop.Token);
@@ -96,9 +98,14 @@ internal static class StartCommand
     }
 
     /// <summary>Starts the peer in a background process with the same arguments.</summary>
-    private static async Task<int> DetachAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken)
+    private static async Task<int> DetachAsync(
+        ParseResult parsed,
+        Settings settings,
+        PeerOptions peerOptions,
+        bool isAutomatic,
+        CancellationToken cancellationToken
+    )
     {
-        var peerOptions = options.Read(parsed).Options;
         if (peerOptions.Database?.Cluster is not null)
         {
             throw CommandException.Usage(
@@ -108,17 +115,15 @@ internal static class StartCommand
         }
 
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-        var arguments = parsed.Tokens.Select(t => t.Value).Where(t => t is not (Name or "--detach" or "-d"));
-        WalletPassword.Inherited = await GetWalletPasswordAsync(parsed, options, cancellationToken);
-        PrintNetworkNotice(parsed, options, peerOptions);
         using (ProgressIndicator.Start("Starting the peer and replaying its journals"))
         {
-            if (!await BackgroundPeer.StartAsync(data, arguments, cancellationToken))
+            if (!await BackgroundPeer.StartAsync(data, SettingOptions.Read(parsed), isAutomatic, cancellationToken))
             {
-                throw new CommandException($"A peer is already running on {data}. Run 'hyperspace status' to see its status.");
+                throw new CommandException($"A peer is already running on {data}, with its earlier settings. To change them, run 'hyperspace stop' first.");
             }
         }
 
+        settings.SaveAll();
         MarkNoticeShown(parsed, peerOptions);
         using var client = ApiClient.ForDataDirectory(data);
         var info = await client.CallAsync("node.info", null, cancellationToken);
@@ -133,63 +138,56 @@ internal static class StartCommand
     }
 
     /// <summary>Returns the password of an encrypted wallet key, or null if the key is not encrypted.</summary>
-    private static async Task<string?> GetWalletPasswordAsync(ParseResult parsed, StartOptions options, CancellationToken cancellationToken) =>
+    private static async Task<string?> GetWalletPasswordAsync(ParseResult parsed, Settings settings, CancellationToken cancellationToken) =>
         KeyErrors.Translate(() => IdentityStore.IsWalletEncrypted(parsed.GetValue(CommonOptions.Data)!.FullName))
-            ? await WalletPassword.FindAsync(options.ReadPasswordFile(parsed), "Wallet password: ", cancellationToken)
+            ? await WalletPassword.FindAsync(settings.PasswordFile, "Wallet password: ", cancellationToken)
                 ?? throw new CommandException(LockedWallet.PasswordRequired)
             : null;
-
-    /// <summary>
-    /// Prints the notice about the data that joining the network discloses, or the hint on how to join, if either is due. Uses stderr, because scripts
-    /// parse stdout.
-    /// </summary>
-    private static NetworkConsent PrintNetworkNotice(ParseResult parsed, StartOptions options, PeerOptions peerOptions)
-    {
-        var consent = new NetworkConsent(peerOptions.DataDirectory);
-        foreach (var line in consent.GetStartNotice(peerOptions, options.IsNetworkSelected(parsed)))
-        {
-            Console.Error.WriteLine(line);
-        }
-
-        return consent;
-    }
 
     // Nobody reads the output of a peer that an MCP client or an SDK starts, so the next manual start repeats the notice.
     private static void MarkNoticeShown(ParseResult parsed, PeerOptions peerOptions)
     {
         if (peerOptions.JoinsNetwork && !BackgroundPeer.IsCurrentProcess && !parsed.GetValue(CommonOptions.Json))
         {
-            new NetworkConsent(peerOptions.DataDirectory).MarkNoticeShown(peerOptions.Network);
+            new NetworkNotice(peerOptions.DataDirectory).MarkShown(peerOptions.Network);
         }
     }
 
     /// <summary>
     /// Starts the peer. Returns null if the process was stopped while it was still waiting to become the cluster's leader. That case is a normal exit.
     /// </summary>
-    private static async Task<PeerProcess?> StartAsync(ParseResult parsed, PeerOptions options, int port, LogSettings log, CancellationToken stop)
+    private static async Task<PeerProcess?> StartAsync(
+        ParseResult parsed,
+        PeerOptions options,
+        int port,
+        Settings settings,
+        bool isFirst,
+        CancellationToken stop
+    )
     {
         var wasFollower = false;
+        void OnFollower(Uri? api)
+        {
+            wasFollower = true;
+            settings.SaveAll();
+            if (parsed.GetValue(CommonOptions.Json))
+            {
+                var peerId = IdentityStore.LoadOrCreate(options.DataDirectory, TimeProvider.System).PeerId.ToString();
+                PrintReadyEvent(peerId, api, Path.Combine(options.DataDirectory, PeerLocation.TokenFileName), leader: null);
+            }
+        }
+
         try
         {
-            return await PeerProcess.StartAsync(options, port, log, stop, api =>
-            {
-                wasFollower = true;
-                SaveOptions(parsed, options);
-                if (parsed.GetValue(CommonOptions.Json))
-                {
-                    var peerId = IdentityStore.LoadOrCreate(options.DataDirectory, TimeProvider.System).PeerId.ToString();
-                    PrintReadyEvent(peerId, api, Path.Combine(options.DataDirectory, PeerLocation.TokenFileName), leader: null);
-                }
-            });
+            // After a lost election, the values in memory can be older than the cluster's.
+            var selected = PeerSettings.All.Where(setting => isFirst && (settings.IsSelected(setting) || setting == PeerSettings.Network)).ToList();
+            return await PeerProcess.StartAsync(options, port, settings.ReadLog(), stop, OnFollower, selected: selected);
         }
         catch (CommandException) when (wasFollower && stop.IsCancellationRequested)
         {
             return null;
         }
     }
-
-    private static void SaveOptions(ParseResult parsed, PeerOptions options) =>
-        BackgroundPeer.SaveOptions(options.DataDirectory, [.. parsed.Tokens.Select(t => t.Value).SkipWhile(t => t != Name).Skip(1)]);
 
     /// <summary>Prints the JSON line that announces this process's role. <paramref name="leader"/> is null if this process is a follower.</summary>
     private static void PrintReadyEvent(string peerId, Uri? api, string tokenFile, PeerProcess? leader)

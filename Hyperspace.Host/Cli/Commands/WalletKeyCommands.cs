@@ -6,7 +6,6 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Host.Api.Health;
-using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
@@ -131,7 +130,7 @@ internal static class WalletKeyCommands
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
                 var source = GetPasswordFile(parsed, passwordFile);
                 var (wallet, password) = await ReadKeyAsync(parsed.GetValue(file)!.FullName, source, cancellationToken);
-                new NetworkConsent(data).Initialize();
+                ConfigurationFile.Update(data);
                 using var stopped = LockStoppedPeer(data);
                 if (KeyErrors.Translate(() => IdentityStore.FindWalletAddress(data)) is { } previous && !wallet.Address.Span.SequenceEqual(previous))
                 {
@@ -224,8 +223,7 @@ internal static class WalletKeyCommands
             return file;
         }
 
-        var options = new StartOptions();
-        return options.ReadPasswordFile(BackgroundPeer.ParseSavedOptions(options, parsed.GetValue(CommonOptions.Data)!.FullName));
+        return new Settings(parsed.GetValue(CommonOptions.Data)!.FullName).PasswordFile;
     }
 
     private static JsonObject Describe(IWallet wallet, bool isEncrypted) =>

@@ -6,7 +6,6 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc.Contract;
-using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
@@ -87,17 +86,13 @@ internal sealed class WalletPeer : IDisposable
 
         return isCluster && file.HasChanges
             ? $"This peer is a cluster, so the new settings are not in effect yet. Copy {file.Path} to every process, "
-                + $"run 'hyperspace cluster settings --chains {file.Path}', then restart all processes, the leader last."
+                + $"run 'hyperspace config set chains {file.Path}', then restart all processes, the leader last."
             : null;
     }
 
     public void Dispose() => _client?.Dispose();
 
-    private PeerOptions ReadSavedOptions()
-    {
-        var options = new StartOptions();
-        return options.Read(BackgroundPeer.ParseSavedOptions(options, _data)).Options;
-    }
+    private PeerOptions ReadSavedOptions() => new Settings(_data).Read().Options;
 
     private async Task<T> CallAsync<T>(string method, CancellationToken cancellationToken)
     {

@@ -3,7 +3,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
-using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Demo;
@@ -200,7 +199,7 @@ internal sealed class ChildPeer : IAsyncDisposable
         }
 
         // Use an environment variable, because an earlier build would reject an unknown option.
-        start.Environment["HYPERSPACE_LOCAL_TOOLS"] = options.HasLocalTools ? LocalToolsOption.All : LocalToolsOption.None;
+        start.Environment["HYPERSPACE_LOCAL_TOOLS"] = options.HasLocalTools ? "all" : "none";
 
         return System.Diagnostics.Process.Start(start)!;
     }

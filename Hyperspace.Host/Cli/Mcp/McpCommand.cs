@@ -33,12 +33,8 @@ internal static class McpCommand
             {
                 var maxSpend = ParseBudget(parsed.GetValue(budget));
                 var id = parsed.GetValue(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRunCache.NewId();
-                using var peer = new McpForwarder(
-                    parsed.GetValue(CommonOptions.Data)!.FullName,
-                    id,
-                    maxSpend,
-                    parsed.GetValue(pin)!,
-                    BackgroundPeer.StartWithSavedOptionsAsync
+                using var peer = new McpForwarder(parsed.GetValue(CommonOptions.Data)!.FullName, id, maxSpend, parsed.GetValue(pin)!, (data, token) =>
+                    BackgroundPeer.StartAsync(data, [], isAutomatic: true, token)
                 );
                 var warmUp = peer.WarmUpAsync(cancellationToken);
                 using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));

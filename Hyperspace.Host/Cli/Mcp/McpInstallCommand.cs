@@ -6,6 +6,7 @@ using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Host.Cli.Mcp;
@@ -115,9 +116,8 @@ internal static class McpInstallCommand
     // HYPERSPACE_NETWORK is ignored, because the client may start the peer without this shell's variables.
     private static void PrintNetworkNotice(string dataDirectory)
     {
-        var consent = new NetworkConsent(dataDirectory);
-        var mode = NetworkConsent.Parse(consent.ReadConfigured() ?? consent.ReadDefault());
-        Console.Out.WriteLine(string.Join(Environment.NewLine, consent.Describe(mode)));
+        var mode = SettingTypes.NetworkModes.Parse(ConfigurationFile.Read(dataDirectory).Get(PeerSettings.Network));
+        Console.Out.WriteLine(string.Join(Environment.NewLine, new NetworkNotice(dataDirectory).Describe(mode)));
         Console.Out.WriteLine();
     }
 

@@ -1,89 +1,234 @@
+using System.CommandLine;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 
 namespace Hyperspace.Host.Cli.Options;
 
 /// <summary>
-/// The <c>config.json</c> file of a data directory. Its keys are the options of <c>start</c> without the leading dashes:
-/// <code>
-/// {"bootstrap": ["/ip4/203.0.113.7/tcp/7421/p2p/12D3KooW…"], "profile": "light", "mdns": true, "max-credit": 5}
-/// </code>
-/// An unknown key causes an error that suggests the closest known key.
+/// The <c>config.json</c> file, which holds a peer's saved settings. A key is a setting's name, or the name of its variable if the value came from the
+/// environment. A damaged or lost file is an error, because the defaults can be looser than its contents.
 /// </summary>
 internal sealed class ConfigurationFile
 {
     /// <summary>The name of the file in the data directory.</summary>
     public const string Name = HostFiles.Configuration;
 
-    private static readonly JsonDocumentOptions LenientJson = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
-    private static readonly Lazy<IReadOnlyList<string>> KnownSettings = new(() => [.. new StartOptions().All.Select(Settings.GetSettingName)]);
-    private readonly JsonObject _values;
+    private const int MaxLength = 1_000_000;
+    private const int MaxLockAttempts = 500;
+    private static readonly TimeSpan LockRetryInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly JsonDocumentOptions LenientJson = new()
+    {
+        CommentHandling = JsonCommentHandling.Skip,
+        AllowTrailingCommas = true,
+        AllowDuplicateProperties = false,
+    };
 
-    private ConfigurationFile(string path, JsonObject values) => (Path, _values) = (path, values);
+    private readonly string _directory;
+    private readonly bool _hasKeys;
+    private readonly JsoncEditor _editor;
+
+    private ConfigurationFile(string directory)
+    {
+        // A concurrent writer creates the file before the keys and the lock's content, and before it deletes the legacy files. Read in the opposite order.
+        (_directory, _hasKeys) = (directory, IdentityStore.Exists(directory));
+        var wasWritten = _hasKeys && new FileInfo(GetPath(HostFiles.ConfigurationLock)) is { Exists: true, Length: > 0 };
+        var legacy = ReadLegacyFiles();
+        var text = ReadText(Name);
+        if (text is null && wasWritten)
+        {
+            throw CommandException.Usage($"{FilePath} is missing. Restore it from a backup, or create it with the content {{}} to use the defaults.");
+        }
+
+        var values =
+            Parse(text ?? "{}", Name) as JsonObject ?? throw CommandException.Usage($"{FilePath}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
+        var names = values.Select(value => value.Key).Except(PeerSettings.All.Select(setting => setting.Variable));
+        if (NameSuggestions.Validate(names, [.. PeerSettings.All.Select(setting => setting.Name)], "setting") is { } unknown)
+        {
+            throw CommandException.Usage($"{FilePath}: {unknown}");
+        }
+
+        foreach (var (key, value) in values)
+        {
+            _ = Format(value, key);
+        }
+
+        _editor = new JsoncEditor(FilePath, text ?? "");
+        foreach (var (setting, value) in legacy.Where(old => Find(old.Setting) is not { } saved || !old.Setting.IsStricter(saved, old.Value)))
+        {
+            Set(setting, value.Text);
+        }
+    }
 
     /// <summary>The path of the file, which might not exist.</summary>
-    public string Path { get; }
+    public string FilePath => GetPath(Name);
 
-    /// <summary>Reads the configuration file of a data directory. Returns an empty configuration if the file does not exist.</summary>
+    /// <summary>Reads the saved settings of a data directory.</summary>
     /// <exception cref="CommandException">The file cannot be read or is invalid.</exception>
-    public static ConfigurationFile Read(string dataDirectory)
+    public static ConfigurationFile Read(string dataDirectory) => new(dataDirectory);
+
+    /// <summary>
+    /// Changes the file atomically, under a lock, and keeps its comments. Also saves a new directory's network mode, so call this method before creating keys.
+    /// </summary>
+    /// <param name="dataDirectory">The data directory.</param>
+    /// <param name="change">Edits the current settings. It can run twice. If it changes nothing, the file may be read-only.</param>
+    /// <exception cref="CommandException">The file is invalid, or the change cannot be written.</exception>
+    public static void Update(string dataDirectory, Action<ConfigurationFile>? change = null)
     {
-        var path = System.IO.Path.Combine(dataDirectory, Name);
+        var file = Read(dataDirectory);
+        var before = file._editor.Text;
+        change?.Invoke(file);
+        var isChanged = file._editor.Text != before;
+        string[] legacy = [file.GetPath(HostFiles.LegacyStartOptions), file.GetPath(HostFiles.LegacyNetworkMode)];
+        if (!isChanged && !file.NeedsNetworkMode && !legacy.Any(File.Exists))
+        {
+            return;
+        }
+
         try
         {
-            return new ConfigurationFile(path, File.Exists(path) ? Parse(File.ReadAllText(path), path) : []);
+            PrivateFiles.CreateDirectory(dataDirectory);
+            using var writeLock = Lock(file.GetPath(HostFiles.ConfigurationLock));
+            file = Read(dataDirectory);
+            change?.Invoke(file);
+            if (file.NeedsNetworkMode)
+            {
+                file.Set(PeerSettings.Network, PeerSettings.Network.Default);
+            }
+
+            var target = File.Exists(file.FilePath) ? File.ResolveLinkTarget(file.FilePath, returnFinalTarget: true)?.FullName : null;
+            PrivateFiles.Write(target ?? file.FilePath, Encoding.UTF8.GetBytes(file._editor.IsEmpty ? "{}\n" : file._editor.Text));
+            writeLock.SetLength(1);
+            Array.ForEach(legacy, File.Delete);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw CommandException.Usage($"Cannot read {path}: {e.Message}");
+            var problem = $"Cannot save the settings in {file.FilePath}: {e.Message.TrimEnd('.')}. Make the file writable, or add";
+            if (isChanged || !File.Exists(file.FilePath))
+            {
+                throw new CommandException($"{problem} the settings to it yourself.");
+            }
+
+            // Nothing is loosened: the legacy files stay in effect, and a directory without a network mode stays off.
+            Console.Error.WriteLine($"Warning: {problem} the network mode to it.");
         }
     }
 
-    /// <summary>Parses the contents of a configuration file. <paramref name="source"/> identifies the file in error messages.</summary>
-    internal static JsonObject Parse(string text, string source)
+    /// <summary>Returns the saved value, or null if there is none.</summary>
+    public SettingValue? Find(Setting setting) =>
+        (IsExplicit(setting) ? setting.Name : setting.Variable) is var key && _editor.Get(key) is { } value
+            ? setting.CreateValue(Format(value, key), $"{FilePath}: {key}")
+            : null;
+
+    /// <summary>Returns the saved value or the default. The owner of a directory with keys but no network mode has never agreed to join the network.</summary>
+    public SettingValue Get(Setting setting) =>
+        Find(setting) ?? (setting == PeerSettings.Network && _hasKeys ? setting.DefaultValue with { Text = SettingTypes.Off } : setting.DefaultValue);
+
+    /// <summary>Returns whether the user saved a value with an option, with <c>config set</c> or by editing the file.</summary>
+    public bool IsExplicit(Setting setting) => _editor.Get(setting.Name) is not null;
+
+    /// <summary>Sets a value, or removes it if <paramref name="text"/> is null. Only <see cref="Update"/> writes the change.</summary>
+    public void Set(Setting setting, string? text, bool isExplicit = true)
+    {
+        var key = isExplicit || IsExplicit(setting) ? setting.Name : setting.Variable;
+        if (text is null)
+        {
+            _editor.Remove(setting.Name);
+        }
+        else if (_editor.Get(key) is null || Find(setting)!.Text != text)
+        {
+            _editor.Set([key], text);
+        }
+
+        if (key == setting.Name)
+        {
+            _editor.Remove(setting.Variable);
+        }
+    }
+
+    private bool NeedsNetworkMode => !_hasKeys && Find(PeerSettings.Network) is null;
+
+    private static FileStream Lock(string path)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return new FileStream(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None);
+            }
+            catch (IOException e) when (DataDirectoryLock.IsHeldByAnother(e) && attempt < MaxLockAttempts)
+            {
+                Thread.Sleep(LockRetryInterval);
+            }
+        }
+    }
+
+    private string GetPath(string name) => Path.Combine(_directory, name);
+
+    private string? ReadText(string name)
     {
         try
         {
-            var values =
-                StrictJson.ParseNode(text, LenientJson) as JsonObject
-                ?? throw CommandException.Usage($"{source}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
-            return NameSuggestions.Validate(values.Select(m => m.Key), KnownSettings.Value, "setting") is { } unknown
-                ? throw CommandException.Usage($"{source}: {unknown}")
-                : values;
+            return Path.Exists(GetPath(name)) ? SmallFile.ReadText(GetPath(name), MaxLength) : null;
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw CommandException.Usage($"{source} is not valid JSON (line {e.LineNumber + 1}).");
+            return Path.Exists(GetPath(name)) ? throw CommandException.Usage($"Cannot read {GetPath(name)}: {e.Message}") : null;
         }
     }
 
-    /// <summary>Returns a setting in command-line syntax, with array items joined by commas, or null if the file does not contain the setting.</summary>
-    /// <exception cref="CommandException">The value is not a string, a number or an array of strings.</exception>
-    public string? GetString(string name) =>
-        _values[name] switch
+    private JsonNode? Parse(string text, string name)
+    {
+        try
         {
-            null => null,
-            JsonArray list => string.Join(',', list.Select(item => FormatScalar(item, name))),
-            var one => FormatScalar(one, name),
+            return StrictJson.ParseNode(text, LenientJson);
+        }
+        catch (JsonException e)
+        {
+            throw CommandException.Usage(
+                $"{GetPath(name)} is not valid JSON ({(e.LineNumber is { } line ? $"line {line + 1}" : e.Message)}). Correct it, or restore it from a backup."
+            );
+        }
+    }
+
+    private string Format(JsonNode? value, string key) =>
+        value switch
+        {
+            JsonArray list => string.Join(',', list.Select(item => Format(item, key))),
+            JsonValue when value.ToString() is var text && !text.Contains('\0', StringComparison.Ordinal) => text,
+            _ => throw CommandException.Usage($"{FilePath}: {key} must be a string, a number, true, false or an array of strings."),
         };
 
-    /// <summary>Returns a Boolean setting, or null if the file does not contain the setting.</summary>
-    /// <exception cref="CommandException">The value is not a Boolean.</exception>
-    public bool? GetBoolean(string name) =>
-        _values[name] switch
+    /// <summary>Reads the arguments of the last start and the network mode, which earlier versions saved in separate files.</summary>
+    private List<(Setting Setting, SettingValue Value)> ReadLegacyFiles()
+    {
+        List<(Setting, SettingValue)> values = [];
+        if (ReadText(HostFiles.LegacyStartOptions) is { } json)
         {
-            null => null,
-            JsonValue value when value.TryGetValue<bool>(out var flag) => flag,
-            _ => throw CommandException.Usage($"{Path}: {name} must be true or false."),
-        };
+            var path = GetPath(HostFiles.LegacyStartOptions);
+            var start = new Command("start").WithSettings(PeerSettings.All);
+            if (
+                Parse(json, HostFiles.LegacyStartOptions) is not JsonArray arguments
+                || start.Parse([.. arguments.Select(argument => $"{argument}")], new() { ResponseFileTokenReplacer = null }) is not { Errors: [] } parsed
+            )
+            {
+                throw CommandException.Usage($"{path} contains invalid options. Copy its settings to {FilePath}, then delete it.");
+            }
 
-    private string FormatScalar(JsonNode? value, string name) =>
-        value?.GetValueKind() switch
+            values.AddRange(SettingOptions.Read(parsed).Select(given => (given.Key, given.Key.CreateValue(given.Value, path))));
+        }
+
+        if (ReadText(HostFiles.LegacyNetworkMode) is { } mode)
         {
-            JsonValueKind.String => value.GetValue<string>(),
-            JsonValueKind.Number => value.ToJsonString(),
-            _ => throw CommandException.Usage($"{Path}: {name} must be a string, a number or an array of strings."),
-        };
+            values.Add((PeerSettings.Network, new SettingValue(mode.Trim(), GetPath(HostFiles.LegacyNetworkMode))));
+        }
+
+        return values;
+    }
 }

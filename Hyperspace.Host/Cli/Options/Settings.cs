@@ -1,104 +1,152 @@
 using System.CommandLine;
-using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
+using Hyperspace.Host.Common.Logging;
 
 namespace Hyperspace.Host.Cli.Options;
 
-/// <summary>A resolved peer setting and the source of its value.</summary>
-/// <param name="Name">The option name without the leading dashes, which is also the key in the configuration file.</param>
-/// <param name="Value">The value in command-line syntax.</param>
-/// <param name="Source">The source of the value: the option, the environment variable, the configuration file, or "default".</param>
-internal sealed record Setting(string Name, string Value, string Source);
-
 /// <summary>
-/// Resolves a peer's settings. Precedence: command line, environment, configuration file, default. Records each resolved setting so that it can be printed.
+/// Resolves and saves the settings of one start. Precedence: command line, environment, <c>config.json</c>, default. A variable or an automatic start can come
+/// from a forgotten script or client configuration, so neither can loosen a value that the user saved.
 /// </summary>
 internal sealed class Settings
 {
-    /// <summary>The label that is shown as a setting's source when the setting has its default value.</summary>
-    public const string DefaultSource = "default";
+    private readonly string _directory;
+    private readonly bool _isAutomatic;
+    private readonly Dictionary<Setting, SettingValue> _given = [];
+    private bool _isSaved;
 
-    private static readonly ConditionalWeakTable<ParseResult, Settings> Cache = [];
-    private readonly ConfigurationFile _file;
-    private readonly List<Setting> _used = [];
-
-    private Settings(ConfigurationFile file) => _file = file;
-
-    /// <summary>Returns the settings for a parsed command line.</summary>
-    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static Settings For(ParseResult parsed) =>
-        Cache.GetValue(parsed, p => new Settings(ConfigurationFile.Read(p.GetValue(CommonOptions.Data)!.FullName)));
-
-    /// <summary>The path of the configuration file, which might not exist.</summary>
-    public string File => _file.Path;
-
-    /// <summary>The settings that have been resolved so far.</summary>
-    public IReadOnlyList<Setting> Used => _used;
-
-    /// <summary>Returns an option's effective value. Also returns where the value came from, for use in error messages.</summary>
-    /// <param name="parsed">The parsed command line.</param>
-    /// <param name="option">The option to resolve.</param>
-    /// <param name="variable">The name of the option's environment variable, without the <c>HYPERSPACE_</c> prefix.</param>
-    /// <param name="defaultValue">The default value.</param>
-    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static (string Text, string Source) Resolve(ParseResult parsed, Option<string?> option, string variable, string defaultValue) =>
-        For(parsed).Resolve(parsed.GetValue(option), option.Name, variable, defaultValue);
-
-    /// <inheritdoc cref="Resolve(ParseResult, Option{string}, string, string)"/>
-    public static (string Text, string Source) Resolve(ParseResult parsed, Option<string[]> option, string variable, string defaultValue) =>
-        For(parsed).Resolve(parsed.GetValue(option) is { Length: > 0 } values ? string.Join(',', values) : null, option.Name, variable, defaultValue);
-
-    /// <summary>Returns an option's effective value and its source. Use this overload if the default value has its own source, such as a file.</summary>
-    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static (string Text, string Source) Resolve(ParseResult parsed, Option<string?> option, string variable, (string Text, string Source) fallback) =>
-        For(parsed).Resolve(parsed.GetValue(option), option.Name, variable, fallback.Text, fallback.Source);
-
-    /// <summary>Returns whether a flag is set on the command line or in the configuration file.</summary>
-    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static bool IsSet(ParseResult parsed, Option<bool> option) => GetFlag(parsed, option, unsetText: "false") ?? false;
-
-    /// <summary>Returns whether a flag is set. Use this overload if the flag also has an environment variable.</summary>
-    /// <exception cref="CommandException">The variable or the configuration file is invalid.</exception>
-    public static bool IsSet(ParseResult parsed, Option<bool> option, string variable)
+    /// <summary>Reads the settings of a data directory.</summary>
+    /// <param name="dataDirectory">The data directory.</param>
+    /// <param name="options">The values on the command line.</param>
+    /// <param name="isAutomatic">Whether a program starts the peer, not the user.</param>
+    /// <param name="environment">Returns a variable's value (default: from the environment of this process).</param>
+    /// <exception cref="CommandException">The file or a value is invalid.</exception>
+    public Settings(
+        string dataDirectory,
+        IReadOnlyDictionary<Setting, string>? options = null,
+        bool isAutomatic = false,
+        Func<string, string?>? environment = null
+    )
     {
-        variable = "HYPERSPACE_" + variable;
-        if (parsed.GetResult(option) is { Implicit: false } || Environment.GetEnvironmentVariable(variable) is not { Length: > 0 } text)
+        (_directory, _isAutomatic, File) = (dataDirectory, isAutomatic, ConfigurationFile.Read(dataDirectory));
+        environment ??= Environment.GetEnvironmentVariable;
+        foreach (var setting in PeerSettings.All)
         {
-            return IsSet(parsed, option);
+            var value =
+                options?.GetValueOrDefault(setting) is { } option ? setting.CreateValue(option, setting.Option)
+                : environment(setting.Variable) is { Length: > 0 } variable ? setting.CreateValue(variable, setting.Variable)
+                : null;
+            if (value is null)
+            {
+                continue;
+            }
+
+            // Editing a variable and starting the peer by hand changes a value that came from that variable.
+            var mayLoosen = setting.IsDeployment || IsExplicit(setting, value) || !(isAutomatic || File.IsExplicit(setting));
+            if (!mayLoosen && File.Find(setting) is { } saved && setting.MayLoosen(value, saved))
+            {
+                Warnings.Add($"Warning: {value.Source} is ignored, because it could loosen a saved setting. Run 'hyperspace config set {setting.Name} VALUE'.");
+            }
+            else
+            {
+                _given[setting] = value;
+            }
         }
-
-        For(parsed)._used.Add(new Setting(GetSettingName(option), text, variable));
-        return bool.TryParse(text, out var value) ? value : throw CommandException.Usage($"{variable}: invalid value '{text}'. Specify true or false.");
     }
 
-    /// <summary>Returns a flag's value from the command line or the configuration file, or null if neither has the flag.</summary>
-    /// <exception cref="CommandException">The configuration file cannot be read or is invalid.</exception>
-    public static bool? GetFlag(ParseResult parsed, Option<bool> option, string unsetText = "")
+    /// <summary>The settings that were saved when this object was created.</summary>
+    public ConfigurationFile File { get; }
+
+    /// <summary>A message for each ignored variable or option.</summary>
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>The path of the wallet's password file, or null if none is configured.</summary>
+    public string? PasswordFile => this[PeerSettings.PasswordFile].Text is { Length: > 0 } file ? file : null;
+
+    /// <summary>The effective value of a setting.</summary>
+    public SettingValue this[Setting setting] => _given.GetValueOrDefault(setting) ?? File.Get(setting);
+
+    /// <summary>Reads the settings for a command that has their options.</summary>
+    /// <exception cref="CommandException">The file or a value is invalid.</exception>
+    public static Settings For(ParseResult parsed, bool isAutomatic = false) =>
+        new(parsed.GetValue(CommonOptions.Data)!.FullName, SettingOptions.Read(parsed), isAutomatic);
+
+    /// <summary>Returns whether a setting has a value other than by default.</summary>
+    public bool IsSelected(Setting setting) => _given.ContainsKey(setting) || File.Find(setting) is not null;
+
+    /// <summary>Validates all settings, and returns the peer's options and API port.</summary>
+    /// <param name="replaceDefault">Returns another default for a setting, or null to keep its default.</param>
+    /// <exception cref="CommandException">A value is invalid.</exception>
+    public (PeerOptions Options, int ApiPort) Read(Func<Setting, string?>? replaceDefault = null)
     {
-        var settings = For(parsed);
-        var name = GetSettingName(option);
-        (bool? Value, string Source) flag =
-            parsed.GetResult(option) is { Implicit: false } ? (parsed.GetValue(option), option.Name)
-            : settings._file.GetBoolean(name) is { } fileValue ? (fileValue, settings._file.Path)
-            : (null, DefaultSource);
-        settings._used.Add(new Setting(name, flag.Value is { } value ? (value ? "true" : "false") : unsetText, flag.Source));
-        return flag.Value;
+        SettingValue Get(Setting setting) => !IsSelected(setting) && replaceDefault?.Invoke(setting) is { } text ? new(text, setting.Option) : this[setting];
+        var tools = new LocalToolOptions { Folders = LocalToolsOption.WorkingFolder is { } folder ? [folder] : [] };
+        var options = PeerSettings.All.Aggregate(new PeerOptions { DataDirectory = _directory, LocalTools = tools }, (o, setting) =>
+            setting.Apply(o, Get(setting))
+        );
+        return (options with { Database = ReadDatabase(), Stripe = ReadStripe() }, (int)SettingTypes.Port.Parse(Get(PeerSettings.ApiPort)));
     }
 
-    /// <summary>Returns an option's key in the configuration file.</summary>
-    public static string GetSettingName(Option option) => option.Name.TrimStart('-');
+    /// <summary>Returns the log settings.</summary>
+    public LogSettings ReadLog() =>
+        new(LogSettings.ParseLevel((this[PeerSettings.Log].Text, this[PeerSettings.Log].Source)), SettingTypes.Is(this[PeerSettings.LogFormat], "json"));
 
-    private (string Text, string Source) Resolve(string? text, string option, string variable, string defaultValue, string defaultSource = DefaultSource)
+    /// <summary>Returns the database options, or null if no database is configured.</summary>
+    /// <exception cref="CommandException">A value is invalid.</exception>
+    public DatabaseOptions? ReadDatabase()
     {
-        variable = "HYPERSPACE_" + variable;
-        var name = option.TrimStart('-');
-        var (value, source) =
-            text is not null ? (text, option)
-            : Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set ? (set, variable)
-            : _file.GetString(name) is { } fileValue ? (fileValue, $"{_file.Path}: {name}")
-            : (defaultValue, defaultSource);
-        _used.Add(new Setting(name, PasswordRedactor.Redact(value), source));
-        return (value, source == DefaultSource ? option : source);
+        var (cluster, listen) = (this[PeerSettings.Cluster], this[PeerSettings.ClusterListen]);
+        return (SettingTypes.PostgresUrl.Parse(this[PeerSettings.Database]), SettingTypes.ClusterName.Parse(cluster)) switch
+        {
+            (_, "") when listen.Text.Length > 0 => throw listen.Error("this setting requires a cluster. Specify a cluster name with --cluster."),
+            (null, "") => null,
+            (null, _) => throw cluster.Error("a cluster requires a shared database. Specify one with --database postgres://USER:PASSWORD@HOST/NAME."),
+            ({ } url, "") => new DatabaseOptions(url),
+            ({ } url, var name) => new DatabaseOptions(url, name)
+            {
+                Listen = listen.Text is "" ? ClusterAddress.FromDatabaseRoute(url) : SettingTypes.HostAndPort.Parse(listen),
+            },
+        };
     }
+
+    /// <summary>Saves the limits that loosen nothing. Call this method before starting the peer, so that they last even if the start fails.</summary>
+    /// <exception cref="CommandException">The file cannot be written.</exception>
+    public void SaveLimits() => Save((setting, value, current) => setting.Type.Rank is not null && !setting.MayLoosen(value, current));
+
+    /// <summary>Saves the remaining values after the user has started the peer, except those that another command has changed in the meantime.</summary>
+    /// <exception cref="CommandException">The file cannot be written.</exception>
+    public void SaveAll()
+    {
+        // A cluster process becomes ready at each election.
+        if (!_isAutomatic && !_isSaved)
+        {
+            Save((setting, _, current) => current == File.Get(setting));
+            _isSaved = true;
+        }
+    }
+
+    private bool IsExplicit(Setting setting, SettingValue value) => !_isAutomatic && value.Source == setting.Option;
+
+    private void Save(Func<Setting, SettingValue, SettingValue, bool> shouldSave) => ConfigurationFile.Update(_directory, file =>
+        {
+            foreach (var (setting, value) in _given)
+            {
+                if ((IsExplicit(setting, value) || !setting.IsDeployment) && shouldSave(setting, value, file.Get(setting)))
+                {
+                    file.Set(setting, value.Text, IsExplicit(setting, value));
+                }
+            }
+        });
+
+    private StripeOptions? ReadStripe() =>
+        (this[PeerSettings.StripeKey].Text, this[PeerSettings.StripeCard].Text) switch
+        {
+            ("", "") => null,
+            ("", _) => throw CommandException.Usage("--stripe-key is missing. Specify a secret key (sk_live_…) or a restricted key (rk_live_…)."),
+            (_, "") => throw CommandException.Usage("--stripe-payment-method is missing. Specify the ID (pm_…) of a card in your Stripe account."),
+            var (key, card) => new StripeOptions(key, card, SettingTypes.SecureOrigin.Parse(this[PeerSettings.StripeUrl]) ?? new Uri(StripeOptions.DefaultUrl)),
+        };
 }

@@ -9,10 +9,7 @@ namespace Hyperspace.Host.Common.Logging;
 /// <param name="IsJson">Whether to write one JSON object per line instead of plain text.</param>
 internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
 {
-    /// <summary>The environment variable for the level, without the <c>HYPERSPACE_</c> prefix.</summary>
-    public const string LevelVariable = "LOG";
-
-    private const string Variable = "HYPERSPACE_" + LevelVariable;
+    private const string Variable = "HYPERSPACE_LOG";
 
     /// <summary>
     /// Returns the settings for a peer that is not run by the <c>start</c> command. The level is Warning unless the environment sets another level.

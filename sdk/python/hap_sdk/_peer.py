@@ -122,7 +122,7 @@ class PeerProcess:
             self._was_ready = False
             try:
                 self._process = subprocess.Popen(
-                    [*self._command, "start", "--data", str(self._data.path), *self._options],
+                    [*self._command, "start", "--autostart", "--data", str(self._data.path), *self._options],
                     stdin=subprocess.DEVNULL,
                     stdout=subprocess.DEVNULL,
                     stderr=log,

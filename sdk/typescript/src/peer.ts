@@ -117,7 +117,8 @@ export class LocalPeer {
     mkdirSync(this.#data, { recursive: true, mode: 0o700 })
     const log = openSync(join(this.#data, 'start.log'), 'a', 0o600)
     const options = Array.isArray(autostart) ? autostart : []
-    const child = spawn(program, [...first, 'start', '--json', '--data', this.#data, ...options], { detached: true, stdio: ['ignore', 'pipe', log] })
+    const start = ['start', '--autostart', '--json', '--data', this.#data]
+    const child = spawn(program, [...first, ...start, ...options], { detached: true, stdio: ['ignore', 'pipe', log] })
     closeSync(log)
 
     // The peer outlives this process unless close() stops it.

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Common;
 

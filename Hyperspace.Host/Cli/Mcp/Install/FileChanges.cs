@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp.Install;

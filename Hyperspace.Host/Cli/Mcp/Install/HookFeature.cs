@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Hooks;
 

@@ -3,34 +3,36 @@ using System.Net;
 using System.Net.Sockets;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Tests.CommandLine;
 
-public sealed class NetworkConsentTests : IDisposable
+public sealed class NetworkNoticeTests : IDisposable
 {
     // A documentation address: it is not loopback, and no machine can listen on it.
     private const string Outside = "/ip4/203.0.113.1/tcp/0";
-    private static readonly Dictionary<string, string> NoMode = new() { [NetworkConsent.Variable] = "" };
+    private static readonly Dictionary<string, string> NoMode = new() { [PeerSettings.Network.Variable] = "" };
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-consent-");
 
     private string Data => Path.Combine(_directory.FullName, "peer");
 
-    private NetworkConsent Consent => new(Data);
+    private NetworkNotice Notice => new(Data);
+
+    private SettingValue Mode => ConfigurationFile.Read(Data).Get(PeerSettings.Network);
 
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
     public void New_directory_stays_public_after_a_command_creates_its_keys()
     {
-        Assert.Equal(("public", Settings.DefaultSource), Consent.ReadDefault());
+        Assert.Equal(new("public", "default"), Mode);
         LoadIdentity();
-        Assert.Equal("public", Consent.ReadDefault().Text);
+        Assert.Equal("public", Mode.Text);
     }
 
     [Fact]
@@ -38,24 +40,20 @@ public sealed class NetworkConsentTests : IDisposable
     {
         IdentityStore.LoadOrCreate(Data, TimeProvider.System);
         LoadIdentity();
-        Assert.Equal(("off", Settings.DefaultSource), Consent.ReadDefault());
+        Assert.Equal(new("off", "default"), Mode);
     }
 
     [Theory]
-    [InlineData(NetworkMode.Circles, "circles")]
+    [InlineData("circles", "circles")]
     [InlineData(null, "off")]
-    public void Imported_cluster_process_has_the_mode_of_the_exporting_process(NetworkMode? saved, string expected)
+    public void Imported_cluster_process_has_the_mode_of_the_exporting_process(string? saved, string expected)
     {
         IdentityStore.LoadOrCreate(Data, TimeProvider.System);
-        if (saved is { } mode)
-        {
-            Consent.Save(mode);
-        }
-
+        ConfigurationFile.Update(Data, file => file.Set(PeerSettings.Network, saved));
         var second = _directory.CreateSubdirectory("second").FullName;
-        new NetworkConsent(second).Initialize();
+        ConfigurationFile.Update(second);
         ClusterKeys.Read(Data).WriteTo(second);
-        Assert.Equal(expected, new NetworkConsent(second).ReadDefault().Text);
+        Assert.Equal(expected, ConfigurationFile.Read(second).Get(PeerSettings.Network).Text);
     }
 
     [Fact]
@@ -67,31 +65,24 @@ public sealed class NetworkConsentTests : IDisposable
             Network = NetworkMode.Circles,
             Listen = [Multiaddr.Parse(Outside)],
         };
-        Assert.Empty(Consent.GetStartNotice(new PeerOptions { DataDirectory = Data, Network = NetworkMode.Public }, isSelected: false));
-        Assert.Equal(3, Consent.GetStartNotice(joining, isSelected: true).Count);
-        Consent.MarkNoticeShown(NetworkMode.Circles);
-        Assert.Empty(Consent.GetStartNotice(joining, isSelected: true));
-        Assert.Equal(3, Consent.GetStartNotice(joining with { Network = NetworkMode.Public }, isSelected: true).Count);
-        Assert.Empty(Consent.GetStartNotice(joining with { Network = NetworkMode.Off }, isSelected: true));
-    }
-
-    [Fact]
-    public void Saved_start_options_omit_the_mode_so_that_a_later_choice_applies()
-    {
+        Assert.Empty(Notice.GetStartNotice(new PeerOptions { DataDirectory = Data, Network = NetworkMode.Public }, isSelected: false));
+        Assert.Equal(3, Notice.GetStartNotice(joining, isSelected: true).Count);
         Directory.CreateDirectory(Data);
-        BackgroundPeer.SaveOptions(Data, ["--network", "public", "--name", "ada", "--network=public"]);
-        Assert.Equal(["--name", "ada"], BackgroundPeer.ReadSavedOptions(Data));
+        Notice.MarkShown(NetworkMode.Circles);
+        Assert.Empty(Notice.GetStartNotice(joining, isSelected: true));
+        Assert.Equal(3, Notice.GetStartNotice(joining with { Network = NetworkMode.Public }, isSelected: true).Count);
+        Assert.Empty(Notice.GetStartNotice(joining with { Network = NetworkMode.Off }, isSelected: true));
     }
 
     [Fact]
     public async Task First_start_prints_the_notice_before_it_joins_and_a_selected_mode_is_saved()
     {
         var notice = await FailToStartAsync();
-        Assert.Equal(Consent.Describe(NetworkMode.Public), notice);
+        Assert.Equal(Notice.Describe(NetworkMode.Public), notice);
         Assert.Contains("--network off", notice[2], StringComparison.Ordinal);
 
         Assert.Empty(await FailToStartAsync("--network", "off"));
-        Assert.Equal("off", Consent.ReadDefault().Text);
+        Assert.Equal("off", Mode.Text);
     }
 
     [Fact]
@@ -99,21 +90,20 @@ public sealed class NetworkConsentTests : IDisposable
     {
         IdentityStore.LoadOrCreate(Data, TimeProvider.System);
         Assert.Contains($"'hyperspace network public --data {Data}'", Assert.Single(await FailToStartAsync()), StringComparison.Ordinal);
-        Assert.True(Consent.IsUndecided);
+        Assert.Equal(new("off", "default"), Mode);
 
         var result = await Cli.RunAsync(NoMode, "network", "public", "--data", Data);
         Assert.Contains("IP address", result.Output, StringComparison.Ordinal);
-        Assert.Equal("public", Consent.ReadDefault().Text);
+        Assert.Equal("public", Mode.Text);
     }
 
     [Fact]
-    public async Task Opting_out_fails_if_the_configuration_file_would_override_it()
+    public async Task Opting_out_replaces_the_mode_in_the_configuration_file()
     {
         Directory.CreateDirectory(Data);
         await File.WriteAllTextAsync(Path.Combine(Data, ConfigurationFile.Name), """{"network":"public"}""");
         var result = await Cli.RunAsync(NoMode, "network", "off", "--data", Data);
-        Assert.Equal(1, result.ExitCode);
-        Assert.Contains("config.json sets the network mode to 'public'", result.Errors, StringComparison.Ordinal);
+        Assert.Equal((0, "off"), (result.ExitCode, Mode.Text));
     }
 
     private void LoadIdentity() => IdentityCommand.Load(new RootCommand { CommonOptions.Data }.Parse(["--data", Data]));

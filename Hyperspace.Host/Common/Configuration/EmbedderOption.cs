@@ -1,32 +1,12 @@
-using System.CommandLine;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Host.Common;
 
-namespace Hyperspace.Host.Cli.Options;
+namespace Hyperspace.Host.Common.Configuration;
 
 /// <summary>The <c>start</c> option that selects the embedding model: a mesh model, an HTTP endpoint or an ONNX model in a local folder.</summary>
-internal sealed class EmbedderOption
+internal static class EmbedderOption
 {
-    private const string OnnxSyntax = "onnx=FOLDER (a folder with " + OnnxModel.ModelFile + " and " + OnnxModel.VocabularyFile + ")";
-
-    /// <summary>The <c>--embedder</c> option.</summary>
-    public Option<string?> Option { get; } =
-        new("--embedder")
-        {
-            Description =
-                $"The embedding model for searching capabilities and notes: mesh=NAME, openai=http://127.0.0.1:8000/v1,model=NAME, "
-                + $"ollama=http://127.0.0.1:11434,model=NAME or {OnnxSyntax}. Set {ModelEndpointOption.KeyVariable} if the endpoint needs an API key, and "
-                + $"HYPERSPACE_ONNXRUNTIME to the ONNX Runtime library's path if it is not found (default: none, search uses words and character "
-                + $"n-grams). [env: HYPERSPACE_EMBEDDER]",
-        };
-
-    /// <summary>Reads the embedding model, or returns null if none is configured.</summary>
-    public IEmbeddingModel? Read(ParseResult parsed)
-    {
-        var (text, source) = Settings.Resolve(parsed, Option, "EMBEDDER", "");
-        return text.Length == 0 ? null : Parse(text, ModelEndpointOption.GetApiKey(), out var error) ?? throw CommandException.Usage($"{source}: {error}");
-    }
+    internal const string OnnxSyntax = "onnx=FOLDER (a folder with " + OnnxModel.ModelFile + " and " + OnnxModel.VocabularyFile + ")";
 
     /// <summary>Parses the option's value. Returns null and an error message if the value is invalid.</summary>
     internal static IEmbeddingModel? Parse(string text, string? key, out string error)

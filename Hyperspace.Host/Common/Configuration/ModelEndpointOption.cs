@@ -1,37 +1,13 @@
-using System.CommandLine;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Host.Common;
 
-namespace Hyperspace.Host.Cli.Options;
+namespace Hyperspace.Host.Common.Configuration;
 
 /// <summary>A <c>start</c> option that specifies a chat model, such as <c>--reflector openai=http://127.0.0.1:8000/v1,model=NAME</c>.</summary>
-/// <param name="name">The option name, such as <c>--reflector</c>.</param>
-/// <param name="variable">The name of the option's environment variable, without the <c>HYPERSPACE_</c> prefix.</param>
-/// <param name="purpose">Help text that describes the model's purpose and the behavior without a model.</param>
-internal sealed class ModelEndpointOption(string name, string variable, string purpose)
+internal static class ModelEndpointOption
 {
     internal const string KeyVariable = "HYPERSPACE_MODEL_KEY";
     private const string SyntaxHint = "Use mesh=NAME, openai=URL,model=NAME or ollama=URL,model=NAME";
-
-    /// <summary>The option to add to the command.</summary>
-    public Option<string?> Option { get; } =
-        new(name)
-        {
-            Description =
-                $"{purpose} Use mesh=NAME, mesh=auto, openai=http://127.0.0.1:8000/v1,model=NAME or ollama=http://127.0.0.1:11434,model=NAME, and set "
-                + $"{KeyVariable} if the endpoint needs an API key (default: none). [env: HYPERSPACE_{variable}]",
-        };
-
-    /// <summary>Reads the model, or returns null if none is configured.</summary>
-    public IChatModel? Read(ParseResult parsed)
-    {
-        var (text, source) = Settings.Resolve(parsed, Option, variable, "");
-        return text.Length == 0 ? null : ParseModel(text, GetApiKey(), out var error) ?? throw CommandException.Usage($"{source}: {error}");
-    }
-
-    /// <summary>Returns the API key for model endpoints, or null if none is set.</summary>
-    internal static string? GetApiKey() => Environment.GetEnvironmentVariable(KeyVariable) is { Length: > 0 } key ? key : null;
 
     /// <summary>Parses a mesh model or an endpoint. Returns null and an error message if the value is invalid.</summary>
     internal static IChatModel? ParseModel(string text, string? key, out string error)

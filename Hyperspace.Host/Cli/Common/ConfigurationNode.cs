@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 
-namespace Hyperspace.Host.Cli.Mcp.Install;
+namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>The syntactic form of a value in a configuration file.</summary>
 internal enum ConfigurationNodeKind

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Tomlyn.Parsing;
 using Tomlyn.Syntax;
 
-namespace Hyperspace.Host.Cli.Mcp.Install;
+namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>Edits TOML, whether its tables are written as sections, dotted keys or inline tables. New tables become sections at the end of the file.</summary>
 /// <param name="file">The file's path, for error messages.</param>

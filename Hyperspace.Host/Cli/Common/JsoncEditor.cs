@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 
-namespace Hyperspace.Host.Cli.Mcp.Install;
+namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>Edits JSON that may contain comments and trailing commas.</summary>
 /// <param name="file">The file's path, for error messages.</param>

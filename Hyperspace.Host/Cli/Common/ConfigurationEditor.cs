@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Common;
 
-namespace Hyperspace.Host.Cli.Mcp.Install;
+namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>
 /// Edits the text of a configuration file in place, so that comments and formatting are preserved. A path is a list of property names from the root. Every

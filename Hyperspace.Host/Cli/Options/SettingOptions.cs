@@ -1,0 +1,39 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Hyperspace.Host.Common.Configuration;
+
+namespace Hyperspace.Host.Cli.Options;
+
+/// <summary>Creates and reads the command-line options of settings.</summary>
+internal static class SettingOptions
+{
+    /// <summary>Adds an option for each setting to a command and its subcommands.</summary>
+    public static Command WithSettings(this Command command, IEnumerable<Setting> settings, bool isHidden = false)
+    {
+        foreach (var setting in settings)
+        {
+            Option option =
+                setting.Type.IsFlag ? new Option<bool>(setting.Option)
+                : setting.Type.IsList ? new Option<string[]>(setting.Option)
+                : new Option<string>(setting.Option);
+            var initial = setting.Help.Contains("(default: ", StringComparison.Ordinal)
+                ? ""
+                : $" (default: {(setting.Default is "" ? "none" : setting.Default)})";
+            option.Description = $"{setting.Help}{initial}. [env: {setting.Variable}{(setting.Type.IsList ? ", comma-separated" : "")}]";
+            (option.Hidden, option.Recursive) = (isHidden, true);
+            option.CompletionSources.Add(_ => setting.Type.Choices);
+            command.Add(option);
+        }
+
+        return command;
+    }
+
+    /// <summary>Returns the values that a command line gives to settings.</summary>
+    public static Dictionary<Setting, string> Read(ParseResult parsed) =>
+        (
+            from result in parsed.CommandResult.Children.Concat((parsed.CommandResult.Parent as CommandResult)?.Children ?? []).OfType<OptionResult>()
+            where !result.Implicit
+            join setting in PeerSettings.All on result.Option.Name equals setting.Option
+            select (setting, result.Tokens.Count == 0 ? "true" : string.Join(',', result.Tokens.Select(token => token.Value)))
+        ).ToDictionary();
+}
