@@ -16,6 +16,23 @@ namespace Hyperspace.Tests;
 /// <summary>Enforces the dependency rules of docs/architecture.md between projects, folders and subfolders.</summary>
 public partial class ArchitectureTests
 {
+    private const int MaxTypeLines = 800;
+
+    // These types still exceed MaxTypeLines. Entries may only be removed.
+    private static readonly string[] OversizedTypes =
+    [
+        "Hyperspace.Actors.Memory.MemoryActor",
+        "Hyperspace.Actors.Micropayments.Channels.PayeeChannelActor",
+        "Hyperspace.Actors.Micropayments.Channels.PayeeChannelState",
+        "Hyperspace.Actors.Micropayments.Channels.PayerChannelActor",
+        "Hyperspace.Actors.Micropayments.Channels.PayerChannelState",
+        "Hyperspace.Libp2p.GossipSub.GossipSubRouter",
+        "Hyperspace.Libp2p.GossipSub.GossipSubService",
+        "Hyperspace.Libp2p.Switch.Libp2pSwitch",
+        "Hyperspace.Libp2p.Switch.PeerConnection",
+        "Hyperspace.Tests.Micropayments.Channels.Model.World",
+    ];
+
     private static readonly Dictionary<string, string[]> ProjectArrows = new()
     {
         ["Hyperspace.Contracts"] = [],
@@ -208,6 +225,23 @@ public partial class ArchitectureTests
         Assert.Empty(tooLong);
     }
 
+    [Fact]
+    public void Types_have_at_most_800_lines_over_all_their_files()
+    {
+        var oversized = (
+            from project in ProjectArrows.Keys
+            from file in Directory.EnumerateFiles(Path.Combine(Root(), project), "*.cs", SearchOption.AllDirectories)
+            where !Path.GetRelativePath(Root(), file).Split(Path.DirectorySeparatorChar).Any(folder => folder is "obj" or "node_modules")
+            let source = File.ReadAllText(file).ReplaceLineEndings("\n")
+            from type in TopLevelType().Matches(source)
+            group type.Value.Split('\n').Length by $"{FileNamespace().Match(source).Groups[1]}.{type.Groups[1]}" into parts
+            where parts.Sum() > MaxTypeLines
+            select (parts.Key, parts.Sum())
+        ).ToDictionary();
+        Assert.All(oversized, type => Assert.True(OversizedTypes.Contains(type.Key), $"{type.Key} has {type.Value} lines. Extract another type from it."));
+        Assert.All(OversizedTypes, name => Assert.True(oversized.ContainsKey(name), $"{name} is within the limit. Remove it from {nameof(OversizedTypes)}."));
+    }
+
     private static bool IsOursOrAkka(AssemblyName name) =>
         name.Name!.StartsWith("Hyperspace", StringComparison.Ordinal) || name.Name.StartsWith("Akka", StringComparison.Ordinal);
 
@@ -251,6 +285,13 @@ public partial class ArchitectureTests
     }
 
     private static string Root([CallerFilePath] string thisFile = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(thisFile)!, ".."));
+
+    // In formatted code, each line of a type after the first is indented or starts with a bracket or a directive. Nested types count toward the outer type.
+    [GeneratedRegex(@"(?m)^(?:[a-z]+ )*(?:class|struct|record|interface|enum) (\w+).*(?:\n+[ {})#].*)*")]
+    private static partial Regex TopLevelType();
+
+    [GeneratedRegex("(?m)^namespace (.+);")]
+    private static partial Regex FileNamespace();
 
     [GeneratedRegex(@"Json(Document|Node)\.Parse\(")]
     private static partial Regex LooseJson();
