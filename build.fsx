@@ -6,6 +6,9 @@ open System.IO
 
 Environment.CurrentDirectory <- __SOURCE_DIRECTORY__
 
+// MSBuild reads this variable as a property. Plain dotnet commands skip the analyzers.
+Environment.SetEnvironmentVariable("RunAnalyzers", "true")
+
 let run (command: string) (arguments: string list) =
     printfn "> %s %s" command (String.Join(" ", arguments))
     use started = Process.Start(ProcessStartInfo(command, arguments))

@@ -35,7 +35,7 @@ jobs:
         with:
           node-version: 20
       - run: dotnet restore Hyperspace.sln --locked-mode
-      - run: dotnet build Hyperspace.sln --no-restore
+      - run: dotnet build Hyperspace.sln --no-restore -p:RunAnalyzers=true
       - run: dotnet test Hyperspace.sln --no-build
 
   gate:

@@ -19,7 +19,7 @@ const peers: Hyperspace[] = []
 function program(): string[] {
   if (process.env.HYPERSPACE_PROGRAM) return [process.env.HYPERSPACE_PROGRAM]
   console.log('Building hyperspace. The first build takes a minute or two.')
-  execFileSync('dotnet', ['build', '-v', 'q', '-p:RunAnalyzers=false', join(root, 'Hyperspace.Host')], { stdio: ['ignore', 'ignore', 'inherit'] })
+  execFileSync('dotnet', ['build', '-v', 'q', join(root, 'Hyperspace.Host')], { stdio: ['ignore', 'ignore', 'inherit'] })
   return ['dotnet', join(root, 'Hyperspace.Host/bin/Debug/net10.0/hyperspace.dll')]
 }
 
