@@ -79,7 +79,7 @@ public partial class ArchitectureTests
         ["Matrix"] = ["Guard", "Replication", "Reputation"],
         ["Learning"] = ["Guard", "Replication", "Reputation"],
         ["Tools"] = ["Chain", "Guard", "Matrix", "Micropayments", "Replication", "Reputation"],
-        ["Tasks"] = ["Replication", "Reputation", "State", "Tools"],
+        ["Tasks"] = ["Guard", "Replication", "Reputation", "State", "Tools"],
         ["Inference"] = ["Guard", "Micropayments", "Reputation", "Tools"],
     };
 

@@ -9,14 +9,11 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
 {
     private const int MaxHeadLength = 64;
     private const int MaxNextNameLength = 64;
-    private const string Placeholder = "[redacted:";
 
     /// <summary>Whether the value is quoted.</summary>
     public bool IsQuoted => Quote is not null;
 
-    /// <summary>
-    /// Parses the value that starts at <paramref name="at"/>. Returns null if the value is empty, is a nested structure, or is already redacted.
-    /// </summary>
+    /// <summary>Parses the value that starts at <paramref name="at"/>. Returns null if the value is empty or is a nested structure.</summary>
     public static NamedValue? ParseAt(string text, int at)
     {
         var begin = at;
@@ -28,12 +25,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
         var quoted = begin < text.Length && text[begin] is '"' or '\'' or '`';
         var value = quoted ? new NamedValue(begin + 1, text[begin], begin - at, "") : new NamedValue(at, null, 0, "");
         var end = value.FindEnd(text, Math.Min(text.Length, value.Start + MaxHeadLength));
-        return end == value.Start || text.AsSpan(value.Start).StartsWith(Placeholder, StringComparison.Ordinal)
-            ? null
-            : value with
-            {
-                Head = text[value.Start..end],
-            };
+        return end == value.Start ? null : value with { Head = text[value.Start..end] };
     }
 
     /// <summary>Returns the index at which the value ends, before any closing quote.</summary>
@@ -85,7 +77,15 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
 
         for (var i = start; i < limit; i++)
         {
-            if (char.IsWhiteSpace(text[i]) || text[i] is '"' or '\'' or '\\' || (text[i] is ',' or ';' or ')' or ']' or '}' or '`' && EndsAt(text, i + 1)))
+            var isEnd = text[i] switch
+            {
+                '"' or '\'' or '\\' or '`' => true,
+                ',' or ';' or ')' or ']' or '}' or '&' => EndsAt(text, i + 1),
+                '.' => i + 1 == text.Length || char.IsWhiteSpace(text[i + 1]) || text[i + 1] == '"',
+                '<' => text.AsSpan(i).StartsWith("</"),
+                var other => char.IsWhiteSpace(other),
+            };
+            if (isEnd)
             {
                 return i;
             }
@@ -100,7 +100,7 @@ internal readonly record struct NamedValue(int Start, char? Quote, int Escapes, 
     /// </summary>
     private static bool EndsAt(string text, int i)
     {
-        if (i >= text.Length || char.IsWhiteSpace(text[i]) || text[i] is '"' or '\'' or '\\' or '`' or ',' or ';' or ')' or ']' or '}')
+        if (i >= text.Length || char.IsWhiteSpace(text[i]) || text[i] is '"' or '\'' or '\\' or '`' or ',' or ';' or ')' or ']' or '}' or '.')
         {
             return true;
         }

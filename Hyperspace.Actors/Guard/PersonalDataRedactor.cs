@@ -1,9 +1,10 @@
 using System.Text.RegularExpressions;
+using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Guard;
 
 /// <summary>
-/// Redacts secrets like <see cref="Redaction"/>, and also redacts details that reveal where the text came from. These details are file paths, repositories, and
+/// Redacts secrets like <see cref="Redactor"/>, and also redacts details that reveal where the text came from. These details are file paths, repositories, and
 /// the names of people and projects. The names are taken from the user's folder paths, repository URLs and accounts. Use this type only for text that was not
 /// written to be shared. Do not use it for runs that an agent records deliberately, because the file paths in those runs must be preserved.
 /// </summary>
@@ -90,20 +91,23 @@ public sealed partial class PersonalDataRedactor
 
     // Match URLs whole, so that a URL's path is not mistaken for a file path.
     private static readonly Regex PathLike = new(
-        @"[A-Za-z][A-Za-z0-9+.-]*://[^\s""'<>]+|(?:[A-Za-z]:)?" + PathCharacter + @"*(?:[/\\]+" + PathCharacter + @"+)+[/\\]?",
+        @"[A-Za-z][A-Za-z0-9+.-]*://[^\s""'<>]+|(?:\b[A-Za-z]:)?" + PathCharacter + @"*(?:[/\\]+" + PathCharacter + @"+)+[/\\]?",
         Linear
     );
 
     private static readonly Regex PersonWithAddress = new(@"\p{L}[\p{L}.'-]*(?: \p{L}[\p{L}.'-]*){0,3} <\[redacted:email\]", Linear);
 
     private readonly Regex? _names;
+    private readonly Audience _audience;
 
     /// <summary>
     /// Creates a redactor that hides the names of people and projects. The names are taken from the given locations, such as folder paths and repository URLs.
     /// </summary>
     /// <param name="locations">Folders, repository URLs and account names. Only the first 128 names found in them are used.</param>
-    public PersonalDataRedactor(IEnumerable<string> locations)
+    /// <param name="isPublic">Whether the text goes to the public, which must not see addresses either.</param>
+    public PersonalDataRedactor(IEnumerable<string> locations, bool isPublic = true)
     {
+        _audience = isPublic ? Audience.Public : Audience.Private;
         var names = locations
             .SelectMany(location => location.Split(['/', '\\', ':', '@', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
             .Select(name => name.EndsWith(".git", StringComparison.OrdinalIgnoreCase) ? name[..^4] : name)
@@ -120,7 +124,7 @@ public sealed partial class PersonalDataRedactor
     /// <summary>Returns the text with secrets and personal data redacted. A redacted path keeps its file extension.</summary>
     public string Apply(string text)
     {
-        var safe = Redaction.Apply(text);
+        var safe = Redactor.Apply(text, _audience);
         var withoutPaths = PathLike.Replace(safe, match => IsRepository().IsMatch(match.Value) ? "[redacted:repository]"
             : IsPath(safe, match) ? GetPathPlaceholder(match.Value)
             : match.Value);

@@ -175,7 +175,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private void OnFeedback(MatrixCommands.Feedback vote)
     {
         // Redact first, because the query can leave this peer as hashed words in the sums.
-        var query = Redaction.Apply(vote.Query);
+        var redactor = new Redactor(vote.Sharing.Audience);
+        var query = redactor.Redact("query", vote.Query);
         if (MatrixValidation.Validate(vote with { Query = query }) is { } refusal)
         {
             Sender.Tell(refusal);
@@ -197,13 +198,13 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
         var (replyTo, self, sharing) = (Sender, Self, _state.Restrict(vote.Id, vote.Sharing));
         Share(vote.Id, sharing);
-        _commits.Schedule(() => replyTo.Tell(new MatrixVoteRecorded(outcomes) { Sharing = sharing }, self), replyTo);
+        _commits.Schedule(() => replyTo.Tell(new MatrixVoteRecorded(outcomes) { Sharing = sharing, Redacted = redactor.Report }, self), replyTo);
         NotifyOutcomesChanged();
     }
 
     private void OnObserve(MatrixCommands.Observe run)
     {
-        var query = Redaction.Apply(run.Query);
+        var query = Redactor.Apply(run.Query, run.Sharing.Audience);
         List<CapabilityOutcome> outcomes = [.. run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Id, query))];
         if (outcomes.Count > 0 && _state.Store.PutRun(run.RunId))
         {

@@ -15,7 +15,8 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>The result of a command to store or delete notes: either the records to write or a refusal.</summary>
 /// <param name="Records">The new records, with the note first.</param>
 /// <param name="Refusal">The refusal, or null if the command is accepted.</param>
-internal sealed record MemoryDecision(IReadOnlyList<MemoryRecord> Records, Refusal? Refusal = null)
+/// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
+internal sealed record MemoryDecision(IReadOnlyList<MemoryRecord> Records, Refusal? Refusal = null, string? Redacted = null)
 {
     /// <summary>Creates a decision that rejects a command.</summary>
     public static MemoryDecision Refused(string code, string message) => new([], new Refusal(code, message));
@@ -121,19 +122,31 @@ internal sealed class LocalNotes
         }
 
         var audience = command.Audience ?? Audience.Private;
-        var text = audience.IsPrivate ? command.Content : Redaction.Apply(command.Content);
-        if (text.Length > MemoryLimits.MaxContentLength)
+        var redactor = new Redactor(audience);
+
+        // A private note is encrypted and cannot be shared later, so it may hold a credential.
+        if (!audience.IsPrivate)
         {
-            return MemoryDecision.Refused(
-                ErrorCodes.TooLarge,
-                "The note exceeds the maximum length after its secrets are replaced with redaction placeholders. Split it into several notes."
-            );
+            command = command with
+            {
+                Content = redactor.Redact("content", command.Content),
+                Tags = command.Tags?.Select(tag => redactor.Redact("tags", tag)).ToList(),
+            };
+            if (Validate(command, now) is { } tooLong)
+            {
+                return MemoryDecision.Refused(tooLong.Code, $"After redaction: {tooLong.Message}");
+            }
+
+            if (Redactor.Apply(command.SessionId, audience) != command.SessionId)
+            {
+                return MemoryDecision.Refused(ErrorCodes.InvalidParams, "sessionId contains data that the note's audience may not see. Pass another ID.");
+            }
         }
 
         var content = new MemoryContent
         {
             SessionId = command.SessionId,
-            Text = text,
+            Text = command.Content,
             Tags = { command.Tags ?? [] },
             Project = command.Project ?? "",
         };
@@ -162,25 +175,28 @@ internal sealed class LocalNotes
         var note = Seal(EnvelopeTypes.Memory, item, audience, GetSlot(scope, item.Seq), command.ExpiresAt - (command.At ?? now), command.At);
         if (command.Replaces is null)
         {
-            return new MemoryDecision([note]);
+            return new MemoryDecision([note], Redacted: redactor.Report);
         }
 
         var (old, _) = Find(NoteId.Parse(command.Replaces)!.Value.EnvelopeId)!.Value;
-        return new MemoryDecision([
-            note,
-            Seal(
-                EnvelopeTypes.MemoryReplace,
-                new MemoryReplace
-                {
-                    Scope = GetScopeKey(old.Scope),
-                    Id = ByteString.CopyFrom(Convert.FromHexString(old.Id)),
-                    By = NoteId.Format(note.Scope.Vnode, note.Id),
-                    Published = old.IsPublished,
-                },
-                old.Audience,
-                GetSlot(old.Scope, old.Seq) + "/replaced"
-            ),
-        ]);
+        return new MemoryDecision(
+            [
+                note,
+                Seal(
+                    EnvelopeTypes.MemoryReplace,
+                    new MemoryReplace
+                    {
+                        Scope = GetScopeKey(old.Scope),
+                        Id = ByteString.CopyFrom(Convert.FromHexString(old.Id)),
+                        By = NoteId.Format(note.Scope.Vnode, note.Id),
+                        Published = old.IsPublished,
+                    },
+                    old.Audience,
+                    GetSlot(old.Scope, old.Seq) + "/replaced"
+                ),
+            ],
+            Redacted: redactor.Report
+        );
     }
 
     /// <summary>Validates a command to delete notes, and returns the records to write.</summary>

@@ -87,7 +87,8 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         Receive<MemoryCommands.Preview>(preview =>
         {
             var decision = Decide(preview.Note);
-            Sender.Tell((object?)decision.Refusal ?? new MemoryPreview(((ItemRecord)decision.Records[0]).Item.Open?.Text ?? preview.Note.Content));
+            var shared = decision.Records is [ItemRecord note, ..] ? note.Item.Open : null;
+            Sender.Tell((object?)decision.Refusal ?? new MemoryPreview(shared?.Text ?? preview.Note.Content, shared?.Tags.ToList() ?? preview.Note.Tags ?? []));
         });
         Receive<CircleRecordsReceived>(OnCircleRecords);
         Receive<MemoryCommands.Forget>(forget => PersistAndReply(Decide(forget), (_, change, _) => new MemoriesForgotten(change.Removed.Count)));
@@ -107,8 +108,12 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             return;
         }
 
-        PersistAndReply(Decide(store), (records, _, result) =>
+        var decision = Decide(store);
+        PersistAndReply(decision, (records, _, result) =>
             new MemoryStored(NoteId.Format(records[0].Scope.Vnode, records[0].Id), 1 + result!.ReplicaCount, result.PublicReplicaCount, result.Refusal?.Message)
+            {
+                Redacted = decision.Redacted,
+            }
         );
     }
 

@@ -58,7 +58,7 @@ internal static class MessageSummaries
 
     private static Summary DescribeRequest(string method, byte[] payload, bool isRecipientTrusted)
     {
-        // Content must be redacted, and the redaction patterns cost about 40 MB of memory. Calls to strangers are scanned for secrets anyway.
+        // Only calls to strangers are scanned for credentials, so the arguments of other calls are not logged.
         Summary DescribeCall(string tool, string arguments, string id) =>
             isRecipientTrusted
                 ? Summary.FromNames(SharedKinds.Call, $"{tool}: {Encoding.UTF8.GetByteCount(arguments)} bytes of arguments", id)

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Sharing;
 
@@ -13,7 +14,7 @@ internal sealed record Summary(string Kind, string Text, string Id = "")
     public static Summary FromContent(string kind, string text, string id = "")
     {
         var scanned = Shorten(text, ScannedLength);
-        var masked = Redaction.Apply(scanned);
+        var masked = Redactor.Apply(scanned, Audience.Private);
 
         // Without the remark, the reader would assume that the recipient also saw the masked text.
         return FromNames(kind, masked == scanned ? scanned : "(masked in this list only) " + masked, id);

@@ -7,7 +7,7 @@ namespace Hyperspace.Benchmarks.Lessons;
 /// <summary>The <c>lessons</c> command, which measures the quality and the latency of lesson retrieval.</summary>
 internal static class LessonsCommand
 {
-    private static readonly string[] Parts = ["quality", "latency", "hooks"];
+    private static readonly string[] Parts = ["quality", "latency", "hooks", "redaction"];
     private static readonly string[] Sets = [LessonData.Development, LessonData.HeldOut];
 
     public static Command Create(Option<bool> json)
@@ -23,12 +23,14 @@ internal static class LessonsCommand
             Description = "The baseline build for the quality part: a checkout built with -c Release, or a folder that contains its hyperspace.dll.",
         };
         var lessons = new Option<int>("--lessons") { Description = "The number of lessons for the latency part.", DefaultValueFactory = _ => 100_000 };
+        var data = new Option<DirectoryInfo>("--data") { Description = "A folder with more lessons.jsonl files for the redaction part." }.AcceptExistingOnly();
         var command = new Command("lessons", "Measure which lessons the recall tool returns, and its latency compared with a plain SQLite FTS5 query.")
         {
             only,
             set,
             baseline,
             lessons,
+            data,
         };
         command.SetAction(
             async (parsed, cancellationToken) =>
@@ -59,6 +61,11 @@ internal static class LessonsCommand
                 if (parts.Contains("hooks"))
                 {
                     figures.AddRange(await HookLatencyPart.RunAsync(progress, cancellationToken));
+                }
+
+                if (parts.Contains("redaction"))
+                {
+                    figures.AddRange(RedactionPart.Run(parsed.GetValue(data), progress));
                 }
 
                 var report = new FigureReport(figures);

@@ -218,22 +218,26 @@ public sealed record LearningContext(
 /// <param name="Outline">Whether the public receives the run's outline.</param>
 /// <param name="Hint">Instructions for sharing the run, if it is private because this peer has no default circle.</param>
 /// <param name="Preview">The data that would be shared. Returned only for a preview.</param>
+/// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
 public sealed record RecordedRun(
     string TrajectoryId,
     string Audience,
     bool Outline,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RunPreview? Preview = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RunPreview? Preview = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
 );
 
 /// <summary>The result of adding lessons to a playbook.</summary>
 /// <param name="Bullets">The bullets that were added or reinforced. In a preview, the bullets exactly as they would be sent.</param>
 /// <param name="Audience">The peers that receive the lessons: "private", "public" or a circle's name.</param>
 /// <param name="Hint">Instructions for sharing the lessons, if they are private because this peer has no default circle.</param>
+/// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
 public sealed record RecordedLessons(
     IReadOnlyList<Bullet> Bullets,
     string Audience,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
 );
 
 /// <summary>The result of retracting a run or lesson.</summary>

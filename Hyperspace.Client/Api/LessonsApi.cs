@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
@@ -116,6 +117,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="ToolChanged">Whether the definition of one of those tools has changed since the lesson was recorded.</param>
 /// <param name="Ratings">The peers whose agents used the lesson, with their ratings.</param>
+/// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -130,7 +132,8 @@ public sealed record Lesson(
     bool Generated,
     IReadOnlyList<string> Tools,
     bool ToolChanged,
-    IReadOnlyList<PeerRating> Ratings
+    IReadOnlyList<PeerRating> Ratings,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
 );
 
 /// <summary>The ratings that one peer's agents gave a lesson.</summary>

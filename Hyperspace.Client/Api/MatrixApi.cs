@@ -1,4 +1,5 @@
 using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
@@ -123,4 +124,10 @@ public sealed record CapabilityName(string Id);
 /// capability stays private.
 /// </param>
 /// <param name="CountsPublished">Whether the vote is included in the vote counts that all peers receive.</param>
-public sealed record Feedback(ulong Outcomes, string Audience, bool CountsPublished);
+/// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
+public sealed record Feedback(
+    ulong Outcomes,
+    string Audience,
+    bool CountsPublished,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
+);

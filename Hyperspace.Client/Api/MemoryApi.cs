@@ -1,5 +1,6 @@
 using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Hyperspace.Client.Api;
 
@@ -113,6 +114,7 @@ public sealed record MemoryGetStatus : IRequest<MemoryState>;
 /// exists.
 /// </param>
 /// <param name="Preview">The data that would leave this peer, if a preview was requested.</param>
+/// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
 public sealed record StoredMemory(
     string Id,
     int Copies,
@@ -120,13 +122,14 @@ public sealed record StoredMemory(
     string Audience,
     string? Refusal = null,
     string? Notice = null,
-    NotePreview? Preview = null
+    NotePreview? Preview = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
 );
 
 /// <summary>A note as its audience would read it.</summary>
 /// <param name="Content">The content of the note, after redaction.</param>
-/// <param name="SessionId">The session ID, which is not redacted.</param>
-/// <param name="Tags">The tags, which are not redacted.</param>
+/// <param name="SessionId">The session ID.</param>
+/// <param name="Tags">The tags, after redaction.</param>
 /// <param name="Recipients">A description of the peers that would be able to read the note.</param>
 /// <param name="Project">The name of the repository that is stored with the note, or null if there is none.</param>
 public sealed record NotePreview(string Content, string? SessionId, IReadOnlyList<string> Tags, string Recipients, string? Project = null);

@@ -225,6 +225,7 @@ public sealed record TaskStep(
 /// <param name="Blocks">The complete output as MCP content blocks. Empty if the output has no files or links.</param>
 /// <param name="ResumedFrom">The ID of the task that this task resumes, if any.</param>
 /// <param name="Input">The task's input. Present only if recursive.get was called with withInput.</param>
+/// <param name="Redacted">A message for the author that lists the redactions in the recorded run. Absent if there are none.</param>
 public sealed record TaskResult(
     string TaskId,
     [AllowedValues("working", "input-required", "completed", "failed", "canceled")] string Status,
@@ -241,7 +242,8 @@ public sealed record TaskResult(
     string? Text,
     IReadOnlyList<JsonElement> Blocks,
     string? ResumedFrom,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? Input = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
 );
 
 /// <summary>A question that a task's caller must answer.</summary>

@@ -104,6 +104,9 @@ public sealed record MatrixHits(IReadOnlyList<MatrixHit> Hits);
 /// <param name="Outcomes">The number of outcomes (votes and runs) that this peer has recorded for the capability.</param>
 public sealed record MatrixVoteRecorded(ulong Outcomes)
 {
+    /// <summary>The redaction report, or null if the text is unchanged.</summary>
+    public string? Redacted { get; init; }
+
     /// <summary>The actual recipients. They may be fewer than requested if the capability is unknown, is not public, or is offered by this peer.</summary>
     public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
 }

@@ -127,6 +127,9 @@ public enum MemoryScopes
 /// <param name="Refusal">The reason that the note has too few replicas, or null if no peer rejected it.</param>
 public sealed record MemoryStored(string Id, int ReplicaCount, int PublicReplicaCount, string? Refusal = null)
 {
+    /// <summary>The redaction report, or null if the text is unchanged.</summary>
+    public string? Redacted { get; init; }
+
     /// <summary>
     /// The audience of the existing note if the imported note is a duplicate, and otherwise null. For a duplicate, nothing is stored and other replicas are
     /// not counted.
@@ -135,7 +138,7 @@ public sealed record MemoryStored(string Id, int ReplicaCount, int PublicReplica
 }
 
 /// <summary>The content of a note as its audience would read it, after redaction.</summary>
-public sealed record MemoryPreview(string Content);
+public sealed record MemoryPreview(string Content, IReadOnlyList<string> Tags);
 
 /// <summary>A note in the distributed memory.</summary>
 /// <param name="Id">The note ID.</param>

@@ -185,7 +185,8 @@ public static class TrajectoryCommands
 /// <param name="TrajectoryId">The run's ID.</param>
 /// <param name="Audience">The peers that receive the whole run.</param>
 /// <param name="HasOutline">Whether the public receives the run's outline.</param>
-public sealed record TrajectoryRecorded(string TrajectoryId, Audience Audience, bool HasOutline);
+/// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
+public sealed record TrajectoryRecorded(string TrajectoryId, Audience Audience, bool HasOutline, string? Redacted = null);
 
 /// <summary>Confirms that a run or lesson was retracted from the given audiences.</summary>
 public sealed record Retracted(IReadOnlyList<Audience> Audiences);
@@ -253,6 +254,9 @@ public sealed record TrajectoryFound(TrajectoryView Run, bool Full);
 /// <param name="Authors">The number of trusted peers whose runs or reflections produced the bullet, or 0 if only strangers did.</param>
 public sealed record BulletView(string Id, string Section, string Text, ulong Helpful, ulong Harmful, double Score, IReadOnlyList<string> Sources, int Authors)
 {
+    /// <summary>The redaction report. Set only in the reply to a command whose text was changed.</summary>
+    public string? Redacted { get; init; }
+
     /// <summary>
     /// The time at which this playbook entry was first learned. The value is the timestamp of the oldest stored record that supports the entry, according to
     /// the clock of the peer that signed that record.
@@ -309,7 +313,7 @@ public sealed record LessonTool(string Id, string DefinitionHash);
 public sealed record LessonRating(string PeerId, ulong Helpful, ulong Wrong);
 
 /// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
-public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience);
+public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience, string? Redacted = null);
 
 /// <summary>The playbook of a task type, with the best entries first. The entries come only from this peer, its circles and trusted peers.</summary>
 public sealed record PlaybookView(string TaskType, IReadOnlyList<BulletView> Bullets)

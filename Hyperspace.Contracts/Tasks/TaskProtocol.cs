@@ -245,6 +245,9 @@ public sealed record TaskView(
     IReadOnlyList<TaskStepView> Steps
 )
 {
+    /// <summary>The redaction report of the recorded run, or null if its text is unchanged.</summary>
+    public string? Redacted { get; init; }
+
     /// <summary>Whether the task has ended and is recorded as a run.</summary>
     public bool IsRecorded { get; init; }
 

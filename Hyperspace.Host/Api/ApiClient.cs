@@ -116,6 +116,12 @@ internal sealed class ApiClient : IDisposable
             );
         }
 
+        // Printed here, so that no command can omit the report. A preview shows the redacted text itself.
+        if (reply?["result"] is JsonObject result && result["redacted"] is { } report && parameters?["preview"]?.GetValueKind() != JsonValueKind.True)
+        {
+            await Console.Error.WriteLineAsync(report.ToString());
+        }
+
         return reply?["error"] is { } error
             ? throw new CommandException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>())
             {

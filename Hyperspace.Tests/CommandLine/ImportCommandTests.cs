@@ -16,7 +16,9 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
         Copy("claude-code.jsonl", ".claude/projects/-home-jane-src-acme-billing/d8e4e19e.jsonl");
         Copy("codex.jsonl", ".codex/sessions/2026/12/22/rollout-2026-12-22.jsonl");
 
-        var shown = await ImportAsync();
+        var shown = await ImportAsync("--audience", "public");
+        Assert.DoesNotMatch("(?i)jane|acme|/home", shown);
+        Assert.Contains("Redacted: ", shown, StringComparison.Ordinal);
         Assert.Contains("[redacted:path].py", shown, StringComparison.Ordinal);
         Assert.Contains("Pass --yes", shown, StringComparison.Ordinal);
         Assert.Contains("Nothing was recorded.", shown, StringComparison.Ordinal);
@@ -26,10 +28,7 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
         var known = await QueryRunsAsync("code-change");
         Assert.Equal(2, known.AsArray().Count);
         Assert.Single((await QueryRunsAsync("shell")).AsArray());
-        foreach (var secret in new[] { "jane", "acme", "/home" })
-        {
-            Assert.DoesNotContain(secret, known.ToJsonString(), StringComparison.OrdinalIgnoreCase);
-        }
+        Assert.Contains("/home/jane/src/acme-billing", known.ToJsonString(), StringComparison.Ordinal);
 
         var again = JsonNode.Parse(await ImportAsync("--yes", "--json"))!;
         Assert.Equal((0, 3), (again["runs"]!.AsArray().Count, again["alreadyRecorded"]!.GetValue<int>()));

@@ -18,8 +18,8 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     {
         Assert.Equal(TaskType, (await JsonAsync("follow", TaskType))["taskType"]!.GetValue<string>());
         Assert.Contains(TaskType, await TextAsync("task-types"), StringComparison.Ordinal);
-        var dry = await TextAsync("record", Run("mail jane@example.org", 1), "--dry-run");
-        Assert.Contains("[redacted:email]", dry, StringComparison.Ordinal);
+        var dry = await TextAsync("record", Run("use password=hunter2", 1), "--dry-run");
+        Assert.Contains("[redacted:secret]", dry, StringComparison.Ordinal);
         Assert.Contains("Nothing was recorded.", dry, StringComparison.Ordinal);
         Assert.Empty((await JsonAsync("trajectories", TaskType)).AsArray());
 

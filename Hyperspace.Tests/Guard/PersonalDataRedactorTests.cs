@@ -16,7 +16,7 @@ public class PersonalDataRedactorTests
     [InlineData("jane_notes JaneNotes janes", "[redacted:name]_notes [redacted:name]Notes janes")]
     [InlineData("Author: Mary Ann Poe <poe@example.org>", "Author: [redacted:name] <[redacted:email]>")]
     [InlineData("git clone https://github.com/somebody/secret-thing", "git clone [redacted:repository]")]
-    [InlineData("git@github.com:somebody/secret-thing.git", "[redacted:email]:[redacted:path].git")]
+    [InlineData("git@github.com:somebody/secret-thing.git", "git@github.com:[redacted:path].git")]
     [InlineData("yes and/or no </div> https://example.org/a/b.html > /dev/null", "yes and/or no </div> https://example.org/a/b.html > /dev/null")]
     [InlineData("go test ./... in 1/2 of the cases", "go test ./... in 1/2 of the cases")]
     public void Paths_and_names_are_redacted_and_other_text_is_preserved(string text, string expected) => Assert.Equal(expected, Redactor.Apply(text));

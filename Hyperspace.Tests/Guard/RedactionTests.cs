@@ -1,7 +1,11 @@
 using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Benchmarks.Lessons;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Tests.Learning.Trajectories;
 
@@ -10,6 +14,8 @@ namespace Hyperspace.Tests.Guard;
 public class RedactionTests
 {
     private const string Seed = "legal winner thank year wave sausage worth useful legal winner thank yellow";
+
+    private static readonly Audience Circle = Audience.ForCircle(new string('0', 64));
 
     /// <summary>Fragments of secrets and of the text that typically surrounds them.</summary>
     private static readonly string[] Fragments =
@@ -81,7 +87,7 @@ public class RedactionTests
     [InlineData("Authorization: Basic dXNlcjpwYXNz\nAccept: */*", "Authorization: Basic [redacted:token]\nAccept: */*")]
     [InlineData("""{"Authorization":"Basic dXNlcjpwYXNz","Accept":"*"}""", """{"Authorization":"Basic [redacted:token]","Accept":"*"}""")]
     [InlineData("Authorization: Digest username=\"jane\", response=\"6629\"\nHost: x", "Authorization: Digest [redacted:token]\nHost: x")]
-    [InlineData("x-api-key: 9f8e7d", "x-api-key: [redacted:token]")]
+    [InlineData("x-api-key: 9f8e7d", "x-api-key: [redacted:secret]")]
     [InlineData("Set-Cookie: sid=31d4d96e; Path=/; HttpOnly\nVary: x", "Set-Cookie: [redacted:cookie]\nVary: x")]
     [InlineData("""{"cookie":"sid=31d4; theme=dark","a":1}""", """{"cookie":"[redacted:cookie]","a":1}""")]
     [InlineData("key sk-proj-ABCDEF0123456789abcdef ok", "key [redacted:api-key] ok")]
@@ -90,13 +96,13 @@ public class RedactionTests
     [InlineData("aws_secret_access_key = wJalrXUtnFEMI/K7MDENG", "aws_secret_access_key = [redacted:secret]")]
     [InlineData("jwt eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxMjM0In0.dozjgNryP4J3", "jwt [redacted:token]")]
     [InlineData("""{"password":"hunter 2","mode":"any"}""", """{"password":"[redacted:secret]","mode":"any"}""")]
-    [InlineData("api_key=12345&x=1", "api_key=[redacted:secret]")]
+    [InlineData("api_key=12345&x=1", "api_key=[redacted:secret]&x=1")]
     [InlineData("postgres://jane:pa55@db.example.org/x", "postgres://[redacted:credentials]@db.example.org/x")]
     [InlineData("https://example.org/a?token=abc&b=1#c", "https://example.org/a?token=[redacted:secret]&b=1#c")]
     [InlineData("https://example.org/a?b=1&X-Amz-Signature=0f9e", "https://example.org/a?b=1&X-Amz-Signature=[redacted:secret]")]
     [InlineData("-----BEGIN EC PRIVATE KEY-----\nMHc\n-----END EC PRIVATE KEY-----", "[redacted:private-key]")]
     [InlineData("private key: 0x4c0883a69102937d6231471b5dbb6204fe512961708279f2e3e8a5d4b8e3e3e3", "private key: [redacted:secret]")]
-    [InlineData("mnemonic is " + Seed + ".", "mnemonic is [redacted:secret].")]
+    [InlineData("mnemonic is " + Seed + ".", "mnemonic is [redacted:seed-phrase].")]
     [InlineData("[\"" + Seed + "\"]", "[\"[redacted:seed-phrase]\"]")]
     [InlineData("paid with 4111 1111 1111 1111 12/27", "paid with [redacted:card] 12/27")]
     [InlineData("378282246310005, 5555-5555-5555-4444", "[redacted:card], [redacted:card]")]
@@ -106,8 +112,9 @@ public class RedactionTests
     [InlineData("call +49 (170) 123-4567 now", "call [redacted:phone] now")]
     [InlineData("+14155552671", "[redacted:phone]")]
     [InlineData("(555) 123-4567 or 555-123-4567", "[redacted:phone] or [redacted:phone]")]
-    [InlineData("at 192.168.1.10:8080 and /ip4/10.0.0.7/tcp/1", "at [redacted:private-address]:8080 and /ip4/[redacted:private-address]/tcp/1")]
-    [InlineData("[fe80::1c2d]:80, fd12:3456::1", "[[redacted:private-address]]:80, [redacted:private-address]")]
+    [InlineData("at 192.168.1.10:8080 and /ip4/10.0.0.7/tcp/1", "at [redacted:address]:8080 and /ip4/[redacted:address]/tcp/1")]
+    [InlineData("[fe80::1c2d]:80, fd12:3456::1", "[[redacted:address]]:80, [redacted:address]")]
+    [InlineData("203.0.113.7, 2001:db8::1, logo@2x.png", "[redacted:address], [redacted:address], logo@2x.png")]
     [InlineData("open /home/jane/a.txt", "open /home/[redacted:user]/a.txt")]
     [InlineData("""{"path":"C:\\Users\\jane\\x"}""", """{"path":"C:\\Users\\[redacted:user]\\x"}""")]
     [InlineData("file:///Users/jane", "file:///Users/[redacted:user]")]
@@ -116,10 +123,10 @@ public class RedactionTests
     [InlineData("""{"args":"[\"--token\", \"hunter2\"]"}""", """{"args":"[\"--token\", \"[redacted:secret]\"]"}""")]
     [InlineData("mysql --password hunter2; ls", "mysql --password [redacted:secret]; ls")]
     [InlineData("x --stripe-api-key 'a b' --db-password-prod=\"c d\"", "x --stripe-api-key '[redacted:secret]' --db-password-prod=\"[redacted:secret]\"")]
-    [InlineData("cast wallet --mnemonic " + Seed + " --x", "cast wallet --mnemonic [redacted:secret] --x")]
-    [InlineData("curl -u jane:hunter2 https://example.org", "curl -u [redacted:credentials] https://example.org")]
-    [InlineData("""["curl","-u","jane:hunter2"]""", """["curl","-u","[redacted:credentials]"]""")]
-    [InlineData("curl --user 'jane:hunter 2'", "curl --user '[redacted:credentials]'")]
+    [InlineData("cast wallet --mnemonic " + Seed + " --x", "cast wallet --mnemonic [redacted:seed-phrase] --x")]
+    [InlineData("curl -u jane:hunter2 https://example.org", "curl -u [redacted:secret] https://example.org")]
+    [InlineData("""["curl","-u","jane:hunter2"]""", """["curl","-u","[redacted:secret]"]""")]
+    [InlineData("curl --user 'jane:hunter 2'", "curl --user '[redacted:secret]'")]
     [InlineData("""{"token":"f3a9c1d2e4"}""", """{"token":"[redacted:secret]"}""")]
     [InlineData("GITLAB_TOKEN=f3a9c1d2e4", "GITLAB_TOKEN=[redacted:secret]")]
     [InlineData("token: f3a9c1d2e4b5, ok", "token: [redacted:secret], ok")]
@@ -149,17 +156,17 @@ public class RedactionTests
     [InlineData("password: str = \"hunter2\"", "password: str = \"[redacted:secret]\"")]
     [InlineData("postgres://jane:pa/ss@db", "postgres://[redacted:credentials]@db")]
     [InlineData("postgres://jane:p@ss@db/x", "postgres://[redacted:credentials]@db/x")]
-    public void Secrets_are_redacted_and_other_text_is_preserved(string text, string expected) => Assert.Equal(expected, Redaction.Apply(text));
+    public void Secrets_are_redacted_and_other_text_is_preserved(string text, string expected) => Assert.Equal(expected, ForPublic(text));
 
     [Theory]
     [InlineData("nothing to hide: docs-search mode=any")]
     [InlineData("""{"max_tokens":5,"secretary":"x","cookies":true}""")]
     [InlineData("the cookie: chocolate chip; authorization: required; a bearer of news")]
-    [InlineData("2026-11-23T11:14:34.123+01:00, v10.0.19041.1, 1.2.3.4, 127.0.0.1, 8.8.8.8, 172.15.0.1")]
+    [InlineData("2026-11-23T11:14:34.123+01:00, v10.0.19041.1, 1.2.3.4, 127.0.0.1, 8.8.8.8, 255.255.255.0")]
     [InlineData("1800000000000 4111111111111112 1234-5678-9012-3456 0.4111111111111111 1e+12345678")]
     [InlineData("order 555-12-4567, isbn 978-3-16-148410-0, 555-123-4567-890")]
     [InlineData("DE89370400440532013001 and AB12 are no accounts")]
-    [InlineData("::1, 2001:db8::1, 12:34:56, feed:face")]
+    [InlineData("::1, 12:34:56, feed:face")]
     [InlineData("https://example.org/home/page?key=name&code=200&author=jane, docs/home/x, /Users/Shared/x")]
     [InlineData("ssh://example.org/x, https://example.org:8080/a@b")]
     [InlineData("0x4c0883a69102937d6231471b5dbb6204fe512961708279f2e3e8a5d4b8e3e3e3")]
@@ -177,27 +184,59 @@ public class RedactionTests
     [InlineData("http://[::1]:8080/a@b, https://example.org:8080/@x/y, http://host:$PORT/@x, http://host:port/@x")]
     [InlineData("authorization: see https://docs.example.org/auth/v2, authorization: documentation")]
     [InlineData("the secret of a good password is its length: see password policy")]
-    public void Text_that_only_resembles_a_secret_is_preserved(string text) => Assert.Equal(text, Redaction.Apply(text));
+    public void Text_that_only_resembles_a_secret_is_preserved(string text) => Assert.Equal(text, ForPublic(text));
 
     [Property]
-    public bool Redaction_is_idempotent_for_arbitrary_text(string? text) => Redaction.Apply(Redaction.Apply(text ?? "")) == Redaction.Apply(text ?? "");
+    public bool Redaction_is_idempotent_for_arbitrary_text(string? text) => ForPublic(ForPublic(text ?? "")) == ForPublic(text ?? "");
 
     [Property(MaxTest = 2_000)]
     public void Redaction_is_idempotent_for_combinations_of_secret_fragments(int seed)
     {
         var random = new Random(seed);
         var text = string.Concat(Enumerable.Range(0, random.Next(1, 12)).Select(_ => Fragments[random.Next(Fragments.Length)]));
-        var once = Redaction.Scan(text);
-        var twice = Redaction.Scan(once.Text);
-        Assert.True(once.Text == twice.Text && twice.CountsByKind.Count == 0, $"{text}\n{once.Text}\n{twice.Text}");
+        var (once, redactor) = (ForPublic(text), new Redactor(Audience.Public));
+        Assert.Equal((once, null), (redactor.Redact("text", once), redactor.Report));
     }
 
     [Fact]
-    public void Scan_counts_findings_by_kind()
+    public void Report_counts_changes_by_kind_without_quoting_them()
     {
-        var found = Redaction.Scan("a@b.org c@d.org password=x /home/jane/").CountsByKind;
-        Assert.Equal([("email", 2), ("secret", 1), ("user", 1)], found.OrderBy(f => f.Key, StringComparer.Ordinal).Select(f => (f.Key, f.Value)));
+        var redactor = new Redactor(Audience.Public);
+        redactor.Redact("input", "a@b.org c@d.org password=x");
+        redactor.Redact("output", "a@b.org");
+        Assert.Equal("Redacted: secret 1× in input; email 3× in input, output.", redactor.Report);
     }
+
+    // Each line marks its made-up credential with « and ». The ~~ keeps repository scanners from reporting it.
+    [Fact]
+    public void Credential_is_redacted_for_every_audience_and_its_context_is_preserved() => Assert.All(ReadSamples("credentials"), line =>
+        {
+            var parts = line.Replace("~~", "", StringComparison.Ordinal).Split('«', '»');
+            var (text, expected) = (string.Concat(parts), $@"^{Regex.Escape(parts[0])}\[redacted:[a-z-]+\]{Regex.Escape(parts[2])}$");
+            Assert.All([Audience.Private, Circle, Audience.Public], audience => Assert.Matches(expected, Redactor.Apply(text, audience)));
+            Assert.NotNull(Redactor.FindCredential(text[0] == '{' ? text : JsonSerializer.Serialize(new { text })));
+        });
+
+    [Fact]
+    public void Harmless_text_is_unchanged_in_a_circle_and_may_go_to_a_strangers_tool() => Assert.All(ReadSamples("harmless"), text =>
+        {
+            Assert.All([Audience.Private, Circle], audience => Assert.Equal(text, Redactor.Apply(text, audience)));
+            Assert.Null(Redactor.FindCredential(text) ?? Redactor.FindCredential(JsonSerializer.Serialize(new { text })));
+        });
+
+    [Fact]
+    public void Benchmark_lessons_are_unchanged_in_a_circle() =>
+        Assert.All(LessonData.Lessons, lesson => Assert.Equal(lesson.Text, Redactor.Apply(lesson.Text, Circle)));
+
+    [Theory]
+    [InlineData("""{"diff":"sk-abcdefghijklmnopqrstuvwx"}""", "api-key")]
+    [InlineData("""{"diff":"line\nsk-abcdefghijklmnopqrstuvwx"}""", "api-key")]
+    [InlineData("""{"diff":"sk\u002dabcdefghijklmnopqrstuvwx"}""", "api-key")]
+    [InlineData("""{"to":"ada@example.com","password":"hunter2hunter2"}""", "secret")]
+    [InlineData("""{"url":"postgres:\/\/app:hunter2@db.example\/shop"}""", "credentials")]
+    [InlineData("""{"to":"ada@example.com","file":"/home/ada/notes.txt","host":"10.0.0.7"}""", null)]
+    [InlineData("""{"query":"how do I reset a password?\n","max_tokens":100,"text":"\ud800"}""", null)]
+    public void Credentials_are_detected_and_personal_data_is_not(string json, string? kind) => Assert.Equal(kind, Redactor.FindCredential(json));
 
     [Theory]
     [InlineData("4")]
@@ -208,6 +247,9 @@ public class RedactionTests
     [InlineData("f:")]
     [InlineData("/home/")]
     [InlineData("a@")]
+    [InlineData("eyJ-")]
+    [InlineData("mysql -p ")]
+    [InlineData("login ")]
     [InlineData("token:")]
     [InlineData("token: ")]
     [InlineData("--token-")]
@@ -228,7 +270,7 @@ public class RedactionTests
         var text = new StringBuilder().Insert(0, piece, (1 << 18) / piece.Length).ToString();
 
         // This normally takes a fraction of a second. A quadratic algorithm would need about 10^11 steps.
-        await Task.Run(() => Redaction.Apply(text)).WaitAsync(TimeSpan.FromMinutes(2));
+        await Task.Run(() => ForPublic(text)).WaitAsync(TimeSpan.FromMinutes(2));
     }
 
     [Fact]
@@ -236,7 +278,16 @@ public class RedactionTests
     {
         const string Secret = "mallory@example.org";
         var step = new TrajectoryStepView(Secret, Secret, Secret, Secret, Secret, default, TimeSpan.Zero, true, Secret);
-        var wire = TrajectoryMapper.FromRecord(new TrajectoryCommands.Record(Runs.TaskType, Secret, [step], Secret, 1, Secret), Runs.Now, out _)!;
+        var wire = TrajectoryMapper.FromRecord(
+            new TrajectoryCommands.Record(Runs.TaskType, Secret, [step], Secret, 1, Secret),
+            new Redactor(Audience.Public),
+            Runs.Now,
+            out _
+        )!;
         Assert.DoesNotContain("mallory", wire.ToString(), StringComparison.Ordinal);
     }
+
+    private static string ForPublic(string text) => Redactor.Apply(text, Audience.Public);
+
+    private static string[] ReadSamples(string name) => File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Guard", $"{name}.txt"));
 }

@@ -141,10 +141,10 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     public async Task Preview_shows_the_redacted_run_and_get_returns_it_compact_or_in_full()
     {
         var text = new string('x', 16_000);
-        var run = Run("large", "mail jane@example.org", 1, ("output", text));
+        var run = Run("large", "use password=hunter2", 1, ("output", text));
         var preview = await ResultAsync("selfImproving.preview", run);
         Assert.Equal(
-            ("input", "email", 1),
+            ("input", "secret", 1),
             (
                 preview["replacements"]![0]!["field"]!.GetValue<string>(),
                 preview["replacements"]![0]!["kind"]!.GetValue<string>(),
@@ -162,7 +162,7 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
         Assert.True(compact["bodyBytes"]!.GetValue<long>() > text.Length);
         var whole = await ResultAsync("selfImproving.get", ("taskType", "large"), ("trajectoryId", id), ("full", true));
         Assert.Equal(
-            (true, text, "mail [redacted:email]"),
+            (true, text, "use password=[redacted:secret]"),
             (whole["full"]!.GetValue<bool>(), whole["output"]!.GetValue<string>(), whole["input"]!.GetValue<string>())
         );
         Assert.Equal(preview["run"]!["steps"]!.ToJsonString(), whole["steps"]!.ToJsonString());

@@ -284,9 +284,9 @@ public class PlaybookMergeTests
     [Theory]
     [InlineData("two\nlines", "two lines")]
     [InlineData("hidden\u200b\u202etext \U000E0041", "hiddentext")]
-    [InlineData("  mail   jane@example.org  ", "mail [redacted:email]")]
+    [InlineData("  mail   jane@example.org  ", "mail jane@example.org")]
     [InlineData("\u26a0\ufe0f ask\U000E0148\U000E0153 first\u3164\u2800", "\u26a0 ask first")]
-    public void Sanitizing_produces_a_single_redacted_line_without_invisible_characters(string text, string expected)
+    public void Sanitizing_produces_a_single_line_without_invisible_characters(string text, string expected)
     {
         Assert.Equal(expected, PlaybookRules.Sanitize(text));
         Assert.True(PlaybookRules.IsValidText(expected));

@@ -66,7 +66,7 @@ public sealed class RemoteSearchTests : IAsyncLifetime
 
         await Eventually.TrueAsync(async () => (await colleague.CallAsync("matrix.search", new { query = "drenched" })).AsArray().Count == 2);
         Assert.Equal(["soup local own"], await SearchAsync(user, new { query = "soup zqlocal" }));
-        Assert.Equal(["umbrella peers circle"], await SearchAsync(user, new { query = "drenched jane@example.com" }));
+        Assert.Equal(["umbrella peers circle"], await SearchAsync(user, new { query = "drenched AKIAIOSFODNN7EXAMPLE" }));
         Assert.Equal(["kiln api stranger"], await SearchAsync(user, new { query = "kiln zqapi" }));
         Assert.Empty(await SearchAsync(user, new { query = "kiln zqlocal", localOnly = true }));
         var diary = Path.Combine(user.DataDirectory, "diary");
@@ -74,7 +74,7 @@ public sealed class RemoteSearchTests : IAsyncLifetime
         Assert.Empty(await SearchAsync(user, new { query = "kiln zqlocal", folder = diary }));
 
         Assert.True(colleague.Wiretap.HasReceived("zqapi"));
-        Assert.DoesNotContain(["zqlocal", "jane@example.com"], colleague.Wiretap.HasReceived);
+        Assert.DoesNotContain(["zqlocal", "AKIAIOSFODNN7EXAMPLE"], colleague.Wiretap.HasReceived);
         Assert.DoesNotContain(["zqapi", "drenched"], outsider.Wiretap.HasReceived);
         Assert.DoesNotContain([secret, "zqdiagnosis"], user.Wiretap.HasReceived);
 

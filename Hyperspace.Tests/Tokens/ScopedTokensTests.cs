@@ -43,7 +43,7 @@ public sealed class ScopedTokensTests : IAsyncLifetime
     [Fact]
     public async Task Secret_is_not_stored_and_is_redacted()
     {
-        Assert.Equal("api-key", SecretDetection.FindKindInJson($"\"use {_secret} here\""));
+        Assert.Equal("api-key", Redactor.FindCredential($"\"use {_secret} here\""));
         await _engine.StopAsync();
         var stored = string.Concat(Directory.GetFiles(_engine.Options.DataDirectory, "journal.db*").Select(f => File.ReadAllText(f, Encoding.Latin1)));
         await _engine.StartAgainAsync();

@@ -103,19 +103,20 @@ export function Commands(props: { title: string; commands: string[]; onClose(): 
 }
 
 /** A form that calls the peer. The submit button is disabled during the call, and the peer's error message is shown on failure. */
-export function Form(props: { action: string; danger?: boolean; submit(): Promise<unknown>; onDone(): void; onCancel(): void; children: ComponentChildren }) {
+export function Form(props: { action: string; danger?: boolean; submit(): Promise<unknown>; onDone(result: unknown): void; onCancel(): void; children: ComponentChildren }) {
   const [state, setState] = useState<{ busy: boolean; error?: string }>({ busy: false })
   const submit = async (event: Event) => {
     event.preventDefault()
     setState({ busy: true })
+    let result: unknown
     try {
-      await props.submit()
+      result = await props.submit()
     } catch (error) {
       setState({ busy: false, error: (error as Error).message })
       return
     }
     setState({ busy: false })
-    props.onDone()
+    props.onDone(result)
   }
   return (
     <form onSubmit={submit}>

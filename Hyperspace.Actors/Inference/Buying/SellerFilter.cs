@@ -42,7 +42,7 @@ internal static class SellerFilter
             return ([], ModelError.Invalid($"Vectors of different models are not comparable. Name one of: {ListNames(allowed)}."));
         }
 
-        if (allowed.Exists(IsStranger) && SecretDetection.FindKindInJson(job.GetText()) is { } kind && allowed.RemoveAll(IsStranger) > 0 && allowed.Count == 0)
+        if (allowed.Exists(IsStranger) && Redactor.FindCredential(job.GetText()) is { } kind && allowed.RemoveAll(IsStranger) > 0 && allowed.Count == 0)
         {
             var message =
                 $"The request contains a secret ({kind}), and only strangers sell the model. Nothing was sent or paid. Remove the secret, or trust a seller.";

@@ -1,6 +1,7 @@
 using System.Text;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
@@ -13,7 +14,8 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 /// <summary>The records that a command signs.</summary>
 /// <param name="Id">The id of the lesson that the command added or changed.</param>
 /// <param name="Changes">The records, each with its audience.</param>
-internal sealed record LessonEdit(string Id, IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> Changes);
+/// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
+internal sealed record LessonEdit(string Id, IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> Changes, string? Redacted = null);
 
 /// <summary>Decides which records to sign for a <see cref="ILessonCommand"/>. This type does no I/O.</summary>
 /// <param name="taskType">The task type.</param>
@@ -76,8 +78,9 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
 
         // A correction has a different id than its text alone, so a repeated report has to be matched by text.
         var audience = add.Audience ?? access.GetDefaultAudience(add.Folder);
+        var text = Redactor.Apply(lesson.Value.Text, audience);
         var same = playbook.Corrections.FirstOrDefault(known =>
-            known.Text == lesson.Value.Text && playbook.FindGroup(known.Id) is { IsHidden: false, View.Status: LessonStatus.Active }
+            known.Text == text && playbook.FindGroup(known.Id) is { IsHidden: false, View.Status: LessonStatus.Active }
         );
         lesson.Value.Replaces.AddRange(same?.Replaces ?? []);
         return Report(lesson.Value, [audience], [], add.TrajectoryId);
@@ -126,6 +129,14 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         string? trajectoryId = null
     )
     {
+        // A lesson has one text and one id, so the widest audience decides. Publishing passes here too.
+        var redactor = new Redactor(audiences.Find(audience => audience.IsPublic) ?? audiences[0]);
+        lesson.Text = redactor.Redact("text", lesson.Text);
+        if (!PlaybookRules.IsValidText(lesson.Text))
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"The lesson exceeds {PlaybookRules.MaxTextBytes} bytes after redaction. Shorten it. {redactor.Report}");
+        }
+
         var id = PlaybookRules.GetBulletId(taskType, lesson);
         var known = playbook.FindDraft(id);
         return known is { Review.IsRejected: true } && !audiences.TrueForAll(IsExemptFromReview)
@@ -138,7 +149,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
                     ErrorCodes.Conflict,
                     "This lesson was pruned because it was rated as wrong. Nothing was recorded. Reword it to say when it applies."
                 )
-            : new LessonEdit(id, [.. audiences.SelectMany(audience => Report(lesson, audience, trajectoryId)), .. further]);
+            : new LessonEdit(id, [.. audiences.SelectMany(audience => Report(lesson, audience, trajectoryId)), .. further], redactor.Report);
     }
 
     // The private copy keeps the history on this peer, and keeps the old text replaced if an agent reports it again.

@@ -139,8 +139,11 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private void OnReflect(TrajectoryCommands.Reflect command)
     {
+        var audience = command.Audience ?? Access.GetDefaultAudience(command.Folder);
+        var redactor = new Redactor(audience);
         var insights = (command.Insights ?? [])
-            .Select(insight => Redaction.Apply(insight is { Length: <= PlaybookRules.MaxTextBytes } ? PlaybookRules.NormalizeSpaces(insight) : ""))
+            .Select(insight => insight is { Length: <= PlaybookRules.MaxTextBytes } ? PlaybookRules.NormalizeSpaces(insight) : "")
+            .Select((insight, i) => redactor.Redact($"insights[{i}]", insight))
             .ToList();
         if (insights.Count is 0 or > PlaybookRules.MaxInsights || !insights.All(PlaybookRules.IsValidText))
         {
@@ -165,7 +168,6 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             return;
         }
 
-        var audience = command.Audience ?? Access.GetDefaultAudience(command.Folder);
         var runId = TrajectoryReference.FindId(command.Execution);
         var lessons = insights
             .Select(text => new BulletCount
@@ -178,13 +180,13 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             .ToList();
         if (command.IsPreview)
         {
-            Sender.Tell(new BulletsReflected([.. lessons.Select(lesson => ToPreview(lesson, runId, audience))], audience));
+            Sender.Tell(new BulletsReflected([.. lessons.Select(lesson => ToPreview(lesson, runId, audience))], audience, redactor.Report));
             return;
         }
 
         Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(audience.IsPublic));
         PublishDeltas([.. lessons.SelectMany(lesson => Editor.Report(lesson, audience, runId))], () =>
-            Sender.Tell(new BulletsReflected(FindInsightBullets(insights), audience))
+            Sender.Tell(new BulletsReflected(FindInsightBullets(insights), audience, redactor.Report))
         );
     }
 
@@ -197,7 +199,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             return;
         }
 
-        var (id, changes) = edit.Value;
+        var (id, changes, redacted) = edit.Value;
         if (command is LessonCommands.Add or LessonCommands.Publish)
         {
             Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(changes.Any(change => change.Audience.IsPublic)));
@@ -210,7 +212,8 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
                         .. changes.Where(c => c.Delta.Bullets[0].Mark == BulletMark.None).Select(c => c.Audience).Distinct(),
                     ]),
                     LessonCommands.Review => new LessonReviewed(changes[0].Audience),
-                    _ => (object?)GetPlaybook().Find(id) ?? new Refusal(ErrorCodes.Conflict, "The lesson was pruned because it was rated as wrong. Reword it."),
+                    _ when GetPlaybook().Find(id) is { } lesson => lesson with { Redacted = redacted },
+                    _ => (object)new Refusal(ErrorCodes.Conflict, "The lesson was pruned because it was rated as wrong. Reword it."),
                 }
             ));
     }

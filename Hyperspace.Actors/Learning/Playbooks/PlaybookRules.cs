@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
@@ -101,7 +100,7 @@ public static partial class PlaybookRules
     public static string NormalizeSpaces(string text) => Spaces().Replace(text, " ").Trim();
 
     /// <summary>
-    /// Converts the string to a single line, removes invisible characters and redacts secrets. The result may still fail <see cref="IsValidText"/>.
+    /// Converts the string to a single line and removes invisible characters. The result may still fail <see cref="IsValidText"/>.
     /// </summary>
     public static string Sanitize(string text)
     {
@@ -118,7 +117,7 @@ public static partial class PlaybookRules
             }
         }
 
-        return Redaction.Apply(string.Join(' ', line.ToString().Split(' ', StringSplitOptions.RemoveEmptyEntries)));
+        return string.Join(' ', line.ToString().Split(' ', StringSplitOptions.RemoveEmptyEntries));
     }
 
     /// <summary>Validates a playbook update. Returns a refusal, or null if the update is valid.</summary>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Reflectors;
@@ -42,13 +43,13 @@ internal static class ReflectionPrompt
     /// <summary>Formats the run as the user message of the prompt.</summary>
     public static string FormatRun(FinishedRun finished)
     {
-        var run = finished.Run.Parse();
+        var (run, audience) = (finished.Run.Parse(), finished.Run.Audience);
         var json = new JsonObject
         {
             ["taskType"] = finished.TaskType,
-            ["task"] = RedactAndTruncate(run.Input),
-            ["steps"] = new JsonArray([.. run.Steps.Where(finished.Run.CanLearnFrom).TakeLast(MaxSteps).Select(step => (JsonNode)FormatStep(step))]),
-            ["output"] = RedactAndTruncate(run.Output),
+            ["task"] = RedactAndTruncate(run.Input, audience),
+            ["steps"] = new JsonArray([.. run.Steps.Where(finished.Run.CanLearnFrom).TakeLast(MaxSteps).Select(step => (JsonNode)FormatStep(step, audience))]),
+            ["output"] = RedactAndTruncate(run.Output, audience),
             ["reward"] = run.Reward,
             ["bullets"] = new JsonArray([
                 .. finished
@@ -60,7 +61,7 @@ internal static class ReflectionPrompt
                                 {
                                     ["bullet"] = GetLabel(i),
                                     ["section"] = bullet.Section,
-                                    ["text"] = RedactAndTruncate(bullet.Text),
+                                    ["text"] = RedactAndTruncate(bullet.Text, audience),
                                 }
                     ),
             ]),
@@ -75,20 +76,20 @@ internal static class ReflectionPrompt
     /// </summary>
     public static string GetLabel(int index) => $"b{index + 1}";
 
-    private static JsonObject FormatStep(TrajectoryStep step) =>
+    private static JsonObject FormatStep(TrajectoryStep step, Audience audience) =>
         new()
         {
-            ["kind"] = RedactAndTruncate(step.Kind),
-            ["name"] = RedactAndTruncate(step.Name),
-            ["thought"] = RedactAndTruncate(step.Thought),
-            ["input"] = RedactAndTruncate(step.Input),
-            ["output"] = RedactAndTruncate(step.Output),
+            ["kind"] = RedactAndTruncate(step.Kind, audience),
+            ["name"] = RedactAndTruncate(step.Name, audience),
+            ["thought"] = RedactAndTruncate(step.Thought, audience),
+            ["input"] = RedactAndTruncate(step.Input, audience),
+            ["output"] = RedactAndTruncate(step.Output, audience),
             ["ok"] = step.Ok,
-            ["error"] = RedactAndTruncate(step.Error),
+            ["error"] = RedactAndTruncate(step.Error, audience),
         };
 
     // Runs are redacted before signing, but an older version may have recognized fewer kinds of secret, so redact again.
-    private static string RedactAndTruncate(string text) => Truncate(Redaction.Apply(text));
+    private static string RedactAndTruncate(string text, Audience audience) => Truncate(Redactor.Apply(text, audience));
 
     private static string Truncate(string text) =>
         text.Length <= MaxTextLength

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Contracts;
 
@@ -77,7 +78,7 @@ internal static class ReflectionResponseParser
                 return null;
             }
 
-            var sentence = PlaybookRules.Sanitize(text);
+            var sentence = Redactor.Apply(PlaybookRules.Sanitize(text), finished.Run.Audience);
             if (accepted.Count < MaxInsights && PlaybookSections.FreeTextSections.Contains(section) && PlaybookRules.IsValidText(sentence))
             {
                 accepted.Add(new Insight(section, sentence));

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -14,7 +15,8 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <param name="Run">The run that was read from the envelope.</param>
 /// <param name="Signed">The protobuf message that was signed.</param>
 /// <param name="Body">The full run if the signed message is a compact record, or null otherwise.</param>
-internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, Trajectory Signed, RunBody? Body)
+/// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
+internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, Trajectory Signed, RunBody? Body, string? Redacted)
 {
     /// <summary>Validates and signs a run that this peer was asked to record. Returns null and sets a refusal if the run is invalid.</summary>
     /// <param name="command">The record request.</param>
@@ -36,7 +38,8 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
         out Refusal? refusal
     )
     {
-        var whole = TrajectoryMapper.FromRecord(command, now, out refusal);
+        var redactor = new Redactor(audience);
+        var whole = TrajectoryMapper.FromRecord(command, redactor, now, out refusal);
         refusal ??= TrajectoryRules.ValidateSize(whole!.CalculateSize());
         if (refusal is not null)
         {
@@ -61,7 +64,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
             return null;
         }
 
-        return new LocalRun(envelope, run, signed, body);
+        return new LocalRun(envelope, run, signed, body, redactor.Report);
     }
 
     /// <summary>

@@ -256,7 +256,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
                         ErrorCodes.JournalFailed,
                         "Failed to store the run, so it was not published. Check the disk or the database, then try again."
                     ),
-                    _ => new TrajectoryRecorded(recording.Local.Run.Id, recording.Sharing.Audience, recording.Sharing.HasOutline),
+                    _ => new TrajectoryRecorded(recording.Local.Run.Id, recording.Sharing.Audience, recording.Sharing.HasOutline, recording.Local.Redacted),
                 }
             )
         );

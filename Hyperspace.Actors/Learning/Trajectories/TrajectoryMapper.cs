@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -19,18 +20,8 @@ internal static class TrajectoryMapper
     /// Converts a run to the message that will be signed. The run is validated both before and after its secrets are redacted. Returns null and sets a refusal
     /// if the run is invalid.
     /// </summary>
-    public static Trajectory? FromRecord(TrajectoryCommands.Record record, DateTimeOffset now, out Refusal? refusal) =>
-        FromRecord(record, now, out _, out refusal);
-
-    /// <summary>Creates the message to sign and also returns the redactions that were made. Returns null and sets a refusal if the run is invalid.</summary>
-    public static Trajectory? FromRecord(
-        TrajectoryCommands.Record record,
-        DateTimeOffset now,
-        out IReadOnlyList<Replacement> replacements,
-        out Refusal? refusal
-    )
+    public static Trajectory? FromRecord(TrajectoryCommands.Record record, Redactor redactor, DateTimeOffset now, out Refusal? refusal)
     {
-        replacements = [];
         if (
             record.Steps is null or { Count: 0 }
             || record.Steps.Any(step => step is null || step.Kind is null || step.Name is null || step.Duration < TimeSpan.Zero)
@@ -90,7 +81,7 @@ internal static class TrajectoryMapper
         refusal = TrajectoryRules.Validate(run);
         if (refusal is null)
         {
-            replacements = TrajectoryRedaction.Apply(run);
+            TrajectoryRedaction.Apply(run, redactor);
             refusal = TrajectoryRules.Validate(run);
         }
 
@@ -117,7 +108,9 @@ internal static class TrajectoryMapper
     /// </summary>
     public static TrajectoryPreview? Preview(TrajectoryCommands.Record record, LearningAccess access, string self, DateTimeOffset now, out Refusal? refusal)
     {
-        var run = FromRecord(record, now, out var replacements, out refusal);
+        var sharing = access.GetSharing(record);
+        var redactor = new Redactor(sharing.Audience);
+        var run = FromRecord(record, redactor, now, out refusal);
         var bytes = run?.CalculateSize() ?? 0;
         refusal ??= TrajectoryRules.ValidateSize(bytes);
         if (refusal is not null)
@@ -125,10 +118,9 @@ internal static class TrajectoryMapper
             return null;
         }
 
-        var sharing = access.GetSharing(record);
         return new TrajectoryPreview(
             ToView("", self, sharing.Audience, run!),
-            replacements,
+            redactor.Replacements,
             bytes,
             RunCompaction.Compact(run!, sharing.Audience).Body is not null
         )

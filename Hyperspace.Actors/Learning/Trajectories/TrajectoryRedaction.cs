@@ -1,6 +1,5 @@
 using Hyperspace.Actors.Guard;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
 
@@ -9,39 +8,27 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>Redacts secrets from a run before it is signed. The run is modified in place.</summary>
 internal static class TrajectoryRedaction
 {
-    /// <summary>Redacts every text field of the run that could contain a secret. Returns a list of the redactions made in each field.</summary>
-    public static IReadOnlyList<Replacement> Apply(Trajectory run)
+    /// <summary>Redacts every text field of the run that could contain a secret.</summary>
+    public static void Apply(Trajectory run, Redactor redactor)
     {
-        var replacements = new List<Replacement>();
-        string Redact(string field, string text)
-        {
-            var redacted = Redaction.Scan(text);
-            replacements.AddRange(
-                redacted.CountsByKind.OrderBy(found => found.Key, StringComparer.Ordinal).Select(found => new Replacement(field, found.Key, found.Value))
-            );
-            return redacted.Text;
-        }
-
-        run.Input = Redact("input", run.Input);
-        run.Output = Redact("output", run.Output);
+        run.Input = redactor.Redact("input", run.Input);
+        run.Output = redactor.Redact("output", run.Output);
         for (var i = 0; i < run.Steps.Count; i++)
         {
             var step = run.Steps[i];
             if (step.Kind == StepKinds.Private)
             {
-                replacements.Add(new Replacement($"steps[{i}]", step.Kind, 1));
+                redactor.ReportRemoved($"steps[{i}]", step.Kind);
                 RedactPrivateStep(step);
             }
 
-            step.Kind = Redact($"steps[{i}].kind", step.Kind);
-            step.Name = Redact($"steps[{i}].name", step.Name);
-            step.Thought = Redact($"steps[{i}].thought", step.Thought);
-            step.Input = Redact($"steps[{i}].input", step.Input);
-            step.Output = Redact($"steps[{i}].output", step.Output);
-            step.Error = Redact($"steps[{i}].error", step.Error);
+            step.Kind = redactor.Redact($"steps[{i}].kind", step.Kind);
+            step.Name = redactor.Redact($"steps[{i}].name", step.Name);
+            step.Thought = redactor.Redact($"steps[{i}].thought", step.Thought);
+            step.Input = redactor.Redact($"steps[{i}].input", step.Input);
+            step.Output = redactor.Redact($"steps[{i}].output", step.Output);
+            step.Error = redactor.Redact($"steps[{i}].error", step.Error);
         }
-
-        return replacements;
     }
 
     /// <summary>

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix.Embedding;
@@ -52,7 +53,7 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
 
         _inFlightQueries++;
         _model
-            .EmbedAsync([ModelEmbedder.Truncate(Guard.Redaction.Apply(command.Query))], QueryTimeout)
+            .EmbedAsync([ModelEmbedder.Truncate(Guard.Redactor.Apply(command.Query, Audience.Public))], QueryTimeout)
             .PipeTo(
                 Self,
                 success: vectors => new QueryEnded(command, vectors[0], null),

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Models;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Extensions.Logging;
@@ -24,7 +25,12 @@ public sealed partial class ApiSearch(PeerOptions options, IPeerDirectory direct
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            return RemoteHits.Read(await PostAsync(url, RemoteHits.ToRequest(search), linked.Token).ConfigureAwait(false), search, MatrixSource.Api, directory);
+            return RemoteHits.Read(
+                await PostAsync(url, RemoteHits.ToRequest(search, Audience.Public), linked.Token).ConfigureAwait(false),
+                search,
+                MatrixSource.Api,
+                directory
+            );
         }
         catch (Exception e)
             when (e is HttpRequestException or JsonException or ModelResponseException or OperationCanceledException

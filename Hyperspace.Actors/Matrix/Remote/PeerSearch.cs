@@ -21,7 +21,8 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
     /// <summary>Sends a validated search to the lowest-latency connected members of a folder's default circle. Returns no hits if no member responds.</summary>
     public async Task<IReadOnlyList<MatrixHit>> SearchAsync(MatrixCommands.Search search, string? folder, CancellationToken cancellationToken)
     {
-        var (audience, request) = (directory.GetDefaultAudience(folder), RemoteHits.ToRequest(search).ToByteArray());
+        var audience = directory.GetDefaultAudience(folder);
+        var request = RemoteHits.ToRequest(search, audience).ToByteArray();
         var members = network
             .ConnectedPeers.Union(network.LimitedPeers)
             .Where(peer => directory.IsInAudience(peer.ToString(), audience) && !network.IsUnresponsive(peer))

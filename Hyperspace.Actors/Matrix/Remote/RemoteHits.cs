@@ -11,11 +11,11 @@ internal static class RemoteHits
 {
     private const int MaxTagLength = 128;
 
-    /// <summary>Returns the request for a search, with secrets redacted.</summary>
-    public static MatrixSearchRequest ToRequest(MatrixCommands.Search search) =>
+    /// <summary>Returns the request for a search, redacted for its audience.</summary>
+    public static MatrixSearchRequest ToRequest(MatrixCommands.Search search, Audience audience) =>
         new()
         {
-            Query = Redaction.Apply(search.Query),
+            Query = Redactor.Apply(search.Query, audience),
             Types_ = { search.Types },
             Limit = (uint)Math.Min(search.Limit, RemoteSearchLimits.MaxHits),
         };

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Memory.Search;
@@ -39,7 +40,7 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
     /// <param name="notes">The notes with their keyword scores. A score of 0 means that the note contains no query word.</param>
     public async Task<IReadOnlyList<MemoryNote>> RerankAsync(string query, IReadOnlyList<MemoryNote> notes)
     {
-        var queryEmbedding = EmbedQueryAsync(ModelEmbedder.Truncate(Redaction.Apply(query)));
+        var queryEmbedding = EmbedQueryAsync(ModelEmbedder.Truncate(Redactor.Apply(query, Audience.Public)));
         var noteEmbeddings = notes.Select(GetEmbeddingsAsync).ToList();
         try
         {

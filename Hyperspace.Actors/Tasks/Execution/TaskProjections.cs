@@ -1,8 +1,10 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -35,6 +37,7 @@ internal static class TaskProjections
         )
         {
             IsRecorded = GetReward(state) is not null,
+            Redacted = ToTrajectory(state) is { } run ? GetRedactionReport(run) : null,
             Questions = [.. state.Questions],
             QuestionsVersion = state.QuestionsVersion,
             Text = results.Exists(step => step.Text is not null) ? string.Join("\n\n", results.Select(step => step.Text).OfType<string>()) : null,
@@ -86,6 +89,19 @@ internal static class TaskProjections
                 .GroupBy(o => (o.Work, o.Worker))
                 .Select(g => new WorkerOutcome(g.Key.Work, g.Key.Worker, new WorkerStats(g.Count(o => o.Ok), g.Count()))),
         ];
+
+    // The run is recorded after the caller has its result, so the report cannot come from the recording.
+    private static string? GetRedactionReport(TrajectoryCommands.Record run)
+    {
+        var redactor = new Redactor(run.Audience ?? Audience.Private);
+        var steps = run.Steps.SelectMany(step => new[] { step.Input, step.Output, step.Error });
+        foreach (var text in steps.Append(run.Input).Append(run.Output).OfType<string>())
+        {
+            redactor.Redact("the recorded run", text);
+        }
+
+        return redactor.Report;
+    }
 
     private static TaskStepView ToView(TaskState state, StepState step, string? progress) =>
         new(

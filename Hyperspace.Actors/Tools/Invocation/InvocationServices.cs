@@ -63,7 +63,7 @@ internal sealed class InvocationServices(
 
     /// <summary>Returns a refusal if a call would send a recognized secret to a stranger, or null if the parameters may be sent.</summary>
     public Refusal? ValidateDisclosure(PeerId provider, string parameters) =>
-        !peer.Directory.IsTrusted(provider.ToString()) && SecretDetection.FindKindInJson(parameters) is { } kind
+        !peer.Directory.IsTrusted(provider.ToString()) && Redactor.FindCredential(parameters) is { } kind
             ? new Refusal(
                 ErrorCodes.OperationDenied,
                 $"The parameters contain a secret ({kind}), and the provider {provider} is a stranger. Nothing was sent or paid. "

@@ -152,7 +152,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
 
         var recorded = await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(ToRecordCommand(request), cancellationToken: cancellationToken);
         var audience = directory.GetAudienceName(recorded.Audience);
-        return new Dto.RecordedRun(recorded.TrajectoryId, audience, recorded.HasOutline, GetHint(request.Audience, audience));
+        return new Dto.RecordedRun(recorded.TrajectoryId, audience, recorded.HasOutline, GetHint(request.Audience, audience), Redacted: recorded.Redacted);
     }
 
     private async Task<Dto.RunPreview> PreviewAsync(Dto.SelfImprovingRecordTrajectory request, CancellationToken cancellationToken)
@@ -183,7 +183,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
 
         // Lessons are also private if their run is, even though a circle exists.
         var hint = directory.GetDefaultAudience(request.Folder).IsPrivate ? GetHint(request.Audience, audience) : null;
-        return new Dto.RecordedLessons(ApiResults.MapAll(reflected.Bullets, ToApi), audience, hint);
+        return new Dto.RecordedLessons(ApiResults.MapAll(reflected.Bullets, ToApi), audience, hint, reflected.Redacted);
     }
 
     private async Task<Dto.Retraction> RetractAsync(Dto.LearningRetract request, CancellationToken cancellationToken)

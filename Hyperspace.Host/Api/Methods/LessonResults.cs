@@ -65,7 +65,8 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             entry.Lesson.IsGenerated,
             ApiResults.MapAll(entry.Lesson.Tools, tool => tool.Id),
             entry.Lesson.Tools.Any(tools.HasChanged),
-            ApiResults.MapAll(entry.Lesson.Ratings, r => new Dto.PeerRating(r.PeerId, directory.GetDisplayName(r.PeerId), r.Helpful, r.Wrong))
+            ApiResults.MapAll(entry.Lesson.Ratings, r => new Dto.PeerRating(r.PeerId, directory.GetDisplayName(r.PeerId), r.Helpful, r.Wrong)),
+            entry.Lesson.Redacted
         );
 
     private static string ToApi(LessonStatus status) =>

@@ -71,7 +71,7 @@ internal static class MatrixMethods
                         Sharing = GetSharing(request, directory, options.Share),
                     };
                     var vote = await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct);
-                    return new Dto.Feedback(vote.Outcomes, directory.GetAudienceName(vote.Sharing.Audience), vote.Sharing.PublishesCounts);
+                    return new Dto.Feedback(vote.Outcomes, directory.GetAudienceName(vote.Sharing.Audience), vote.Sharing.PublishesCounts, vote.Redacted);
                 }
             ),
         ];

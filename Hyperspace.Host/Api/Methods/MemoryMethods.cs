@@ -126,7 +126,7 @@ internal static class MemoryMethods
         if (request.Preview)
         {
             var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command), Timeout, ct);
-            var preview = new Dto.NotePreview(note.Content, request.SessionId, request.Tags ?? [], DescribeRecipients(directory, audience), project);
+            var preview = new Dto.NotePreview(note.Content, request.SessionId, note.Tags, DescribeRecipients(directory, audience), project);
             return new Dto.StoredMemory("", 0, 0, name, Notice: notice, Preview: preview);
         }
 
@@ -137,7 +137,8 @@ internal static class MemoryMethods
             stored.PublicReplicaCount,
             stored.DuplicateAudience is { } existing ? directory.GetAudienceName(existing) : name,
             stored.Refusal,
-            stored.DuplicateAudience is null ? notice : DuplicateNotice
+            stored.DuplicateAudience is null ? notice : DuplicateNotice,
+            Redacted: stored.Redacted
         );
     }
 

@@ -122,7 +122,8 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ApiResults.MapAll(task.Questions, q => new Dto.OpenQuestion(q.StepId, q.Text, ParseJson(q.Data), q.IsApproval, q.Round)),
             task.Text,
             ParseBlocks(task.Blocks),
-            task.Request.ResumedFrom?.Value
+            task.Request.ResumedFrom?.Value,
+            Redacted: task.Redacted
         );
 
     private Audience GetDefaultAudience(string? folder) => shareMode == ShareMode.Public ? Audience.Public : directory.GetDefaultAudience(folder);

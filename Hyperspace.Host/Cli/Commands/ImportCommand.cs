@@ -166,11 +166,8 @@ internal static class ImportCommand
         CancellationToken cancellationToken
     )
     {
-        var parameters = TranscriptRunConverter.ToRecordParameters(
-            run,
-            taskType is null ? null : TaskTypes.Normalize(taskType),
-            new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations))
-        );
+        taskType = taskType is null ? null : TaskTypes.Normalize(taskType);
+        var parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details: null);
 
         // The run's own folder selects the audience, so that a run from one project does not go to another project's circle.
         parameters["folder"] = run.Folder is { } folder && LocalUserIdentifiers.IsLocal(folder) ? folder : null;
@@ -180,7 +177,13 @@ internal static class ImportCommand
             var preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
             if (!await CanNameProjectAsync(client, (string)parameters["folder"]!, (string)preview["audience"]!, cancellationToken))
             {
-                parameters.Remove("folder");
+                // An audience outside the project may not see its paths and names either.
+                var details = new PersonalDataRedactor(
+                    LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations),
+                    (string?)preview["audience"] == "public"
+                );
+                parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details);
+                parameters["privateTaskType"] = true;
                 parameters["audience"] = preview["audience"]!.DeepClone();
                 preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
             }

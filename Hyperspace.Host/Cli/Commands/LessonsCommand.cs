@@ -181,7 +181,7 @@ internal static class LessonsCommand
                 async (parsed, client, ct) =>
                 {
                     var lesson = Read<Lesson>(await GetAsync(client, parsed.GetValue(id), ct));
-                    return ToPreview(lesson.Text, lesson.TaskType, lesson.Tools, parsed.GetValue(audience)!);
+                    return await PreviewTextAsync(client, lesson.Text, lesson.TaskType, lesson.Tools, parsed.GetValue(audience), ct);
                 }
             );
     }
@@ -229,17 +229,14 @@ internal static class LessonsCommand
             ["preview"] = true,
         };
         var preview = Read<RecordedLessons>(await client.CallAsync("learning.reflect", request.WithAudience(audience), cancellationToken));
-        return ToPreview(string.Join(' ', preview.Bullets.Select(bullet => bullet.Text)), tag, tools, preview.Audience);
-    }
-
-    private static JsonObject ToPreview(string text, string tag, IReadOnlyList<string>? tools, string audience) =>
-        new()
+        return new JsonObject
         {
-            ["text"] = text,
+            ["text"] = string.Join(' ', preview.Bullets.Select(bullet => bullet.Text)),
             ["tag"] = tag,
             ["tools"] = tools is { Count: > 0 } ? JsonSerializer.SerializeToNode(tools) : null,
-            ["audience"] = audience,
+            ["audience"] = preview.Audience,
         };
+    }
 
     private static void PrintSaved(JsonNode? result)
     {

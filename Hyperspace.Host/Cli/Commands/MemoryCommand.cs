@@ -48,6 +48,7 @@ internal static class MemoryCommand
             (parsed, stored) =>
             {
                 stored!["notice"] = (string?)stored["notice"] is { } notice ? CliErrorTranslator.Translate(parsed, notice) : null;
+                stored.AsObject().Remove("redacted");
                 Print.Fields(stored["preview"] ?? stored);
             }
         );

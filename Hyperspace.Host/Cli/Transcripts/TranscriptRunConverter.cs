@@ -2,13 +2,13 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
 /// <summary>
-/// Converts a run that was read from a transcript to the parameters of <c>selfImproving.recordTrajectory</c>. Paths and names are redacted, and long text is
-/// truncated.
+/// Converts a run that was read from a transcript to the parameters of <c>selfImproving.recordTrajectory</c>. Text is redacted and truncated.
 /// </summary>
 internal static partial class TranscriptRunConverter
 {
@@ -31,8 +31,8 @@ internal static partial class TranscriptRunConverter
     /// <summary>Converts a run to the parameters of <c>selfImproving.recordTrajectory</c>.</summary>
     /// <param name="run">The run.</param>
     /// <param name="taskType">The task type, or null to infer it from the tools that the run used.</param>
-    /// <param name="details">The personal details to redact.</param>
-    public static JsonObject ToRecordParameters(TranscriptRun run, string? taskType, PersonalDataRedactor details)
+    /// <param name="details">The paths and names to redact, or null to redact only credentials.</param>
+    public static JsonObject ToRecordParameters(TranscriptRun run, string? taskType, PersonalDataRedactor? details)
     {
         return new JsonObject
         {
@@ -61,7 +61,7 @@ internal static partial class TranscriptRunConverter
     /// Infers a run's task type from the tools that it called. Well-known tools, such as editors and shells, map to predefined task types. Otherwise the task
     /// type is the name of the most frequently called tool.
     /// </summary>
-    private static string InferTaskType(TranscriptRun run, PersonalDataRedactor details)
+    private static string InferTaskType(TranscriptRun run, PersonalDataRedactor? details)
     {
         var known = AgentTools.Kinds.FirstOrDefault(kind => run.Calls.Any(call => kind.Tools.Contains(call.Name))).TaskType;
         var otherCalls = run.Calls.Where(call => !AgentTools.IsBuiltIn(call.Name)).ToList();
@@ -71,11 +71,11 @@ internal static partial class TranscriptRunConverter
         }
 
         var mostCalled = otherCalls.CountBy(call => call.Name).MaxBy(tool => tool.Value).Key;
-        var name = InvalidTaskTypeCharacters().Replace(details.Apply(mostCalled).ToLowerInvariant(), "-").Trim('-', '_');
+        var name = InvalidTaskTypeCharacters().Replace(Redact(mostCalled, details).ToLowerInvariant(), "-").Trim('-', '_');
         return name.Length == 0 ? "general" : name[..Math.Min(name.Length, 64)];
     }
 
-    private static JsonObject ConvertStep(TranscriptToolCall call, PersonalDataRedactor details)
+    private static JsonObject ConvertStep(TranscriptToolCall call, PersonalDataRedactor? details)
     {
         var input = RedactJson(call.Input, details, 0);
         var output = RedactAndTruncate(call.Output, details, MaxText);
@@ -90,7 +90,7 @@ internal static partial class TranscriptRunConverter
         };
     }
 
-    private static JsonNode? RedactJson(JsonElement value, PersonalDataRedactor details, int depth)
+    private static JsonNode? RedactJson(JsonElement value, PersonalDataRedactor? details, int depth)
     {
         switch (value.ValueKind)
         {
@@ -105,7 +105,7 @@ internal static partial class TranscriptRunConverter
                 foreach (var member in value.EnumerateObject().Take(MaxMembers))
                 {
                     members[RedactAndTruncate(member.Name, details, MaxText)] =
-                        member.Value.ValueKind == JsonValueKind.String && PathMember().IsMatch(member.Name)
+                        details is not null && member.Value.ValueKind == JsonValueKind.String && PathMember().IsMatch(member.Name)
                             ? PersonalDataRedactor.GetPathPlaceholder(member.Value.GetString()!)
                             : RedactJson(member.Value, details, depth + 1);
                 }
@@ -122,10 +122,10 @@ internal static partial class TranscriptRunConverter
     /// Redacts text and then truncates it. Truncating first could cut a name in half. The remaining half would escape redaction but could still identify
     /// someone. For a long text, only a prefix is scanned for names. The end of that prefix is then discarded, because it may contain a partial name.
     /// </summary>
-    private static string RedactAndTruncate(string text, PersonalDataRedactor details, int length)
+    private static string RedactAndTruncate(string text, PersonalDataRedactor? details, int length)
     {
         var isLong = text.Length > (length * ScanFactor) + Margin;
-        var cleaned = details.Apply(isLong ? text[..((length * ScanFactor) + Margin)] : text);
+        var cleaned = Redact(isLong ? text[..((length * ScanFactor) + Margin)] : text, details);
         var used = Math.Min(length, isLong ? Math.Max(0, cleaned.Length - Margin) : cleaned.Length);
         if (used == cleaned.Length)
         {
@@ -134,6 +134,8 @@ internal static partial class TranscriptRunConverter
 
         return cleaned[..(used > 0 && char.IsHighSurrogate(cleaned[used - 1]) ? used - 1 : used)] + "…";
     }
+
+    private static string Redact(string text, PersonalDataRedactor? details) => details?.Apply(text) ?? Redactor.Apply(text, Audience.Private);
 
     [GeneratedRegex(@"(?:^|_)(?:path|file|dir|directory|cwd|workdir)$|(?:Path|Dir|Directory)$", RegexOptions.CultureInvariant)]
     private static partial Regex PathMember();

@@ -62,7 +62,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
                 ? $"Stored a private note on {peers}. It was not shared, because no default circle is set. "
                     + "The user can create one with 'hyperspace circle create NAME'."
             : $"Stored a private note for this user's agents on {peers}.";
-        return $"{result} Its ID is {LessonText.Shorten(stored.Id)}.{(replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.")}";
+        return $"{result}{stored.Redacted?.Insert(0, " ")} Its ID is {LessonText.Shorten(stored.Id)}."
+            + (replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.");
     }
 
     private async Task<string> ReplaceAsync(AgentRun run, string id, string text, bool isShared, CancellationToken cancellationToken)
@@ -78,7 +79,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: old.Audience, Folder: Caller.Folder);
         var lesson = await run.Api.CallAsync(add, cancellationToken);
         run.MarkShown([lesson.Id]);
-        return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}. "
+        return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}.{lesson.Redacted?.Insert(0, " ")} "
             + (lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.");
     }
 

@@ -63,6 +63,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             var (result, hasResults) = await RecordRunAsync(run, session, outcome, score, steps, cancellationToken);
             (audience, trajectoryId) = (result.Audience, result.TrajectoryId);
             recorded.Add($"a run of {FormatCount(steps.Count, "call")}");
+            notes.AddRange(result.Redacted is null ? [] : [$"The run was changed. {result.Redacted}"]);
             details =
                 (
                     audience == PeerDirectoryExtensions.PrivateName
@@ -122,6 +123,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
                 lessons.Add(lesson);
                 run.MarkShown([lesson.Id]);
                 notes.Add($"Lesson {index + 1} has the ID {LessonText.Shorten(lesson.Id)}{(lesson.Status == "pending" ? " and awaits review" : "")}.");
+                notes.AddRange(lesson.Redacted is null ? [] : [$"Lesson {index + 1} was changed. {lesson.Redacted}"]);
             }
             catch (HyperspaceException e)
             {

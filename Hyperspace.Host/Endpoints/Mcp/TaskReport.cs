@@ -42,6 +42,7 @@ internal static class TaskReport
                 + "The agent may charge for each answer.",
             task.Error?.StartsWith(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) == true ? "To allow a higher cost, pass max_cost." : null,
             task.Steps.Any(step => step.Worker is not null) ? DescribeSharing(task, directory) : null,
+            task.Redacted,
         ];
         foreach (var note in notes.OfType<string>().Where(_ => part <= 1))
         {

@@ -1,5 +1,7 @@
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
@@ -147,7 +149,7 @@ public class TrajectoryRulesTests
             0.9,
             "s1"
         );
-        var wire = TrajectoryMapper.FromRecord(record, Runs.Now, out var refusal)!;
+        var wire = TrajectoryMapper.FromRecord(record, new Redactor(Audience.Public), Runs.Now, out var refusal)!;
         Assert.Null(refusal);
         var envelope = Runs.Seal(1, EnvelopeTypes.Trajectory, wire);
         var view = TrajectoryMapper.ToView(StoredTrajectory.Read(envelope, Runs.TaskType, out _)!);
@@ -166,7 +168,12 @@ public class TrajectoryRulesTests
 
     private static string? GetRefusalCode(TrajectoryStepView step)
     {
-        TrajectoryMapper.FromRecord(new TrajectoryCommands.Record(Runs.TaskType, null, [step], null, 1, null), Runs.Now, out var refusal);
+        TrajectoryMapper.FromRecord(
+            new TrajectoryCommands.Record(Runs.TaskType, null, [step], null, 1, null),
+            new Redactor(Audience.Public),
+            Runs.Now,
+            out var refusal
+        );
         return refusal?.Code;
     }
 

@@ -32,6 +32,7 @@ async function load({ query, status, ...filter }: Filter): Promise<{ lessons: Le
 export function Lessons() {
   const [filter, setFilter] = useState(noFilter)
   const [change, setChange] = useState<Change>()
+  const [redacted, setRedacted] = useState<string | null>()
   const page = useQuery(() => load(filter), JSON.stringify(filter), pollInterval)
   const pending = useQuery(() => peer.lessons.list({ status: 'pending', limit: 1 }), 0, pollInterval)
   const circles = useQuery(() => peer.circle.list()).data?.filter(circle => circle.role !== 'removed') ?? []
@@ -40,7 +41,8 @@ export function Lessons() {
   // A search covers all lessons that agents receive, so a search and a filter exclude each other.
   const select = (changed: Partial<Filter>) => setFilter({ ...filter, query: '', offset: 0, ...changed })
   const onClose = () => setChange(undefined)
-  const onDone = () => {
+  const onDone = (result?: unknown) => {
+    setRedacted((result as Partial<Lesson> | undefined)?.redacted)
     onClose()
     page.refresh()
     pending.refresh()
@@ -67,6 +69,7 @@ export function Lessons() {
           {filter.taskType && <button aria-label={`Clear the tag ${filter.taskType}`} onClick={() => select({ taskType: null })}>#{filter.taskType} ×</button>}
           {filter.project && <button aria-label={`Clear the project ${filter.project}`} onClick={() => select({ project: null })}>{filter.project} ×</button>}
         </div>
+        {redacted && <p class="warn" role="status">{redacted}</p>}
         <QueryResult of={page}>
           {({ lessons }) =>
             lessons.length > 0 ? (

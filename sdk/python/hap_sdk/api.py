@@ -686,6 +686,8 @@ class Feedback(Record):
     a vote on an unknown capability stays private."""
     counts_published: bool
     """Whether the vote is included in the vote counts that all peers receive."""
+    redacted: Optional[str]
+    """A message for the author that lists the redactions that this call made. Absent if there are none."""
 
 
 class FetchReceipt(Record):
@@ -976,6 +978,8 @@ class Lesson(Record):
     """Whether the definition of one of those tools has changed since the lesson was recorded."""
     ratings: List[PeerRating]
     """The peers whose agents used the lesson, with their ratings."""
+    redacted: Optional[str]
+    """A message for the author that lists the redactions that this call made. Absent if there are none."""
 
 
 class LessonPage(Record):
@@ -1124,9 +1128,9 @@ class NotePreview(Record):
     content: str
     """The content of the note, after redaction."""
     session_id: Optional[str]
-    """The session ID, which is not redacted."""
+    """The session ID."""
     tags: List[str]
-    """The tags, which are not redacted."""
+    """The tags, after redaction."""
     recipients: str
     """A description of the peers that would be able to read the note."""
     project: Optional[str]
@@ -1456,6 +1460,8 @@ class RecordedLessons(Record):
     """The peers that receive the lessons: "private", "public" or a circle's name."""
     hint: Optional[str]
     """Instructions for sharing the lessons, if they are private because this peer has no default circle."""
+    redacted: Optional[str]
+    """A message for the author that lists the redactions that this call made. Absent if there are none."""
 
 
 class RecordedRun(Record):
@@ -1471,6 +1477,8 @@ class RecordedRun(Record):
     """Instructions for sharing the run, if it is private because this peer has no default circle."""
     preview: Optional[RunPreview]
     """The data that would be shared. Returned only for a preview."""
+    redacted: Optional[str]
+    """A message for the author that lists the redactions that this call made. Absent if there are none."""
 
 
 class ReloadedChains(Record):
@@ -1802,6 +1810,8 @@ class StoredMemory(Record):
     imported note already exists."""
     preview: Optional[NotePreview]
     """The data that would leave this peer, if a preview was requested."""
+    redacted: Optional[str]
+    """A message for the author that lists the redactions that this call made. Absent if there are none."""
 
 
 class StreamResult(Record):
@@ -1888,6 +1898,8 @@ class TaskResult(Record):
     """The ID of the task that this task resumes, if any."""
     input: Optional[Any]
     """The task's input. Present only if recursive.get was called with with_input."""
+    redacted: Optional[str]
+    """A message for the author that lists the redactions in the recorded run. Absent if there are none."""
 
 
 class TaskStepResult(Record):

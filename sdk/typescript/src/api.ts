@@ -2251,6 +2251,8 @@ export interface Feedback {
   audience: string
   /** Whether the vote is included in the vote counts that all peers receive. */
   countsPublished: boolean
+  /** A message for the author that lists the redactions that this call made. Absent if there are none. */
+  redacted?: string
 }
 
 /** The details of an on-chain or card payment for an HTTP request. */
@@ -2521,6 +2523,8 @@ export interface Lesson {
   toolChanged: boolean
   /** The peers whose agents used the lesson, with their ratings. */
   ratings: PeerRating[]
+  /** A message for the author that lists the redactions that this call made. Absent if there are none. */
+  redacted?: string
 }
 
 /** A page of lessons. */
@@ -2657,9 +2661,9 @@ export interface NetworkStep {
 export interface NotePreview {
   /** The content of the note, after redaction. */
   content: string
-  /** The session ID, which is not redacted. */
+  /** The session ID. */
   sessionId: string | null
-  /** The tags, which are not redacted. */
+  /** The tags, after redaction. */
   tags: string[]
   /** A description of the peers that would be able to read the note. */
   recipients: string
@@ -2965,6 +2969,8 @@ export interface RecordedLessons {
   audience: string
   /** Instructions for sharing the lessons, if they are private because this peer has no default circle. */
   hint?: string
+  /** A message for the author that lists the redactions that this call made. Absent if there are none. */
+  redacted?: string
 }
 
 /** The result of recording a run. */
@@ -2979,6 +2985,8 @@ export interface RecordedRun {
   hint?: string
   /** The data that would be shared. Returned only for a preview. */
   preview?: RunPreview
+  /** A message for the author that lists the redactions that this call made. Absent if there are none. */
+  redacted?: string
 }
 
 /** The result of reloading chains.json. */
@@ -3285,6 +3293,8 @@ export interface StoredMemory {
   notice?: string | null
   /** The data that would leave this peer, if a preview was requested. */
   preview?: NotePreview | null
+  /** A message for the author that lists the redactions that this call made. Absent if there are none. */
+  redacted?: string
 }
 
 /** The result of a streaming tool call. */
@@ -3365,6 +3375,8 @@ export interface TaskResult {
   resumedFrom: string | null
   /** The task's input. Present only if recursive.get was called with withInput. */
   input?: unknown
+  /** A message for the author that lists the redactions in the recorded run. Absent if there are none. */
+  redacted?: string
 }
 
 /** The status and result of one step of a task. */

@@ -1,0 +1,126 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Guard;
+
+/// <summary>A redaction rule.</summary>
+/// <param name="Kind">The kind that appears in the <c>[redacted:kind]</c> placeholder.</param>
+/// <param name="Pattern">The pattern of a candidate. A failed attempt must read a bounded number of characters, so that a scan takes linear time.</param>
+/// <param name="Locate">Returns the range to redact, given the text and a candidate, or null if the candidate is harmless.</param>
+internal sealed record RedactionRule(string Kind, Regex Pattern, Func<string, Match, Range?> Locate);
+
+/// <summary>
+/// Redacts the fields of one record for an audience, and lists the changes for the author. Credentials are redacted for every audience. Addresses and other
+/// personal data are redacted only for the public. Redaction is idempotent and takes linear time.
+/// </summary>
+public sealed partial class Redactor(Audience audience)
+{
+    private const int MaxRounds = 8;
+    private const int MaxReportedFields = 3;
+
+    private static readonly RedactionRule[] CredentialRules = [.. FormatRules.Credentials, .. ContextRules.All];
+    private static readonly RedactionRule[] PublicRules = [.. CredentialRules, .. FormatRules.PersonalData];
+
+    private readonly List<Replacement> _replacements = [];
+
+    /// <summary>The changes made so far, by field and kind.</summary>
+    public IReadOnlyList<Replacement> Replacements => _replacements;
+
+    /// <summary>A sentence that lists the changes without quoting the removed text, or null if nothing was changed.</summary>
+    public string? Report => _replacements.Count == 0 ? null : $"Redacted: {string.Join("; ", _replacements.GroupBy(r => r.Kind).Select(Describe))}.";
+
+    /// <summary>Redacts text that has no author to report to, such as a model's output or a search query.</summary>
+    public static string Apply(string text, Audience audience) => new Redactor(audience).Redact("text", text);
+
+    /// <summary>Returns the kind of a credential in JSON or plain text, such as <c>api-key</c>, or null if none is recognized.</summary>
+    public static string? FindCredential(string text)
+    {
+        var decoded = Decode(text).Text;
+        return Array.Find(CredentialRules, rule => Find(decoded, rule).Any())?.Kind;
+    }
+
+    /// <summary>Returns the redacted text of a field, and adds the changes to the report.</summary>
+    public string Redact(string field, string text)
+    {
+        // Redacting one secret can expose an adjacent secret, so repeat until nothing changes.
+        var (kinds, view, previous) = (new List<string>(), Decode(text), "");
+        for (var round = 0; round < MaxRounds && text != previous; round++)
+        {
+            previous = text;
+            foreach (var rule in audience.IsPublic ? PublicRules : CredentialRules)
+            {
+                StringBuilder? result = null;
+                var copied = 0;
+                foreach (var (start, end) in Find(view.Text, rule))
+                {
+                    (result ??= new()).Append(text.AsSpan(copied..(view.Offsets?[start] ?? start))).Append("[redacted:").Append(rule.Kind).Append(']');
+                    copied = view.Offsets?[end] ?? end;
+                    kinds.Add(rule.Kind);
+                }
+
+                if (result is not null)
+                {
+                    text = result.Append(text.AsSpan(copied)).ToString();
+                    view = Decode(text);
+                }
+            }
+        }
+
+        _replacements.AddRange(kinds.CountBy(kind => kind).Select(kind => new Replacement(field, kind.Key, kind.Value)));
+        return text;
+    }
+
+    /// <summary>Adds a field that the caller removed to the report.</summary>
+    internal void ReportRemoved(string field, string kind) => _replacements.Add(new Replacement(field, kind, 1));
+
+    private static IEnumerable<(int Start, int End)> Find(string text, RedactionRule rule)
+    {
+        for (var match = rule.Pattern.Match(text); match.Success; )
+        {
+            var range = rule.Locate(text, match);
+            if (range is { } found)
+            {
+                yield return (found.Start.Value, found.End.Value);
+            }
+
+            match = rule.Pattern.Match(text, range?.End.Value ?? match.Index + match.Length);
+        }
+    }
+
+    /// <summary>
+    /// Decodes the escape sequences of JSON text, because they can split a secret. Quotes and backslashes stay escaped, so that strings keep their bounds. The
+    /// offsets map each decoded index to the original text, and are null if nothing was decoded.
+    /// </summary>
+    private static (string Text, List<int>? Offsets) Decode(string text)
+    {
+        if (!text.Contains('\\', StringComparison.Ordinal) || !JsonStart.IsMatch(text))
+        {
+            return (text, null);
+        }
+
+        var (offsets, copied) = (new List<int>(text.Length + 1), 0);
+        var decoded = JsonEscape.Replace(text, escape =>
+        {
+            var value = Regex.Unescape(escape.Value);
+            value = value is "\"" or "\\" ? '\\' + value : value;
+            offsets.AddRange(Enumerable.Range(copied, escape.Index - copied));
+            offsets.AddRange(Enumerable.Repeat(escape.Index, value.Length));
+            copied = escape.Index + escape.Length;
+            return value;
+        });
+        offsets.AddRange(Enumerable.Range(copied, text.Length + 1 - copied));
+        return (decoded, offsets);
+    }
+
+    private static string Describe(IGrouping<string, Replacement> kind) =>
+        $"{kind.Key} {kind.Sum(r => r.Count)}× in {string.Join(", ", kind.Take(MaxReportedFields).Select(r => r.Field))}"
+        + (kind.Count() > MaxReportedFields ? " and other fields" : "");
+
+    [GeneratedRegex("""^\s*(?:[{\[][\s{\[\d,]*"|"(?>(?:[^"\\]+|\\.)*)"\s*$)""")]
+    private static partial Regex JsonStart { get; }
+
+    [GeneratedRegex("""\\(?:u[0-9a-fA-F]{4}|[bfnrt"/\\])""")]
+    private static partial Regex JsonEscape { get; }
+}
