@@ -8,7 +8,7 @@ namespace Hyperspace.Actors.Common;
 /// </summary>
 public static class PublicAddresses
 {
-    private static readonly IPNetwork[] SpecialPurposeNetworks =
+    internal static readonly IPNetwork[] SpecialPurposeNetworks =
     [
         .. new[]
         {

@@ -99,6 +99,7 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
         {
             Headers = command.Headers,
             Sandbox = command.Sandbox,
+            IsPublic = command.Audience.IsPublic,
             Name = command.Name,
             WorkingDirectory = command.WorkingDirectory,
         };

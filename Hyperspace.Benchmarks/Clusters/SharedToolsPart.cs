@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Demo;
@@ -67,6 +68,7 @@ internal sealed class SharedToolsPart(LocalPostgres server)
             ["stateless"] = true,
             ["price"] = price,
             ["audience"] = "public",
+            ["noSandbox"] = SandboxNetwork.UnavailableReason is not null,
         };
         return (await peer.Api.CallAsync("bridge.registerMCPServer", registration, cancellationToken))!["toolIds"]![0]!.GetValue<string>();
     }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Host.Cli.Demo;
 
@@ -81,6 +82,7 @@ internal sealed class PeerPair : IAsyncDisposable
             ["tools"] = new JsonArray(EchoServer.Name),
             ["stateless"] = true,
             ["audience"] = "public",
+            ["noSandbox"] = SandboxNetwork.UnavailableReason is not null,
         };
         var registered = await peer.Api.CallAsync("bridge.registerMCPServer", registration, cancellationToken);
         var tool = registered!["toolIds"]![0]!.GetValue<string>();

@@ -214,6 +214,10 @@ public sealed record ToolStream(
 /// The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args.
 /// </param>
 /// <param name="Cwd">The absolute path of a stdio server's working directory. Defaults to the peer's working directory.</param>
+/// <param name="AllowHosts">
+/// The hosts, as HOST or HOST:PORT, that a public stdio server may reach on this machine or a private network. By default, it reaches only the internet.
+/// ["*"] removes the restriction.
+/// </param>
 [Method("bridge.registerMCPServer"), Repeatable]
 public sealed record BridgeRegisterMcpServer(
     [MaxLength(4096)] string Url,
@@ -231,7 +235,8 @@ public sealed record BridgeRegisterMcpServer(
     bool NoSandbox = false,
     [MaxLength(64)] string? Audience = null,
     [MaxLength(128)] string? Name = null,
-    [MaxLength(4096)] string? Cwd = null
+    [MaxLength(4096)] string? Cwd = null,
+    [MaxLength(64), MaxItemLength(260)] IReadOnlyList<string>? AllowHosts = null
 ) : IRequest<BridgedTools>;
 
 /// <summary>

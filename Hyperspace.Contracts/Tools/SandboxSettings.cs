@@ -6,6 +6,12 @@ namespace Hyperspace.Contracts.Tools;
 /// <param name="IsDisabled">Whether the server runs without a sandbox, with all of the user's permissions.</param>
 public sealed record SandboxSettings(IReadOnlyList<string> AllowRead, IReadOnlyList<string> AllowWrite, bool IsDisabled = false)
 {
+    /// <summary>The value in <see cref="AllowHosts"/> that leaves the network unrestricted.</summary>
+    public const string AllHosts = "*";
+
+    /// <summary>The hosts, as HOST or HOST:PORT, that a public server may reach in addition to the internet.</summary>
+    public IReadOnlyList<string> AllowHosts { get; init; } = [];
+
     /// <summary>A sandbox that grants no additional file access.</summary>
     public static SandboxSettings Default { get; } = new([], []);
 

@@ -24,6 +24,7 @@ public class MemberMcpServerTests(PostgresServer server, McpServersFixture partn
             ["tools"] = new JsonArray("*"),
             ["stateless"] = true,
             ["audience"] = "public",
+            ["noSandbox"] = SandboxNetwork.UnavailableReason is not null,
         };
         await gateway.CallAsync("bridge.registerMCPServer", registration);
 

@@ -55,6 +55,7 @@ public sealed class SellerCommandTests(PeerProcessFixture peer) : IClassFixture<
     [InlineData("tools import", "--tool query --env A=hunter2 -- db", "--yes")]
     [InlineData("tools import", "--tool query --allow-read . -- db", "--yes")]
     [InlineData("tools import", "--tool query -- db postgres://ann:hunter2@localhost/shop", "--yes")]
+    [InlineData("tools import", "--tool query --allow-host localhost:5432 -- db", "--yes")]
     [InlineData("models sell", "--backend http://127.0.0.1:1/ --backend-key-env PATH", "--yes")]
     [InlineData("task serve", "db -- dotnet", "--no-sandbox")]
     public async Task Publishing_credentials_or_files_needs_consent(string command, string arguments, string option)

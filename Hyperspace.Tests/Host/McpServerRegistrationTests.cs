@@ -141,6 +141,7 @@ public class McpServerRegistrationTests(PeerProcessFixture peer, McpServersFixtu
                 ["tools"] = JsonSerializer.SerializeToNode(tools),
                 ["startTimeoutMs"] = startTimeoutMs,
                 ["audience"] = "public",
+                ["noSandbox"] = SandboxNetwork.UnavailableReason is not null,
             }
         );
 

@@ -188,6 +188,16 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
     }
 
     [SkippableFact]
+    public async Task Public_tool_does_not_run_on_a_replacement_server_that_is_not_public()
+    {
+        await using var bridge = new McpBridge();
+        await bridge.RegisterAsync(fixture.At("open") with { IsPublic = true });
+        Assert.True((await bridge.SellAsync("account.count", "eve")).Ok);
+        bridge.Servers.Add(fixture.At("open"));
+        Assert.Contains("being replaced", (await bridge.SellAsync("account.count", "eve")).Error, StringComparison.Ordinal);
+    }
+
+    [SkippableFact]
     public async Task Imported_command_runs_in_the_callers_directory()
     {
         fixture.At("open");

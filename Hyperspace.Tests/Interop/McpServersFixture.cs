@@ -8,6 +8,7 @@ using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Tests.Loop;
@@ -145,6 +146,7 @@ internal sealed class McpBridge : IAsyncDisposable
             new AttachMcpServer(spec, connection!.ServerName, [.. connection.Tools.Values], wanted.Length > 0 ? wanted : null, Amount.MicroUsdc(0), ["bridge"])
             {
                 IsStateless = IsStateless,
+                Audience = new(spec.IsPublic ? Audience.Public : null),
             }
         );
         Assert.Null(decision.Refusal);

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
 
@@ -89,6 +90,7 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
                 ["tools"] = new JsonArray([.. tools.Select(t => (JsonNode?)t)]),
                 ["price"] = PaidPair.Price,
                 ["audience"] = "public",
+                ["noSandbox"] = SandboxNetwork.UnavailableReason is not null,
             }
         );
         return registered!["toolIds"]!.AsArray().Select(id => id!.GetValue<string>()).ToDictionary(id => id[(id.LastIndexOf('.') + 1)..]);

@@ -56,7 +56,7 @@ public class ToolsJournalTests
     [Fact]
     public void Sandbox_settings_survive_the_conversion_to_an_entry()
     {
-        var spec = Server.Spec with { Sandbox = new SandboxSettings(["/read"], ["/write"], IsDisabled: true) };
+        var spec = Server.Spec with { Sandbox = new SandboxSettings(["/read"], ["/write"], IsDisabled: true) { AllowHosts = ["db:5432"] } };
         Assert.True(spec.IsSame(spec with { Sandbox = spec.Sandbox.ToEntry().ToSettings() }));
         Assert.False(spec.IsSame(spec with { Sandbox = SandboxSettings.Disabled }));
     }
@@ -64,7 +64,7 @@ public class ToolsJournalTests
     [Fact]
     public void Server_name_working_directory_and_annotations_survive_a_restart()
     {
-        var server = Server with { Spec = Server.Spec with { Name = "notes", WorkingDirectory = "/project" } };
+        var server = Server with { Spec = Server.Spec with { Name = "notes", WorkingDirectory = "/project", IsPublic = true } };
         var hints = new ToolHints("Title", true, false, null, true);
         var state = ToolRegistryState.Empty.Apply(server).Apply(new ToolAdded(Tool.Tool with { Definition = Tool.Tool.Definition with { Hints = hints } }));
         var back = (ToolRegistryState)ToolsJournal.Format.FromBytes("tool-registry:1", ToolsJournal.Format.ToBytes(state));

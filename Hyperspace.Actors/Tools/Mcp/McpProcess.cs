@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 
@@ -45,13 +46,14 @@ internal sealed class McpProcess : IAsyncDisposable
 
     private static readonly TimeSpan ExitGracePeriod = TimeSpan.FromSeconds(2);
     private readonly Process _process;
+    private Process? _router;
     private readonly StringBuilder _stderrTail = new();
     private readonly Task _draining;
     private volatile bool _disposed;
 
-    private McpProcess(Process process)
+    private McpProcess(Process process, Process? router = null)
     {
-        _process = process;
+        (_process, _router) = (process, router);
         _draining = DrainStderrAsync();
     }
 
@@ -81,11 +83,24 @@ internal sealed class McpProcess : IAsyncDisposable
 
     /// <summary>
     /// Starts the MCP server's process. The process gets the environment variables that are configured for the server, plus a few variables inherited from this
-    /// peer. The process runs in the sandbox, unless the sandbox is disabled or unavailable.
+    /// peer. The process runs in the sandbox, unless the sandbox is disabled or unavailable. A public server never falls back to less isolation.
     /// </summary>
     /// <exception cref="IOException">The process could not be started.</exception>
     public static McpProcess Start(McpServerSpec spec, McpSandbox sandbox)
     {
+        var hosts = spec.Sandbox?.AllowHosts ?? [];
+        var needsSandbox = spec is { IsPublic: true, Sandbox: not { IsDisabled: true } };
+        var restrictsNetwork = needsSandbox && !hosts.Contains(SandboxSettings.AllHosts);
+        if (needsSandbox && Bubblewrap.UnavailableReason is { } noSandbox)
+        {
+            throw new IOException($"A public server needs a sandbox. {noSandbox} To expose your files and local network instead, pass noSandbox.");
+        }
+
+        if (restrictsNetwork && SandboxNetwork.UnavailableReason is { } noNetwork)
+        {
+            throw new IOException($"A public server needs a network sandbox. {noNetwork} To expose your local network instead, pass allowHosts '*'.");
+        }
+
         // A command without relative paths also runs where the directory is missing, such as on another machine of the cluster.
         var directory =
             spec.WorkingDirectoryProblem is not { } problem ? spec.WorkingDirectory ?? ""
@@ -132,6 +147,12 @@ internal sealed class McpProcess : IAsyncDisposable
                 start.Environment[name] = value;
             }
 
+            if (restrictsNetwork)
+            {
+                var (server, router) = SandboxNetwork.Start(start, hosts);
+                return new McpProcess(server, router);
+            }
+
             return new McpProcess(isSandboxed ? Bubblewrap.Start(start) : Process.Start(start)!);
         }
         catch (Exception e) when (e is Win32Exception or UnauthorizedAccessException)
@@ -161,6 +182,11 @@ internal sealed class McpProcess : IAsyncDisposable
         {
             _process.Kill(entireProcessTree: true);
             await _process.WaitForExitAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+
+        if (Interlocked.Exchange(ref _router, null) is { } router)
+        {
+            SandboxNetwork.Stop(router);
         }
 
         await _draining.ConfigureAwait(false);

@@ -216,6 +216,12 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             return (null, McpServerPool.NotRegistered);
         }
 
+        // A new registration replaces the server before it replaces the tools. Its credentials and network must not serve the earlier public tools.
+        if (buyer is not null && definition.Audience.IsPublic && !server.Spec.IsPublic)
+        {
+            return (null, new Refusal(ErrorCodes.BridgeStarting, "This tool's MCP server is being replaced. Try again shortly."));
+        }
+
         // A buyer's instance starts after the payment, so the call waits for it.
         var timeout = server.Spec.Buyer is null ? StartupWaitTimeout : McpServerSpec.StartupTimeout;
         var (connection, refusal) = await server.ConnectAsync(timeout, ignoreBackoff: false, cancellationToken).ConfigureAwait(false);

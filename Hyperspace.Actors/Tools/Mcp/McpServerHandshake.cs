@@ -71,6 +71,7 @@ internal sealed class McpServerHandshake(
         var sandboxNote =
             _process is not null && McpSandbox.IsUsed(spec.Sandbox)
                 ? "\nThe server ran in a sandbox. If it needs more files, grant them with allowRead or allowWrite."
+                    + (spec.IsPublic ? " Grant hosts on this machine or its network with allowHosts." : "")
                 : "";
         throw new IOException(string.Join(" Then: ", failures.Distinct()) + stderrNote + sandboxNote, last);
     }

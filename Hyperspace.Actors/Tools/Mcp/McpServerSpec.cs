@@ -44,6 +44,9 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     /// <inheritdoc cref="ToolCommands.RegisterMcpServer.WorkingDirectory"/>
     public string? WorkingDirectory { get; init; }
 
+    /// <summary>Whether the server was registered for the public. Every instance of a public program has a restricted network, including the owner's.</summary>
+    public bool IsPublic { get; init; }
+
     /// <summary>The buyer that this instance of the server serves, or null for the owner's instance. The value is never persisted.</summary>
     public McpBuyer? Buyer { get; init; }
 
@@ -113,9 +116,13 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
                 ErrorCodes.InvalidParams,
                 "An HTTP server does not accept args or env. Use headers instead."
             ),
-            { Endpoint: not null, Sandbox: { AllowRead.Count: > 0 } or { AllowWrite.Count: > 0 } } => new Refusal(
+            { Endpoint: not null, Sandbox: { AllowRead.Count: > 0 } or { AllowWrite.Count: > 0 } or { AllowHosts.Count: > 0 } } => new Refusal(
                 ErrorCodes.InvalidParams,
-                "An HTTP server does not run in this peer's sandbox. Omit allowRead and allowWrite."
+                "An HTTP server does not run in this peer's sandbox. Omit allowRead, allowWrite and allowHosts."
+            ),
+            _ when Sandbox?.AllowHosts.Any(host => host != SandboxSettings.AllHosts && SandboxNetwork.ParseGrant(host) is null) == true => new Refusal(
+                ErrorCodes.InvalidParams,
+                "Invalid allowHosts: expected a host name or an IPv4 address with an optional port, such as localhost:5432, or '*'."
             ),
             { Endpoint: not null } when Headers.Keys.FirstOrDefault(name => !IsValidHeader(name, Headers[name])) is { } bad => new Refusal(
                 ErrorCodes.InvalidParams,
@@ -127,7 +134,7 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
 
     /// <summary>Returns whether both specs have the same server, working directory, environment, headers and sandbox settings.</summary>
     public bool IsSame(McpServerSpec other) =>
-        (Name, Url, WorkingDirectory) == (other.Name, other.Url, other.WorkingDirectory)
+        (Name, Url, WorkingDirectory, IsPublic) == (other.Name, other.Url, other.WorkingDirectory, other.IsPublic)
         && Args.SequenceEqual(other.Args)
         && IsSame(Env, other.Env)
         && IsSame(Headers, other.Headers)
@@ -143,7 +150,10 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     private static bool IsSame(SandboxSettings? one, SandboxSettings? other) =>
         one is null || other is null
             ? one == other
-            : one.IsDisabled == other.IsDisabled && one.AllowRead.SequenceEqual(other.AllowRead) && one.AllowWrite.SequenceEqual(other.AllowWrite);
+            : one.IsDisabled == other.IsDisabled
+                && one.AllowRead.SequenceEqual(other.AllowRead)
+                && one.AllowWrite.SequenceEqual(other.AllowWrite)
+                && one.AllowHosts.SequenceEqual(other.AllowHosts);
 
     private static bool IsRelativePath(string argument) =>
         argument.Split('/', '\\')[0] is "." or ".." || (!Path.IsPathRooted(argument) && RelativeScriptExtensions.Contains(Path.GetExtension(argument)));

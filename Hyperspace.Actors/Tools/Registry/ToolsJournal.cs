@@ -154,6 +154,7 @@ internal static class ToolsJournal
             Args = { server.Spec.Args },
             Env = { server.Spec.Env.ToDictionary() },
             Prefix = server.Prefix,
+            IsPublic = server.Spec.IsPublic,
             Name = server.Spec.Name ?? "",
             WorkingDirectory = server.Spec.WorkingDirectory ?? "",
             Sandbox = server.Spec.Sandbox.ToEntry(),
@@ -176,6 +177,7 @@ internal static class ToolsJournal
             {
                 Headers = entry.Headers.ToImmutableDictionary(),
                 Sandbox = entry.Sandbox.ToSettings(),
+                IsPublic = entry.IsPublic,
                 Name = entry.Name.Length > 0 ? entry.Name : null,
                 WorkingDirectory = entry.WorkingDirectory.Length > 0 ? entry.WorkingDirectory : null,
             },

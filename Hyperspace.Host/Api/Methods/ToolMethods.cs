@@ -135,7 +135,10 @@ internal static class ToolMethods
                         IsStateless = request.Stateless,
                         Name = request.Name,
                         WorkingDirectory = request.Cwd,
-                        Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox),
+                        Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox)
+                        {
+                            AllowHosts = request.AllowHosts ?? [],
+                        },
                         Audience = Offers.ResolveAudience(directory, request.Audience),
                         StartTimeout =
                             request.StartTimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms)

@@ -67,6 +67,12 @@ internal sealed class ToolsImportCommand
         "--allow-write",
         "Let the server command read and write a file or folder in its sandbox. Can be repeated."
     );
+    private readonly Option<string[]> _allowHost = new("--allow-host")
+    {
+        Description = "Let a public server command reach a host on this machine or a private network, or '*' for all hosts. Can be repeated.",
+        HelpName = "HOST[:PORT]",
+        DefaultValueFactory = _ => [],
+    };
     private readonly Option<bool> _noSandbox = new("--no-sandbox")
     {
         Description = "Run the server command without a sandbox. The server can then read all of your files, including the peer's keys.",
@@ -91,6 +97,7 @@ internal sealed class ToolsImportCommand
             import._stateless,
             import._allowRead,
             import._allowWrite,
+            import._allowHost,
             import._noSandbox,
             import._price,
             import._tags,
@@ -283,6 +290,7 @@ internal sealed class ToolsImportCommand
         registration["name"] = parsed.GetValue(_name) ?? registration["name"]?.ToString();
         registration["tools"] = ToolsCommand.ToJsonArray(parsed.GetValue(_tool) is [_, ..] tools ? tools : ToList(registration["tools"]));
         registration["stateless"] = parsed.GetValue(_stateless);
+        registration["allowHosts"] = ToolsCommand.ToJsonArray(parsed.GetValue(_allowHost)!);
         registration["noSandbox"] = parsed.GetValue(_noSandbox);
         registration["price"] = parsed.GetValue(_price) is { } amount ? ToolsCommand.ParseAmount(amount) : null;
         registration["capabilities"] = ToolsCommand.ToJsonArray(parsed.GetValue(_tags)!);

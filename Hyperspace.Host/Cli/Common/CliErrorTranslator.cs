@@ -106,6 +106,7 @@ internal static partial class CliErrorTranslator
             (_, "peerId") => "--peer",
             (_, "agentId") => "--agent",
             (_, "inputSchema") => "--schema",
+            (_, "allowHosts") => "--allow-host",
             (_, "tokenBudget") => "--tokens",
             _ => $"--{JsonNamingPolicy.KebabCaseLower.ConvertName(parameter)}",
         };

@@ -19,6 +19,7 @@ internal static class OfferOptions
         ("folder", "the files in its folder"),
         ("allowRead", "the files that it can read"),
         ("allowWrite", "the files that it can write"),
+        ("allowHosts", "the hosts that it can reach"),
         ("noSandbox", "all of your files and your local network"),
     ];
 

@@ -9,7 +9,7 @@ internal static class Bubblewrap
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(30);
 
-    // The network stays shared, because most servers call web APIs. A new session prevents the injection of input into the user's terminal.
+    // SandboxNetwork restricts the network of a public server. A new session prevents the injection of input into the user's terminal.
     private static readonly string[] IsolationArguments = ["--unshare-all", "--share-net", "--cap-drop", "ALL", "--new-session", "--die-with-parent"];
     private static readonly Lazy<string?> Executable = new(() => ProgramFiles.FindExecutable("bwrap"));
     private static readonly Lazy<string?> ProbeResult = new(() => Probe([]));

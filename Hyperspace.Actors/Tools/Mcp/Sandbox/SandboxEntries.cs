@@ -14,8 +14,9 @@ internal static class SandboxEntries
                 AllowRead = { settings.AllowRead },
                 AllowWrite = { settings.AllowWrite },
                 IsDisabled = settings.IsDisabled,
+                AllowHosts = { settings.AllowHosts },
             };
 
     public static SandboxSettings? ToSettings(this SandboxEntry? entry) =>
-        entry is null ? null : new SandboxSettings([.. entry.AllowRead], [.. entry.AllowWrite], entry.IsDisabled);
+        entry is null ? null : new SandboxSettings([.. entry.AllowRead], [.. entry.AllowWrite], entry.IsDisabled) { AllowHosts = [.. entry.AllowHosts] };
 }
