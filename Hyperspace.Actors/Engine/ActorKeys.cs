@@ -55,6 +55,9 @@ public static class ActorKeys
     /// <summary>The actor that registers, discovers and invokes tools (<c>ToolCommands</c>).</summary>
     public sealed class Tools;
 
+    /// <summary>The actor that stores the calls that this peer served (<c>ListServedCalls</c>).</summary>
+    public sealed class CallHistory;
+
     /// <summary>The actor that manages the recorded runs and the playbook of each task type (<c>TrajectoryCommands</c>).</summary>
     public sealed class Learning;
 

@@ -32,6 +32,7 @@ using Hyperspace.Actors.Tools.Runners.Review;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
@@ -199,6 +200,11 @@ public static class ToolsExtensions
         var toolRegistry = system.ActorOf(tools, "tool-registry");
         var cards = new AgentCardResolver(peer, catalog, fetcher, store);
         registry.Register<ActorKeys.Tools>(system.ActorOf(ActorProps.Create(() => new ToolsActor(services, toolRegistry, discovery, cards)), "tools"));
+
+        var historyFile = Path.Combine(peer.Options.DataDirectory, CallHistoryStore.FileName);
+        var history = ActorProps.Create(() => new CallHistoryActor(historyFile, peer.Options.Retention.Traces, peer.Directory, peer.Time));
+        registry.Register<ActorKeys.CallHistory>(system.ActorOf(history, "call-history"));
+        system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
 
         var responseBudget = new UnsentResponseLimiter();
         var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Registry;
@@ -13,6 +14,7 @@ public static class ToolsStores
     public static StoreManifest Manifest =>
         new(
             new DataFile(PriceQuotes.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => PriceQuotes.Shared },
+            new DataFile(CallHistoryStore.FileName, Kind: DataFileKind.Database),
             new DataFile(McpLoginStore.FileName, DataFileUses.Backup | DataFileUses.Failover)
         )
         {

@@ -78,6 +78,45 @@ public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [Cur
 [Method("tool.list"), Repeatable]
 public sealed record ToolList : IRequest<IReadOnlyList<Tool>>;
 
+/// <summary>Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first.</summary>
+/// <param name="Tool">Returns only the calls of this tool. A worker is named task.TYPE, and a model is named model:NAME.</param>
+/// <param name="Caller">Returns only the calls of the caller with this ID.</param>
+/// <param name="Limit">The maximum number of calls.</param>
+/// <param name="Offset">The number of calls to skip.</param>
+[Method("tool.calls"), Repeatable]
+public sealed record ToolCalls(
+    [MaxLength(256)] string? Tool = null,
+    [MaxLength(256)] string? Caller = null,
+    [Range(1, 200)] int Limit = 20,
+    [Range(0, 1_000_000)] int Offset = 0
+) : IRequest<IReadOnlyList<IncomingCall>>;
+
+/// <summary>A call that this peer served. It is deleted after the retention period for traces.</summary>
+/// <param name="At">The time at which the call ended.</param>
+/// <param name="Tool">The name of the tool, worker or model.</param>
+/// <param name="Caller">The caller's peer ID, or the payer ID of an HTTP buyer.</param>
+/// <param name="Trust">The caller's current relation to this peer: "own", "circle", "trusted" or "stranger".</param>
+/// <param name="Arguments">The first 8 KiB of the tool's arguments or the model's request. Treat them as untrusted input.</param>
+/// <param name="InputTokens">The number of a model's prompt tokens, or 0 for a tool.</param>
+/// <param name="OutputTokens">The number of tokens that a model generated or a tool streamed.</param>
+/// <param name="Earned">The amount paid, net of refunds.</param>
+/// <param name="Currency">The currency of the amount.</param>
+/// <param name="DurationMs">The duration of the call, in milliseconds.</param>
+/// <param name="Error">The start of the error message, or null if the call succeeded.</param>
+public sealed record IncomingCall(
+    DateTimeOffset At,
+    string Tool,
+    string Caller,
+    string Trust,
+    string Arguments,
+    long InputTokens,
+    long OutputTokens,
+    decimal Earned,
+    string Currency,
+    double DurationMs,
+    string? Error
+);
+
 /// <summary>
 /// Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool
 /// is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all

@@ -14,7 +14,23 @@ namespace Hyperspace.Contracts.Activity;
 /// <param name="Ok">Whether the tool succeeded.</param>
 /// <param name="Duration">The duration of the call.</param>
 /// <param name="Error">The error message, if the tool failed.</param>
-public sealed record CallServed(string Tool, PayerId? Caller, Amount Earned, bool Ok, TimeSpan Duration, string? Error);
+public sealed record CallServed(string Tool, PayerId? Caller, Amount Earned, bool Ok, TimeSpan Duration, string? Error)
+{
+    /// <summary>The time at which the call ended.</summary>
+    public DateTimeOffset At { get; init; }
+
+    /// <summary>The tool's arguments or the model's request, truncated if it is long.</summary>
+    public string Arguments { get; init; } = "";
+
+    /// <summary>The number of a model's prompt tokens, or 0 for a tool.</summary>
+    public long InputTokens { get; init; }
+
+    /// <summary>The number of tokens that a model generated or a tool streamed.</summary>
+    public long OutputTokens { get; init; }
+
+    /// <summary>Returns only the event's name, because Akka logs a message that it cannot deliver.</summary>
+    public override string ToString() => nameof(CallServed);
+}
 
 /// <summary>An event that is published after an agent of this peer completes an operation in a session.</summary>
 /// <param name="SessionId">The session ID.</param>

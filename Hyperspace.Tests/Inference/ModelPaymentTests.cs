@@ -146,6 +146,17 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Seller_sees_the_caller_prompt_and_tokens_of_a_free_request()
+    {
+        await _market.SellAsync(_backend.Url, default(ModelPrice));
+        await Eventually.PollAsync(() => _market.Inference.ListAsync(default), listed => listed.Count == 2 && listed.All(model => model.Price.IsZero));
+        await ChatAsync("3 stop");
+        var call = Assert.Single((await _market.Seller.CallAsync("tool.calls", new { tool = "model:m" })).AsArray())!;
+        Assert.Equal($"{_market.Buyer.Id} {PromptCost} 3 0", $"{call["caller"]} {call["inputTokens"]} {call["outputTokens"]} {call["earned"]}");
+        Assert.Contains("3 stop", $"{call["arguments"]}", StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Full_queue_is_rejected_with_429()
     {
         await ModelMarket.AskAsync(_market.Seller, new ModelCommands.Sell(_backend.Url, [], default(ModelPrice), new(Audience.Public)) { Concurrency = 1 });

@@ -58,8 +58,8 @@ internal sealed class ScriptedModelHost(IModelHost real) : IModelHost
     public Task<EmbeddingResult> EmbedAsync(SoldModel model, EmbeddingRequest request, CancellationToken cancellationToken) =>
         real.EmbedAsync(model, request, cancellationToken);
 
-    public void ReportServed(ModelOffer model, PayerId? buyer, Amount earned, TimeSpan duration, string? error) =>
-        real.ReportServed(model, buyer, earned, duration, error);
+    public void ReportServed(ModelOffer model, string request, PayerId? buyer, Amount earned, TimeSpan duration, string? error, TokenUsage tokens) =>
+        real.ReportServed(model, request, buyer, earned, duration, error, tokens);
 
     private async IAsyncEnumerable<ChatEvent> RunAsync(ChatRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -92,7 +93,7 @@ internal sealed class ChatSale(IModelHost host, ChatQuote quote, IChatPayment pa
 
         if (next is ChatEvent.Finished finished)
         {
-            next = await SettleAsync(quote.GetCost(finished.Usage), error: null).ConfigureAwait(false) is { } refusal
+            next = await SettleAsync(quote.GetCost(finished.Usage), error: null, finished.Usage).ConfigureAwait(false) is { } refusal
                 ? new ChatEvent.Failed(ModelError.From(refusal))
                 : finished with
                 {
@@ -154,11 +155,19 @@ internal sealed class ChatSale(IModelHost host, ChatQuote quote, IChatPayment pa
             ? AsyncEnumerable.Empty<ChatEvent>()
             : payment.RaiseAsync(needed, soFar is { } usage ? quote.GetUpperBound(usage, ChatSaleLimits.BatchTokens) : needed, cancellationToken);
 
-    private async Task<Refusal?> SettleAsync(Amount cost, string? error)
+    private async Task<Refusal?> SettleAsync(Amount cost, string? error, TokenUsage? usage = null)
     {
         _isSettled = true;
         var refusal = await payment.SettleAsync(cost).ConfigureAwait(false);
-        host.ReportServed(quote.Model.Offer, payment.Payer, payment.Charged, time.GetElapsedTime(_started), error ?? refusal?.Code);
+        host.ReportServed(
+            quote.Model.Offer,
+            new ChatJob(quote.Request).GetText(),
+            payment.Payer,
+            payment.Charged,
+            time.GetElapsedTime(_started),
+            error ?? refusal?.Code,
+            usage ?? _soFar ?? default
+        );
         return refusal;
     }
 }

@@ -25,5 +25,5 @@ internal interface IModelHost
     Task<EmbeddingResult> EmbedAsync(SoldModel model, EmbeddingRequest request, CancellationToken cancellationToken);
 
     /// <summary>Logs a request that was served for a buyer, and reports it to the activity feed.</summary>
-    void ReportServed(ModelOffer model, PayerId? buyer, Amount earned, TimeSpan duration, string? error);
+    void ReportServed(ModelOffer model, string request, PayerId? buyer, Amount earned, TimeSpan duration, string? error, TokenUsage tokens);
 }

@@ -53,8 +53,8 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
         }
     }
 
-    public void ReportServed(ModelOffer model, PayerId? buyer, Amount earned, TimeSpan duration, string? error) =>
-        runtime.Components.Inbound.ReportServed(model.LedgerName, buyer, earned, duration, error);
+    public void ReportServed(ModelOffer model, string request, PayerId? buyer, Amount earned, TimeSpan duration, string? error, TokenUsage tokens) =>
+        runtime.Components.Inbound.ReportServed(model.LedgerName, request, buyer, earned, duration, error, tokens);
 
     public void Dispose()
     {

@@ -107,18 +107,21 @@ internal sealed class ModelRequestHandler(ToolComponents tools, ModelHost host)
     )
     {
         var (price, started, chargedTokens) = (model.Offer.Price, Peer.Time.GetTimestamp(), 0L);
+        TokenUsage usage = default;
         ChatEvent? last = null;
         Refusal? chargeFailure;
         try
         {
             await foreach (var evt in host.RunAsync(model, job, cancellationToken).ConfigureAwait(false))
             {
-                var cost = evt switch
+                TokenUsage? reported = evt switch
                 {
-                    ChatEvent.Output part => price.GetCost(job.Estimate(part.UsageSoFar)),
-                    ChatEvent.Finished finished => price.GetCost(finished.Usage),
-                    _ => Amount.MicroUsdc(0),
+                    ChatEvent.Output part => job.Estimate(part.UsageSoFar),
+                    ChatEvent.Finished finished => finished.Usage,
+                    _ => null,
                 };
+                usage = reported ?? usage;
+                var cost = price.GetCost(reported ?? default);
                 if (cost > stream.Allowance.Limit)
                 {
                     yield return VoucherNeeded(cost);
@@ -151,7 +154,7 @@ internal sealed class ModelRequestHandler(ToolComponents tools, ModelHost host)
 
             // A backend's message can quote the prompt, so only the code is logged.
             var error = last is ChatEvent.Failed { Error: var failure } ? $"{failure.Code} (status {failure.Status})" : null;
-            host.ReportServed(model.Offer, buyer, stream.Spent, Peer.Time.GetElapsedTime(started), error);
+            host.ReportServed(model.Offer, job.GetText(), buyer, stream.Spent, Peer.Time.GetElapsedTime(started), error, usage);
         }
 
         if (chargeFailure is { Code: ErrorCodes.Timeout or ErrorCodes.JournalFailed })

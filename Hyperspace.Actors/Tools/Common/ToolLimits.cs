@@ -98,4 +98,10 @@ internal static class ToolLimits
 
     /// <summary>The maximum length of a progress report's message, in characters.</summary>
     public const int MaxProgressMessageLength = 200;
+
+    /// <summary>The number of incoming calls that the call history retains for all strangers together, and again for trusted callers.</summary>
+    public const int MaxLoggedCalls = 5_000;
+
+    /// <summary>The maximum size of a call's arguments in the call history, in bytes. Longer arguments are truncated.</summary>
+    public const int MaxLoggedArgumentBytes = 8 * 1024;
 }

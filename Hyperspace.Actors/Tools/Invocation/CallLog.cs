@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// <summary>Logs the calls that this peer serves and the calls that its agents make to other peers. Parameters and results are not logged.</summary>
 internal sealed partial class CallLog(ILogger logger, TimeProvider time)
 {
-    private const int MaxErrorLength = 300;
+    public const int MaxErrorLength = 300;
     private readonly LogRateLimiter _servedRateLimit = new(time, burst: 20, TimeSpan.FromSeconds(10));
     private readonly LogRateLimiter _failedRateLimit = new(time, burst: 20, TimeSpan.FromSeconds(10));
     private readonly LogRateLimiter _calledRateLimit = new(time, burst: 20, TimeSpan.FromSeconds(10));

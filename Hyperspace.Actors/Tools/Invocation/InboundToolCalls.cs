@@ -18,6 +18,7 @@ using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
@@ -239,14 +240,16 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
 
     /// <summary>Logs a completed external call and reports it to this peer's observers.</summary>
     /// <param name="tool">The tool that was called.</param>
+    /// <param name="arguments">The call's arguments.</param>
     /// <param name="caller">The caller.</param>
     /// <param name="price">The amount paid. Reported as zero if the outcome contains a refund.</param>
     /// <param name="outcome">The call's outcome.</param>
     /// <returns>The same outcome.</returns>
-    public ToolOutcome ReportServed(RegisteredTool tool, PayerId? caller, Amount price, ToolOutcome outcome)
+    public ToolOutcome ReportServed(RegisteredTool tool, string arguments, PayerId? caller, Amount price, ToolOutcome outcome)
     {
         ReportServed(
             tool.Definition.Name,
+            arguments,
             caller,
             outcome.Refund.IsEmpty ? price : Amount.Zero(price.Currency),
             TimeSpan.FromMicroseconds(outcome.DurationUs),
@@ -255,15 +258,19 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         return outcome;
     }
 
-    /// <summary>Logs a completed external call or stream and reports it to this peer's observers.</summary>
-    public void ReportServed(RegisteredTool tool, PayerId? caller, Amount earned, TimeSpan duration, string? error) =>
-        ReportServed(tool.Definition.Name, caller, earned, duration, error);
-
     /// <summary>Logs a completed request for a tool or model, and reports it to this peer's observers.</summary>
-    public void ReportServed(string name, PayerId? caller, Amount earned, TimeSpan duration, string? error)
+    public void ReportServed(string name, string arguments, PayerId? caller, Amount earned, TimeSpan duration, string? error, TokenUsage tokens = default)
     {
         log.RecordInbound(name, caller, earned, error, duration);
-        report(new CallServed(name, caller, earned, error is null, duration, error));
+        report(
+            new CallServed(name, caller, earned, error is null, duration, error)
+            {
+                At = peer.Time.GetUtcNow(),
+                Arguments = Truncation.ToBytes(arguments, ToolLimits.MaxLoggedArgumentBytes),
+                InputTokens = tokens.Input,
+                OutputTokens = tokens.Output,
+            }
+        );
     }
 
     /// <summary>Runs a streaming tool, writes its tokens to a queue and completes the queue. Returns the tool's error, or null on success.</summary>

@@ -230,6 +230,7 @@ internal sealed partial class ToolInvokeHandler(
                     async outcome =>
                         calls.ReportServed(
                             tool,
+                            request.Params,
                             new(caller),
                             price,
                             !outcome.Ok ? (await RefundAsync(call.Caller, request, price, receipt!, outcome).ConfigureAwait(false)).Outcome
@@ -298,8 +299,19 @@ internal sealed partial class ToolInvokeHandler(
                 : outcome;
         }
 
-        async Task<ToolOutcome> RunFreeAsync(CancellationToken limit) =>
-            calls.ReportServed(tool, new(caller), price, await RunToolAsync(limit).ConfigureAwait(false));
+        // A caller must not be able to hide a call from the owner by canceling it.
+        async Task<ToolOutcome> RunFreeAsync(CancellationToken limit)
+        {
+            ToolOutcome? outcome = null;
+            try
+            {
+                return outcome = await RunToolAsync(limit).ConfigureAwait(false);
+            }
+            finally
+            {
+                calls.ReportServed(tool, request.Params, new(caller), price, outcome ?? InFlightToolRuns.CreateCanceledOutcome());
+            }
+        }
 
         async Task<ToolOutcome?> FindPaidOutcomeAsync() =>
             request.Voucher is null ? null : (await FindPaidAsync(key, fingerprint).ConfigureAwait(false)).Outcome;

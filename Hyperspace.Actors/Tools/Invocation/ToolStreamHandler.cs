@@ -110,7 +110,6 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, PaidStreams stre
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var queue = Channel.CreateBounded<string>(new BoundedChannelOptions(ToolLimits.MaxBufferedTokens) { SingleReader = true, SingleWriter = true });
         var pump = calls.PumpAsync(tool, request.Params, new CallKey(caller.ToString(), request.RequestId), queue.Writer, stop.Token);
-        string? failed = null;
         try
         {
             await foreach (
@@ -153,11 +152,11 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, PaidStreams stre
         finally
         {
             await stop.CancelAsync().ConfigureAwait(false);
-            failed = await pump.ConfigureAwait(false);
+            var failed = await pump.ConfigureAwait(false);
+            error ??= failed;
+            calls.ReportServed(tool.Definition.Name, request.Params, new(caller.ToString()), cost, Stopwatch.GetElapsedTime(started), error, new(0, 0, total));
         }
 
-        error ??= failed;
-        calls.ReportServed(tool, new(caller.ToString()), cost, Stopwatch.GetElapsedTime(started), error);
         if (!isCostKnown)
         {
             // The payer would record any cost sent here. Fail instead, so that it queries the channel, which is authoritative.

@@ -125,6 +125,7 @@ internal sealed partial class HttpBatchSeller
         // A buyer with an idempotency key can fetch the result from another process.
         if (IsDisconnected && !call.IsRepeatable)
         {
+            calls.ReportServed(sale.Tool, call.Parameters, payer, Amount.Zero(price.Currency), outcome);
             return SaleResponses.Refused(InboundToolCalls.ShuttingDown);
         }
 
@@ -132,7 +133,7 @@ internal sealed partial class HttpBatchSeller
         {
             if (await WaiveAsync(sale, channel).ConfigureAwait(false) is not { } overLimit)
             {
-                return NotCharged(sale, calls.ReportServed(sale.Tool, payer, Amount.Zero(price.Currency), outcome), channel, deposit);
+                return NotCharged(sale, calls.ReportServed(sale.Tool, call.Parameters, payer, Amount.Zero(price.Currency), outcome), channel, deposit);
             }
 
             outcome = new ToolOutcome(outcome) { Error = $"{outcome.Error} The call was charged. {overLimit.Message}" };
@@ -151,7 +152,7 @@ internal sealed partial class HttpBatchSeller
         if (reply.Value is not VoucherAccepted accepted)
         {
             _unchargeable[channel.ChannelId] = true;
-            calls.ReportServed(sale.Tool, payer, Amount.Zero(price.Currency), outcome);
+            calls.ReportServed(sale.Tool, call.Parameters, payer, Amount.Zero(price.Currency), outcome);
             return SaleResponses.Refused(
                 reply.Refusal
                     ?? new Refusal(
@@ -166,7 +167,7 @@ internal sealed partial class HttpBatchSeller
             results.Add(call.Key, call.Fingerprint, outcome, isPaid: true);
         }
 
-        calls.ReportServed(sale.Tool, payer, price, outcome);
+        calls.ReportServed(sale.Tool, call.Parameters, payer, price, outcome);
         RecordSale(payer.Value, price.MicroUnits);
         return Served(outcome, [sale.CreateReceipt(channel with { Spent = accepted.Spent }, price.MicroUnits, deposit)]);
     }

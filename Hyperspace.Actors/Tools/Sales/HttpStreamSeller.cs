@@ -167,9 +167,17 @@ internal sealed class HttpStreamSeller(InboundToolCalls calls, HttpSessions sess
             sessions.Users.Leave(credential.ChannelId);
             await stop.CancelAsync().ConfigureAwait(false);
             failed = await pump.ConfigureAwait(false);
+            calls.ReportServed(
+                tool.Definition.Name,
+                parameters,
+                view.PayerPeerId,
+                tool.Definition.GetCost(tokens),
+                time.GetElapsedTime(started),
+                error ?? failed,
+                new(0, 0, tokens)
+            );
         }
 
-        calls.ReportServed(tool, view.PayerPeerId, tool.Definition.GetCost(tokens), time.GetElapsedTime(started), error ?? failed);
         if ((error ?? failed) is { } reason)
         {
             yield return StreamEvents.Error(ErrorText.GetCode(reason), reason);

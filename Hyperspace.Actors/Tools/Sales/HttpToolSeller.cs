@@ -234,7 +234,7 @@ internal sealed partial class HttpToolSeller(
                         {
                             PayerWasNotified = true,
                         };
-                    return calls.ReportServed(tool, HttpCharges.GetPayerId(charge.Authorization), cost, finished);
+                    return calls.ReportServed(tool, parameters, HttpCharges.GetPayerId(charge.Authorization), cost, finished);
                 },
                 finished =>
                 {

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
+using Hyperspace.Contracts.Activity;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
@@ -68,6 +69,14 @@ internal static class ToolMethods
                     ApiResults.MapAll((await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools, tool =>
                         ApiResults.From(tool, directory)
                     )
+            ),
+            ApiMethod.Create(
+                async (Dto.ToolCalls request, CancellationToken ct) =>
+                {
+                    var query = new ListServedCalls(request.Tool, request.Caller is { } caller ? new(caller) : null, request.Limit, request.Offset);
+                    var history = await actors.AskAsync<ActorKeys.CallHistory, CallHistory>(query, cancellationToken: ct);
+                    return ApiResults.MapAll(history.Calls, call => ToApi(call, directory));
+                }
             ),
             ApiMethod.Create(
                 async (Dto.ToolDiscover request, CancellationToken ct) =>
@@ -184,6 +193,21 @@ internal static class ToolMethods
         ];
         return string.Join(' ', warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
     }
+
+    private static Dto.IncomingCall ToApi(CallServed call, IPeerDirectory directory) =>
+        new(
+            call.At,
+            call.Tool,
+            call.Caller?.Value ?? "",
+            ApiResults.ToTrust(directory.GetRelation(call.Caller?.Value ?? "")),
+            call.Arguments,
+            call.InputTokens,
+            call.OutputTokens,
+            call.Earned.ToDecimal(),
+            call.Earned.Currency.Code,
+            ApiResults.ToMilliseconds(call.Duration),
+            call.Error
+        );
 
     private static Dto.ToolOffer ToApi(ToolRegistered tool, IPeerDirectory directory) =>
         new(tool.ToolId, directory.GetAudienceName(tool.Audience), directory.DescribeAccess(tool.Audience));

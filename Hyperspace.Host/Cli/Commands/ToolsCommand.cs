@@ -27,6 +27,7 @@ internal static class ToolsCommand
             Add(),
             Price(),
             Remove(),
+            Calls(),
             ToolsImportCommand.Create(),
             ToolsLoginCommand.Create(),
         };
@@ -139,6 +140,34 @@ internal static class ToolsCommand
             result => Console.Out.WriteLine($"Removed {result!["toolId"]}.")
         );
     }
+
+    private static Command Calls()
+    {
+        var tool = new Option<string?>("--tool") { Description = "Only show the calls of one tool, worker (task.TYPE) or model (model:NAME)." };
+        var caller = new Option<string?>("--caller") { Description = "Only show the calls of one peer ID or payer." };
+        var limit = new Option<int>("--limit") { Description = ApiHelp.For<ToolCalls>(nameof(ToolCalls.Limit)), DefaultValueFactory = _ => 20 };
+        var offset = new Option<int>("--offset") { Description = ApiHelp.For<ToolCalls>(nameof(ToolCalls.Offset)) };
+        return new Command("calls", "List the calls that this peer served, with their callers and arguments.") { tool, caller, limit, offset }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "tool.calls",
+                    new JsonObject
+                    {
+                        ["tool"] = parsed.GetValue(tool),
+                        ["caller"] = parsed.GetValue(caller),
+                        ["limit"] = parsed.GetValue(limit),
+                        ["offset"] = parsed.GetValue(offset),
+                    },
+                    ct
+                ),
+            calls => Print.Lines(string.Join('\n', calls!.AsArray().Select(call => FormatCall(call!)).DefaultIfEmpty("No matching calls were served.")))
+        );
+    }
+
+    private static string FormatCall(JsonNode call) =>
+        $"{call["at"]}  {call["tool"]} for {PeerNames.Replace($"{call["caller"]}")} ({call["trust"]}), {call["earned"]} {call["currency"]}, "
+        + $"{call["inputTokens"]} tokens in, {call["outputTokens"]} out: {Print.EscapeLine($"{call["error"] ?? "ok"}")}\n"
+        + $"    {Print.EscapeLine($"{call["arguments"]}")}";
 
     private static Command Income()
     {

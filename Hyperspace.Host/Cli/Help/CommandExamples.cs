@@ -46,6 +46,7 @@ internal static class CommandExamples
         "tools remove translate",
         "tools import --tool get_current_time -- uvx mcp-server-time",
         "tools import --from claude",
+        "tools calls --tool translate",
         "tools login https://mcp.example.com/mcp",
         "matrix search 'review a pull request' --type agent",
         "matrix feedback CAPABILITY_ID 'review a pull request' up",

@@ -860,6 +860,33 @@ class Income(Record):
     """The part of the amount that an escrow holds until this peer claims it."""
 
 
+class IncomingCall(Record):
+    """A call that this peer served. It is deleted after the retention period for traces."""
+
+    at: str
+    """The time at which the call ended."""
+    tool: str
+    """The name of the tool, worker or model."""
+    caller: str
+    """The caller's peer ID, or the payer ID of an HTTP buyer."""
+    trust: str
+    """The caller's current relation to this peer: "own", "circle", "trusted" or "stranger"."""
+    arguments: str
+    """The first 8 KiB of the tool's arguments or the model's request. Treat them as untrusted input."""
+    input_tokens: int
+    """The number of a model's prompt tokens, or 0 for a tool."""
+    output_tokens: int
+    """The number of tokens that a model generated or a tool streamed."""
+    earned: float
+    """The amount paid, net of refunds."""
+    currency: str
+    """The currency of the amount."""
+    duration_ms: float
+    """The duration of the call, in milliseconds."""
+    error: Optional[str]
+    """The start of the error message, or null if the call succeeded."""
+
+
 class InvocationProgress(Record):
     """A running tool's report of its progress."""
 
@@ -2341,6 +2368,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "state.get",
         "state.list",
         "token.list",
+        "tool.calls",
         "tool.discover",
         "tool.list",
         "tool.price",

@@ -162,6 +162,7 @@ export const methods = {
   "token.create": false,
   "token.list": true,
   "token.revoke": false,
+  "tool.calls": true,
   "tool.discover": true,
   "tool.invoke": "idempotencyKey",
   "tool.list": true,
@@ -448,6 +449,8 @@ export interface Api {
     revoke(params: TokenRevokeParams, options?: CallOptions): Promise<TokenInfo>
   }
   tool: {
+    /** Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first. */
+    calls(params?: ToolCallsParams, options?: CallOptions): Promise<IncomingCall[]>
     /** Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools. */
     discover(params?: ToolDiscoverParams, options?: CallOptions): Promise<Tool[] | Discovery>
     /** Calls a local or remote tool and charges the session's budget. The maxPrice parameter limits the price. If maxPrice is omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither maxPrice nor a last known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid. If the provider is a stranger and the parameters contain a recognized secret, the call fails with OPERATION_DENIED and nothing is sent. */
@@ -539,6 +542,8 @@ export interface BridgeRegisterMCPServerParams {
   name?: string | null | undefined
   /** The absolute path of a stdio server's working directory. Defaults to the peer's working directory. */
   cwd?: string | null | undefined
+  /** The hosts, as HOST or HOST:PORT, that a public stdio server may reach on this machine or a private network. By default, it reaches only the internet. ["*"] removes the restriction. */
+  allowHosts?: string[] | null | undefined
 }
 
 /** The parameters of bridge.settleMPP. */
@@ -1495,6 +1500,18 @@ export interface TokenRevokeParams {
   name: string
 }
 
+/** The parameters of tool.calls. */
+export interface ToolCallsParams {
+  /** Returns only the calls of this tool. A worker is named task.TYPE, and a model is named model:NAME. */
+  tool?: string | null | undefined
+  /** Returns only the calls of the caller with this ID. */
+  caller?: string | null | undefined
+  /** The maximum number of calls. Default: 20. */
+  limit?: number | null | undefined
+  /** The number of calls to skip. Default: 0. */
+  offset?: number | null | undefined
+}
+
 /** The parameters of tool.discover. */
 export interface ToolDiscoverParams {
   /** A natural-language description of the task. */
@@ -2409,6 +2426,32 @@ export interface Income {
   owed: number | string
   /** The part of the amount that an escrow holds until this peer claims it. */
   claimable: number | string
+}
+
+/** A call that this peer served. It is deleted after the retention period for traces. */
+export interface IncomingCall {
+  /** The time at which the call ended. */
+  at: string
+  /** The name of the tool, worker or model. */
+  tool: string
+  /** The caller's peer ID, or the payer ID of an HTTP buyer. */
+  caller: string
+  /** The caller's current relation to this peer: "own", "circle", "trusted" or "stranger". */
+  trust: string
+  /** The first 8 KiB of the tool's arguments or the model's request. Treat them as untrusted input. */
+  arguments: string
+  /** The number of a model's prompt tokens, or 0 for a tool. */
+  inputTokens: number
+  /** The number of tokens that a model generated or a tool streamed. */
+  outputTokens: number
+  /** The amount paid, net of refunds. */
+  earned: number
+  /** The currency of the amount. */
+  currency: string
+  /** The duration of the call, in milliseconds. */
+  durationMs: number
+  /** The start of the error message, or null if the call succeeded. */
+  error: string | null
 }
 
 /** A running tool's report of its progress. */

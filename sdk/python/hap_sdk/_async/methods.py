@@ -87,6 +87,7 @@ class BridgeMethods(Methods):
         audience: Optional[str] = None,
         name: Optional[str] = None,
         cwd: Optional[str] = None,
+        allow_hosts: Optional[Sequence[str]] = None,
     ) -> api.BridgedTools:
         """Registers an MCP server and offers selected tools from it to an audience. The "tools" parameter selects the tools. If that
         parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has
@@ -119,6 +120,8 @@ class BridgeMethods(Methods):
         name: The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is
             identified by url and args.
         cwd: The absolute path of a stdio server's working directory. Defaults to the peer's working directory.
+        allow_hosts: The hosts, as HOST or HOST:PORT, that a public stdio server may reach on this machine or a private network. By
+            default, it reaches only the internet. ["*"] removes the restriction.
         """
         params = {
             "url": url,
@@ -137,6 +140,7 @@ class BridgeMethods(Methods):
             "audience": audience,
             "name": name,
             "cwd": cwd,
+            "allowHosts": allow_hosts,
         }
         return await self._caller.call("bridge.registerMCPServer", params, api.BridgedTools)
 
@@ -1709,6 +1713,24 @@ class TokenMethods(Methods):
 
 class ToolMethods(ToolMixin, Methods):
     """tool.*"""
+
+    async def calls(
+        self,
+        *,
+        tool: Optional[str] = None,
+        caller: Optional[str] = None,
+        limit: Optional[int] = None,
+        offset: Optional[int] = None,
+    ) -> List[api.IncomingCall]:
+        """Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first.
+
+        tool: Returns only the calls of this tool. A worker is named task.TYPE, and a model is named model:NAME.
+        caller: Returns only the calls of the caller with this ID.
+        limit: The maximum number of calls. Default: 20.
+        offset: The number of calls to skip. Default: 0.
+        """
+        params = {"tool": tool, "caller": caller, "limit": limit, "offset": offset}
+        return await self._caller.call("tool.calls", params, api.IncomingCall)
 
     @overload
     async def discover(

@@ -1,0 +1,84 @@
+using Akka.Actor;
+using Akka.Event;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Activity;
+using Microsoft.Data.Sqlite;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>Writes the <see cref="CallServed"/> events of all of the peer's processes to the call history in batches, and answers queries.</summary>
+internal sealed class CallHistoryActor : HandlerActor, IWithTimers
+{
+    private const int MaxBatchSize = 500;
+    private static readonly TimeSpan FlushDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ExpiryInterval = TimeSpan.FromHours(1);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly List<(bool, CallServed)> _pending = [];
+    private readonly CallHistoryStore _store;
+
+    public CallHistoryActor(string path, TimeSpan retention, IPeerDirectory directory, TimeProvider time)
+    {
+        _store = new CallHistoryStore(path, retention);
+        Receive<CallServed>(call => Add(call.Caller is { } caller && directory.IsTrusted(caller.Value), call));
+        Receive<FlushDue>(_ => Flush());
+        Receive<ExpiryDue>(_ => UseStore(() => _store.Expire(time.GetUtcNow())));
+        Receive<ListServedCalls>(query =>
+        {
+            Flush();
+            UseStore(() => Sender.Tell(_store.List(query)), Sender);
+        });
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(ExpiryDue), new ExpiryDue(), TimeSpan.Zero, ExpiryInterval);
+
+    protected override void PostStop()
+    {
+        Flush();
+        _store.Dispose();
+    }
+
+    private void Add(bool isTrusted, CallServed call)
+    {
+        _pending.Add((isTrusted, call));
+        if (_pending.Count == 1)
+        {
+            Timers.StartSingleTimer(nameof(FlushDue), new FlushDue(), FlushDelay);
+        }
+        else if (_pending.Count == MaxBatchSize)
+        {
+            Flush();
+        }
+    }
+
+    private void Flush()
+    {
+        if (_pending.Count > 0)
+        {
+            UseStore(() => _store.Add(_pending));
+            _pending.Clear();
+        }
+    }
+
+    private void UseStore(Action work, IActorRef? replyTo = null)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
+        {
+            var message = $"The call history is unavailable: {e.Message} Check the disk, or stop the peer and delete {CallHistoryStore.FileName}.";
+            _log.Warning("{0}", message);
+            replyTo?.Tell(new Refusal(ErrorCodes.Internal, message));
+        }
+    }
+
+    private sealed record FlushDue;
+
+    private sealed record ExpiryDue;
+}
