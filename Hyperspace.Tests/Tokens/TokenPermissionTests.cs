@@ -171,6 +171,29 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         Assert.Contains("--tool-folder", task.ToJsonString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task No_method_that_a_token_may_call_lists_a_credential()
+    {
+        const string Tool = """
+            {"name":"db","description":"Runs SQL","inputSchema":{},"provider":{"type":"http","url":"http://127.0.0.1:9/?k=quince","headers":{"X-Key":"quince"}}}
+            """;
+        Assert.NotNull((await _peer.CallAsync("tool.register", JsonNode.Parse(Tool)!.AsObject()))["result"]);
+        await _peer.CallAsync("circle.create", new() { ["name"] = "team" });
+        string[] secrets =
+        [
+            "quince",
+            _peer.Token,
+            await CreateAsync(TokenScope.Models),
+            (string)(await _peer.CallAsync("circle.invite", new() { ["name"] = "team" }))["result"]!["ticket"]!,
+            (string)(await _peer.CallAsync("memory.export", new() { ["withKey"] = true }))["result"]!["key"]!,
+        ];
+        foreach (var method in _peer.Methods.Where(method => Enum.GetValues<TokenScope>().Any(scope => new ApiCaller(scope).MayCall(method.Name))))
+        {
+            var reply = (await _peer.CallAsync(method.Name)).ToJsonString();
+            Assert.False(secrets.Any(reply.Contains), method.Name);
+        }
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -221,8 +244,14 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
     private static async Task<JsonNode> CallAsync(WebSocket socket, object call)
     {
         await socket.SendAsync(JsonSerializer.SerializeToUtf8Bytes(call), WebSocketMessageType.Text, true, CancellationToken.None);
-        await using var reply = WebSocketStream.CreateReadableMessageStream(socket);
-        return (await JsonNode.ParseAsync(reply))!;
+        while (true)
+        {
+            await using var message = WebSocketStream.CreateReadableMessageStream(socket);
+            if (await JsonNode.ParseAsync(message) is JsonObject reply && reply.ContainsKey("id"))
+            {
+                return reply;
+            }
+        }
     }
 
     private async Task<string> CreateAsync(TokenScope scope) =>
