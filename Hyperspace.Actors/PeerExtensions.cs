@@ -59,6 +59,7 @@ public static class PeerExtensions
         services.AddSingleton(s => new HybridClock(s.GetRequiredService<TimeProvider>(), new HybridTime(options.Database?.SignedUntilMs ?? 0, 0)));
         services.AddSingleton<ToolSales>();
         services.AddSingleton<ToolsRuntime>();
+        services.AddSingleton<PublicOffersSource>(s => s.GetRequiredService<ToolsRuntime>().GetPublicOffersAsync);
         services.AddInference();
         services.AddSingleton<DailyQuotas>();
         services.AddSingleton<PublicTools>();

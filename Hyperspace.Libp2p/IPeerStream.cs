@@ -5,6 +5,9 @@ namespace Hyperspace.Libp2p;
 /// <summary>Thrown when the remote peer rejects a stream that was used before its protocol was accepted. No handler has received the stream's data.</summary>
 public sealed class StreamRejectedException(string message, Exception? inner = null) : IOException(message, inner);
 
+/// <summary>Thrown when the connections, streams or bytes that all strangers share are used up.</summary>
+public sealed class StrangerLimitException() : IOException("The capacity that all strangers share is in use. Retry later, or with fewer concurrent calls.");
+
 /// <summary>A bidirectional, half-closable stream to a peer, with a negotiated protocol. Supports one reader and one writer at a time.</summary>
 public interface IPeerStream : IAsyncDisposable
 {
@@ -36,6 +39,13 @@ public interface IPeerStream : IAsyncDisposable
     /// <param name="bytes">The size of the message.</param>
     /// <param name="isSpeculative">Whether the size is only an upper bound. If so, the request has a lower priority for the connection's budget.</param>
     void ExpectBytes(int bytes, bool isSpeculative) { }
+
+    /// <summary>Declares the bytes that the reader keeps in memory, until the next call or until the stream is disposed. Call this before allocating.</summary>
+    /// <exception cref="StrangerLimitException">The remote peer is a stranger, and the strangers' pool is full.</exception>
+    void Reserve(int bytes) { }
+
+    /// <summary>Removes the stream from the strangers' pool, and protects its connection from eviction until the stream is disposed.</summary>
+    void Exempt() { }
 
     /// <summary>Reads into the buffer and returns the number of bytes read, or 0 if the remote peer has closed its write side.</summary>
     /// <exception cref="IOException">The stream was reset or the connection was closed.</exception>

@@ -199,6 +199,9 @@ public interface ISwitch
     /// <summary>Returns whether a peer's connection will probably close soon, because it is new and no service needs it.</summary>
     bool IsTransient(PeerId peer) => false;
 
+    /// <summary>Returns whether a peer is limited to the resources that all untrusted peers share.</summary>
+    bool IsStranger(PeerId peer) => false;
+
     /// <summary>Returns the peer store entry for a peer, or null if the peer is unknown.</summary>
     PeerRecord? Find(PeerId peer);
 

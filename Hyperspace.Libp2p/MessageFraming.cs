@@ -17,7 +17,10 @@ public sealed class MessageTooLargeException(ulong announced, int limit)
 /// <summary>Reads and writes uvarint length-prefixed messages, the framing that most libp2p protocols use.</summary>
 public static class MessageFraming
 {
-    private const int InitialBufferSize = 64 * 1024;
+    /// <summary>The size above which a message is collected in pooled chunks, so that an unfinished message leaves no garbage.</summary>
+    internal const int ChunkSize = 16 * 1024;
+
+    private static readonly ArrayPool<byte> Chunks = ArrayPool<byte>.Create(ChunkSize, maxArraysPerBucket: 768);
 
     /// <summary>
     /// Reads one message, or returns null if the remote peer closed its write side between messages. The length is validated before any allocation, and the
@@ -28,33 +31,56 @@ public static class MessageFraming
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <exception cref="MessageFramingException">The length prefix is invalid or too large.</exception>
     /// <exception cref="IOException">The stream failed, or ended in the middle of a message (<see cref="EndOfStreamException"/>).</exception>
-    public static async ValueTask<byte[]?> ReadMessageAsync(this IPeerStream stream, int maxLength, CancellationToken cancellationToken = default)
+    public static async ValueTask<byte[]?> ReadMessageAsync(this IPeerStream stream, int maxLength, CancellationToken cancellationToken = default) =>
+        await stream.ReadLengthAsync(maxLength, cancellationToken).ConfigureAwait(false) is { } length
+            ? await stream.ReadBodyAsync(length, default, cancellationToken).ConfigureAwait(false)
+            : null;
+
+    /// <summary>Reads the rest of a message whose length and first bytes were already read, and returns the whole message.</summary>
+    internal static async ValueTask<byte[]> ReadBodyAsync(this IPeerStream stream, int length, ReadOnlyMemory<byte> head, CancellationToken cancellationToken)
     {
-        if (await ReadLengthAsync(stream, cancellationToken).ConfigureAwait(false) is not { } announced)
-        {
-            return null;
-        }
-
-        if (announced > (ulong)maxLength)
-        {
-            throw new MessageTooLargeException(announced, maxLength);
-        }
-
-        var length = (int)announced;
+        stream.Reserve(length);
         stream.ExpectBytes(length, isSpeculative: false);
-        var message = new byte[Math.Min(length, InitialBufferSize)];
-        for (var read = 0; read < length; )
+        if (length <= ChunkSize)
         {
-            if (read == message.Length)
+            var small = new byte[length];
+            await FillAsync(small).ConfigureAwait(false);
+            return small;
+        }
+
+        var chunks = new List<byte[]>();
+        try
+        {
+            for (var at = 0; at < length; at += ChunkSize)
             {
-                Array.Resize(ref message, (int)Math.Min(length, message.Length * 2L));
+                chunks.Add(Chunks.Rent(ChunkSize));
+                await FillAsync(chunks[^1].AsMemory(0, Math.Min(ChunkSize, length - at))).ConfigureAwait(false);
             }
 
-            var count = await stream.ReadAsync(message.AsMemory(read), cancellationToken).ConfigureAwait(false);
-            read += count > 0 ? count : throw TruncatedMessage();
+            var message = new byte[length];
+            for (var at = 0; at < length; at += ChunkSize)
+            {
+                chunks[at / ChunkSize].AsSpan(0, Math.Min(ChunkSize, length - at)).CopyTo(message.AsSpan(at));
+            }
+
+            return message;
+        }
+        finally
+        {
+            chunks.ForEach(static chunk => Chunks.Return(chunk));
         }
 
-        return message;
+        async ValueTask FillAsync(Memory<byte> buffer)
+        {
+            var read = Math.Min(head.Length, buffer.Length);
+            head[..read].CopyTo(buffer);
+            head = head[read..];
+            while (read < buffer.Length)
+            {
+                var count = await stream.ReadAsync(buffer[read..], cancellationToken).ConfigureAwait(false);
+                read += count > 0 ? count : throw TruncatedMessage();
+            }
+        }
     }
 
     /// <summary>Writes one length-prefixed message.</summary>
@@ -85,8 +111,11 @@ public static class MessageFraming
         return bytes;
     }
 
-    private static async ValueTask<ulong?> ReadLengthAsync(IPeerStream stream, CancellationToken cancellationToken)
+    /// <summary>Reads and validates a length prefix. Returns null if the stream ends before it.</summary>
+    internal static async ValueTask<int?> ReadLengthAsync(this IPeerStream stream, int maxLength, CancellationToken cancellationToken)
     {
+        stream.Reserve(0);
+
         // Read byte by byte to avoid consuming data after the message. The bytes are already buffered, so these reads are cheap.
         var prefix = new byte[Varint.MaxLength];
         for (var i = 0; ; i++)
@@ -99,12 +128,12 @@ public static class MessageFraming
             switch (Varint.TryRead(prefix.AsSpan(0, i + 1), out var length, out _))
             {
                 case OperationStatus.Done:
-                    return length;
+                    return length <= (ulong)maxLength ? (int)length : throw new MessageTooLargeException(length, maxLength);
                 case OperationStatus.InvalidData:
                     throw new MessageFramingException("Invalid message length prefix: expected a minimally encoded uvarint.");
             }
         }
     }
 
-    private static EndOfStreamException TruncatedMessage() => new("The stream ended in the middle of a message.");
+    internal static EndOfStreamException TruncatedMessage() => new("The stream ended in the middle of a message.");
 }

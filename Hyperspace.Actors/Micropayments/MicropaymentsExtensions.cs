@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.DependencyInjection;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
@@ -53,6 +54,7 @@ public static class MicropaymentsExtensions
                 (system, registry, resolver) =>
                 {
                     var (identity, options) = (resolver.GetService<PeerIdentity>(), resolver.GetService<PeerOptions>());
+                    var (quotas, getOffers) = (resolver.GetService<DailyQuotas>(), resolver.GetService<PublicOffersSource>());
                     new ChannelRpc(
                         registry.Get<ActorKeys.PayeeChannels>(),
                         registry.Get<ActorKeys.Channels>(),
@@ -61,6 +63,7 @@ public static class MicropaymentsExtensions
                         identity,
                         PaidStreams.For(system),
                         options.RefundsFailedCalls,
+                        async (payer, stop) => !quotas.IsStranger(payer.Value) || getOffers is null || (await getOffers(stop).ConfigureAwait(false)).HasPrices,
                         resolver.GetService<TimeProvider>()
                     ).Register(resolver.GetService<IRpc>());
                     new EscrowRelayRpc(Escrows.Get(resolver), resolver.GetService<DailyQuotas>(), resolver.GetService<TimeProvider>()).Register(

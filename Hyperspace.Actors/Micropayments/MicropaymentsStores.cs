@@ -37,7 +37,7 @@ public static class MicropaymentsStores
             GetRetentionRules = GetRetentionRules,
         };
 
-    // Channels and charges are never deleted, because their final state rejects replayed vouchers and authorizations.
+    // Only strangers' closed credit channels are deleted. The final state of other channels and of charges rejects replayed vouchers and authorizations.
     private static IEnumerable<RetentionRule> GetRetentionRules() =>
         [
             new(Journals.Payments, "") { CheckpointAsync = LedgerActor.CompactAsync },
@@ -48,6 +48,7 @@ public static class MicropaymentsStores
             },
             new(Journals.Payments, "payee-channel-")
             {
+                ExpireAsync = PayeeChannelActor.ExpireAsync,
                 Apply = (id, snapshot, evt) =>
                     new PayeeChannelSnapshot((((PayeeChannelSnapshot?)snapshot)?.State ?? new PayeeChannelState(new ChannelId(id))).Apply(evt)),
                 Trim = (CountRequests, (snapshot, requests) => KeepNewest(((PayeeChannelSnapshot)snapshot).State, requests)),

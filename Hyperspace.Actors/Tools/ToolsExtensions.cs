@@ -206,7 +206,7 @@ public static class ToolsExtensions
         registry.Register<ActorKeys.CallHistory>(system.ActorOf(history, "call-history"));
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
 
-        var responseBudget = new UnsentResponseLimiter();
+        var responseBudget = new UnsentResponseLimiter { IsStranger = resolver.GetService<DailyQuotas>().IsStranger };
         var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());
         var handler = ToolInvokeHandler.Create(calls, registry, outcomes, responseBudget, peer.Time, log, PeerCluster.GetProcessId(system));
         var router = cluster is null ? null : new InvocationRouter(cluster, balancer!, handler, calls, catalog, responseBudget, status);

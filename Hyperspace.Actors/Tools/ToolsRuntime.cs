@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 
@@ -29,6 +30,15 @@ internal sealed class ToolsRuntime
         var components = await _started.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
         await components.Services.Catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
         return components;
+    }
+
+    /// <inheritdoc cref="PublicOffersSource"/>
+    public async Task<PublicOffers> GetPublicOffersAsync(CancellationToken cancellationToken)
+    {
+        var state = (await WaitAsync(cancellationToken).ConfigureAwait(false)).Services.Catalog.State;
+        var tools = state.Tools.Values.Select(tool => tool.Definition).Where(tool => tool.Audience.IsPublic).ToList();
+        var models = state.Models.Values.Select(model => model.Offer).Where(model => model.Audience.IsPublic).ToList();
+        return new(tools.Count > 0, models.Count > 0, tools.Exists(tool => !tool.Price.IsZero) || models.Exists(model => !model.Price.IsZero));
     }
 
     public void Set(ToolComponents components) => _started.SetResult(components);

@@ -119,6 +119,8 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
 
     public bool IsTransient(PeerId peer) => network.IsTransient(peer);
 
+    public bool IsStranger(PeerId peer) => network.IsStranger(peer);
+
     public PeerRecord? Find(PeerId peer) => network.Find(peer);
 
     public IDisposable Observe(ISwitchObserver observer) =>

@@ -29,7 +29,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     public sealed record Validators(IReadOnlyDictionary<string, TopicValidator> Topics, Func<PeerId, bool> IsBlocked);
 
     // Trace only tool and model calls. Synchronization traffic would flood the trace collector.
-    private static readonly HashSet<string> TracedMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream, RpcMethods.ModelRequest];
+    private static readonly HashSet<string> UserMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream, RpcMethods.ModelRequest];
 
     // Background synchronization would use up a limited circuit within seconds.
     private static readonly HashSet<string> BulkMethods = [RpcMethods.MemoryDigest, RpcMethods.MemoryMissing, RpcMethods.MemoryOwn, RpcMethods.MemoryPut];
@@ -44,6 +44,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         PeerIdentity identity,
         IPeerDirectory? directory,
         Validators validators,
+        RpcPolicy policy,
         TimeProvider time,
         ILoggerFactory loggers
     )
@@ -75,7 +76,9 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
         var rpc = new RpcOptions
         {
             HandlersRegistered = handlersRegistered.Task,
-            RootTraceMethods = TracedMethods,
+            RootTraceMethods = UserMethods,
+            UserMethods = UserMethods,
+            AuthorizeAsync = policy.AuthorizeAsync,
             BulkMethods = BulkMethods,
             LongRunningMethods = new HashSet<string> { RpcMethods.ModelRequest },
             GetTrafficKind = (peer, method, isInbound) => TrafficPolicy.GetKind(directory, peer, method, isInbound),

@@ -39,6 +39,8 @@ internal sealed class NetworkRoleService(Libp2pSwitch network, NetworkProtocols 
                 && network.Connections.All(connection => network.GetDistance(connection.Peer) != AddressScope.Public);
             var role = NetworkRole.Select(options, autoNat.IPv4, autoNat.IPv6, isCutOff);
             network.HasClientLimits = role.HasClientLimits;
+            network.ServesPublic =
+                options.Network != NetworkMode.Circles && (options.Profile == PeerProfile.Relay || (options.JoinsNetwork && !role.HasClientLimits));
             network.Traffic.Budget.SetCap(role.MaxTraffic);
             protocols.Routing.Mode = role.ServesDht && !network.Traffic.Budget.State.IsServingPaused ? KademliaMode.Server : KademliaMode.Client;
         }

@@ -39,6 +39,7 @@ public static class TransportExtensions
                 {
                     KeyPair = s.GetRequiredService<PeerIdentity>().Keys,
                     IsBlocked = CreateBlockCheck(s),
+                    IsTrusted = s.GetService<IPeerDirectory>() is { } directory ? peer => directory.IsTrusted(peer.ToString()) : null,
                     IsLogged = NeighborSwitch.RunsHyperspace,
                     ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
                     JoinsPublicNetwork = s.GetRequiredService<PeerOptions>().JoinsNetwork,
@@ -68,6 +69,7 @@ public static class TransportExtensions
                 s.GetRequiredService<PeerIdentity>(),
                 s.GetService<IPeerDirectory>(),
                 new NetworkProtocols.Validators(topics(time), CreateBlockCheck(s)),
+                new RpcPolicy(s.GetRequiredService<Libp2pSwitch>(), ServesOnlyMembers(s), s.GetRequiredService<PublicOffersSource>()),
                 time,
                 s.GetRequiredService<ILoggerFactory>()
             );
@@ -80,11 +82,7 @@ public static class TransportExtensions
         services.AddSingleton<ISwitch>(s => s.GetRequiredService<NeighborSwitch>());
         services.AddSingleton<IPubSub>(s => s.GetRequiredService<NetworkProtocols>().PubSub);
         services.AddSingleton<IContentRouting>(s => s.GetRequiredService<NetworkProtocols>().Routing);
-        services.AddSingleton<IRpc>(s =>
-            s.GetRequiredService<NetworkProtocols>().Rpc is var rpc && ServesOnlyMembers(s)
-                ? new MembersOnlyRpc(rpc, s.GetRequiredService<NeighborSwitch>().IsAdmitted)
-                : rpc
-        );
+        services.AddSingleton<IRpc>(s => s.GetRequiredService<NetworkProtocols>().Rpc);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Ping);
         services.AddSingleton(s => s.GetRequiredService<NetworkProtocols>().Reachability.AutoNat);
         services.AddSingleton<ITrafficBudget, TrafficBudget>();

@@ -26,7 +26,11 @@ public static class WorkerCommands
     }
 
     /// <summary>Checks whether a worker for a task type is available. Replies with <see cref="WorkerAvailable"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record CheckAvailability(string TaskType);
+    public sealed record CheckAvailability(string TaskType)
+    {
+        /// <summary>The remote caller, or null for this peer.</summary>
+        public string? Caller { get; init; }
+    }
 
     /// <summary>Assigns a task to a worker. Replies with <see cref="TaskDone"/> when the task ends, however long that takes.</summary>
     /// <param name="Peer">The caller's peer ID, as authenticated by its connection.</param>

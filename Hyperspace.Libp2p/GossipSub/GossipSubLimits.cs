@@ -65,6 +65,9 @@ public static class GossipSubLimits
     /// <summary>The maximum number of subscriptions recorded per peer. Further subscriptions are ignored.</summary>
     public const int MaxTopicsPerPeer = 2048;
 
+    /// <summary>The number of known topics at which strangers' subscriptions to further topics are ignored.</summary>
+    public const int MaxStrangerTopics = 4096;
+
     /// <summary>
     /// The maximum number of inbound streams per peer. A peer normally needs one stream, and briefly two while that stream is being replaced.
     /// </summary>

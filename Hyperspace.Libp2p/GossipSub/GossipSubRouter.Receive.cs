@@ -2,6 +2,9 @@ namespace Hyperspace.Libp2p.GossipSub;
 
 internal sealed partial class GossipSubRouter
 {
+    /// <inheritdoc cref="ISwitch.IsStranger"/>
+    public Func<PeerId, bool> IsStranger { get; init; } = _ => false;
+
     /// <summary>Handles an inbound RPC. Ignores RPCs from unknown peers and from peers whose score is below the graylist threshold.</summary>
     public void Receive(PeerId from, GossipRpc rpc, long now, List<GossipEffect> effects)
     {
@@ -97,6 +100,7 @@ internal sealed partial class GossipSubRouter
                 subscription.Topic.Length == 0
                 || subscription.Topic.Length > _parameters.MaxTopicLength
                 || peer.Topics.Count >= _parameters.MaxTopicsPerPeer
+                || (_topics.Count >= GossipSubLimits.MaxStrangerTopics && !_topics.ContainsKey(subscription.Topic) && IsStranger(peer.Peer))
                 || _parameters.SubscriptionFilter?.Invoke(subscription.Topic) == false
             )
             {

@@ -7,6 +7,7 @@ namespace Hyperspace.Libp2p.GossipSub;
 public sealed partial class GossipSubService
 {
     private const int MaxDialsPerPeer = 4;
+    private const int MinBacklogBytes = 16 << 10;
 
     /// <summary>The number of connected peers with which gossip is postponed.</summary>
     internal int DeferredPeers
@@ -203,6 +204,9 @@ public sealed partial class GossipSubService
         {
             switch (effect.Kind)
             {
+                case GossipEffectKind.SendMessage or GossipEffectKind.SendControl when IsStrangerQueueFull(effect.Peer):
+                    Interlocked.Increment(ref _dropped);
+                    break;
                 case GossipEffectKind.SendMessage when _links.TryGetValue(effect.Peer, out var link):
                     link.Queue.Enqueue(effect.Message!);
                     Count(_options.GetTrafficLabel(effect.Message!.Topic), effect.Message.Encoded.Length, 0);
@@ -228,4 +232,10 @@ public sealed partial class GossipSubService
 
         _effects.Clear();
     }
+
+    // All strangers share the queue limit of one peer. A stranger that keeps up is still served.
+    private bool IsStrangerQueueFull(PeerId peer) =>
+        _links.GetValueOrDefault(peer)?.Queue.Bytes > MinBacklogBytes
+        && _network.IsStranger(peer)
+        && _links.Values.Sum(link => _network.IsStranger(link.Peer) ? link.Queue.Bytes : 0) > _options.MaxQueuedBytes;
 }

@@ -55,7 +55,10 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         _validators = new TopicValidators(_options.ValidationTimeout, _options.MaxConcurrentValidations, _options.TimeProvider, _options.Logger);
         _signatures = new GossipSignatureVerifier(_authors, _options.MaxVerifyParallelism);
         _connects = new SemaphoreSlim(_options.MaxConcurrentConnects);
-        _router = new GossipSubRouter(_author.Peer, _options.Parameters, random, _authors, _validators.HasValidator, GetForwardableRecord);
+        _router = new GossipSubRouter(_author.Peer, _options.Parameters, random, _authors, _validators.HasValidator, GetForwardableRecord)
+        {
+            IsStranger = network.IsStranger,
+        };
         _started = _options.TimeProvider.GetTimestamp();
 
         // As in go-libp2p and js-libp2p, start from the clock so that sequence numbers increase across restarts.

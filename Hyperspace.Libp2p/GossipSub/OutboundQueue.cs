@@ -27,6 +27,9 @@ internal sealed class OutboundQueue(long maxMessageBytes, long maxControlBytes)
     /// <summary>Whether the message queue is more than half full. Publishers should then await <see cref="WaitForCapacityAsync"/>.</summary>
     public bool IsCongested => Volatile.Read(ref _messageBytes) > maxMessageBytes / 2;
 
+    /// <summary>The size of all queued frames, in bytes.</summary>
+    public long Bytes => Volatile.Read(ref _messageBytes) + Volatile.Read(ref _controlBytes);
+
     public bool Enqueue(SignedMessage message)
     {
         lock (_gate)

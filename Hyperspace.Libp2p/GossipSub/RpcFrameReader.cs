@@ -9,10 +9,12 @@ namespace Hyperspace.Libp2p.GossipSub;
 /// </summary>
 internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDisposable
 {
-    private const int InitialBufferSize = 64 << 10;
+    private const int InitialBufferSize = 4 << 10;
+    private const int BatchBufferSize = 64 << 10;
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(InitialBufferSize);
     private int _start;
     private int _end;
+    private int _incompleteFrameSize;
 
     /// <summary>Reads the next frame, or returns null at the end of the stream. The frame is valid until the next call.</summary>
     /// <exception cref="InvalidDataException">The length prefix is invalid or exceeds the limit, or the stream ended in the middle of a frame.</exception>
@@ -25,7 +27,13 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
                 return frame;
             }
 
+            if (_incompleteFrameSize > MessageFraming.ChunkSize)
+            {
+                return await ReadLargeFrameAsync(cancellationToken).ConfigureAwait(false);
+            }
+
             EnsureBufferSpace();
+            stream.Reserve(_buffer.Length);
             var count = await stream.ReadAsync(_buffer.AsMemory(_end), cancellationToken).ConfigureAwait(false);
             if (count == 0)
             {
@@ -52,9 +60,24 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
         }
     }
 
+    private async ValueTask<ReadOnlyMemory<byte>> ReadLargeFrameAsync(CancellationToken cancellationToken)
+    {
+        var head = _buffer.AsMemory((_start + Varint.SizeOf((ulong)_incompleteFrameSize)).._end);
+        _start = _end;
+        try
+        {
+            return await stream.ReadBodyAsync(_incompleteFrameSize, head, cancellationToken).ConfigureAwait(false);
+        }
+        catch (EndOfStreamException e)
+        {
+            throw new InvalidDataException("The stream ended in the middle of a GossipSub RPC.", e);
+        }
+    }
+
     private bool TryParseFrame(out ReadOnlyMemory<byte> frame)
     {
         frame = default;
+        _incompleteFrameSize = 0;
         switch (Varint.TryRead(_buffer.AsSpan(_start, _end - _start), out var length, out var prefix))
         {
             case OperationStatus.InvalidData:
@@ -70,6 +93,7 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
 
         if ((ulong)(_end - _start - prefix) < length)
         {
+            _incompleteFrameSize = (int)length;
             return false;
         }
 
@@ -83,15 +107,10 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
         if (_start == _end)
         {
             (_start, _end) = (0, 0);
-            if (_buffer.Length > 2 * InitialBufferSize)
-            {
-                ReplaceBuffer(InitialBufferSize);
-            }
         }
         else if (_end == _buffer.Length)
         {
-            // Double the buffer if one frame fills more than half of it. Otherwise, moving the frame to the front frees enough space.
-            ReplaceBuffer(_end - _start > _buffer.Length / 2 ? _buffer.Length * 2 : _buffer.Length);
+            ReplaceBuffer(Math.Min(2 * _buffer.Length, BatchBufferSize));
         }
     }
 

@@ -20,12 +20,22 @@ internal sealed class ReceiveBuffer : IDisposable
     /// <summary>The received bytes that have not been consumed.</summary>
     public Span<byte> Readable => _buffer.AsSpan(_start, _end - _start);
 
+    /// <summary>The size of the buffer, in bytes.</summary>
+    public int Capacity => _buffer.Length;
+
+    /// <summary>Whether the buffer grows only to fit a frame, and shrinks as soon as it is empty.</summary>
+    public bool IsMinimal { get; set; }
+
     /// <summary>Returns free space for the next read. The result is never empty.</summary>
     public Memory<byte> GetWritableMemory()
     {
         var unread = _end - _start;
         var size = _buffer.Length;
-        if (unread == size || (_filled && size < MaxSize))
+        if (IsMinimal && unread == size && size < MaxSize / 2)
+        {
+            Resize(MaxSize / 2);
+        }
+        else if (unread == size || (_filled && !IsMinimal && size < MaxSize))
         {
             Resize(Math.Min(Math.Max(2 * size, unread + MinSize), 2 * MaxSize));
         }
@@ -53,6 +63,15 @@ internal sealed class ReceiveBuffer : IDisposable
 
     /// <summary>Consumes <paramref name="count"/> bytes from the start of the buffer.</summary>
     public void Consume(int count) => _start += count;
+
+    /// <summary>Shrinks a minimal buffer if it is empty.</summary>
+    public void Trim()
+    {
+        if (IsMinimal && _start == _end && _buffer.Length > MinSize)
+        {
+            Resize(MinSize);
+        }
+    }
 
     public void Dispose()
     {

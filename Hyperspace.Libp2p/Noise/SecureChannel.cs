@@ -12,6 +12,9 @@ internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session
     private readonly Stream _transport = clear.Transport;
     private int _leftover;
 
+    /// <summary>The buffer of received frames.</summary>
+    public ReceiveBuffer Received => _received;
+
     /// <summary>Decrypts the next complete frame in place. Returns false if more bytes are needed. The plaintext is valid until the next call.</summary>
     /// <exception cref="NoiseException">The frame failed authentication.</exception>
     public bool TryReadFrame(out ReadOnlySpan<byte> plaintext)

@@ -18,6 +18,7 @@ internal sealed class CircuitStream : DuplexStream
 
         // The relayed connection counts these bytes under its own protocols.
         stream.CountAs(null, TrafficKind.Exempt);
+        stream.Exempt();
     }
 
     /// <summary>A task that completes when the relayed connection disposes the stream.</summary>

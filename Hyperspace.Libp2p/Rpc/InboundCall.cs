@@ -58,9 +58,9 @@ internal sealed class InboundCall(
         RpcException failure;
         try
         {
-            var request = await ReadRequestAsync(stopping, cancellationToken).ConfigureAwait(false);
+            var request = await ReadRequestAsync(handlers, stopping, cancellationToken).ConfigureAwait(false);
             var kind = options.GetTrafficKind(stream.RemotePeer, request.Method, true);
-            stream.CountAs(@switch.Traffic, handlers.ContainsKey(request.Method) ? request.Method : "unknown", kind);
+            stream.CountAs(@switch.Traffic, request.Method, kind);
             if (request.Resume != 0)
             {
                 await moves.ResumeAsync(stream, request.Resume).ConfigureAwait(false);
@@ -85,18 +85,7 @@ internal sealed class InboundCall(
                 cancellationToken = CancellationToken.None;
             }
 
-            if (!options.HandlersRegistered.IsCompleted && !handlers.ContainsKey(request.Method))
-            {
-                await options.HandlersRegistered.WaitAsync(options.RequestTimeout, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (!options.HandlersRegistered.IsCompleted)
-                {
-                    throw new RpcException(RpcStatus.Unavailable, "The peer is still starting. Try again shortly.");
-                }
-            }
-
-            var handler = handlers.GetValueOrDefault(request.Method)
-                ?? throw new RpcException(RpcStatus.Unimplemented, $"The peer does not implement method '{request.Method}'.");
-            await RunAsync(request, handler, stopping, cancellationToken).ConfigureAwait(false);
+            await RunAsync(request, handlers[request.Method], stopping, cancellationToken).ConfigureAwait(false);
             return;
         }
         catch (RpcException e)
@@ -112,16 +101,56 @@ internal sealed class InboundCall(
         await RefuseAsync(failure, cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<Request> ReadRequestAsync(CancellationToken stopping, CancellationToken cancellationToken)
+    private async ValueTask AuthorizeAsync(ConcurrentDictionary<string, RpcHandler> handlers, string method, int length, CancellationToken cancellationToken)
+    {
+        if (!options.HandlersRegistered.IsCompleted && !handlers.ContainsKey(method))
+        {
+            await options.HandlersRegistered.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!options.HandlersRegistered.IsCompleted)
+            {
+                throw new RpcException(RpcStatus.Unavailable, "The peer is still starting. Try again shortly.");
+            }
+        }
+
+        if (!handlers.ContainsKey(method))
+        {
+            stream.CountAs(@switch.Traffic, "unknown", options.GetTrafficKind(stream.RemotePeer, method, true));
+            throw new RpcException(RpcStatus.Unimplemented, $"The peer does not implement method '{method}'.");
+        }
+
+        await options.AuthorizeAsync(stream.RemotePeer, method, length, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<Request> ReadRequestAsync(
+        ConcurrentDictionary<string, RpcHandler> handlers,
+        CancellationToken stopping,
+        CancellationToken cancellationToken
+    )
     {
         using var timer = new TimedCancellation(options.RequestTimeout, time, stopping, cancellationToken);
         try
         {
-            var bytes = await stream.ReadMessageAsync(options.MaxRequestBytes + RpcFrames.Overhead, timer.Token).ConfigureAwait(false)
+            var length = await stream.ReadLengthAsync(options.MaxRequestBytes + RpcFrames.Overhead, timer.Token).ConfigureAwait(false)
                 ?? throw new EndOfStreamException("The caller closed the stream without sending a request.");
-            return RpcFrames.ParseRequest(bytes, options);
+            var (head, read) = (new byte[Math.Min(length, RpcFrames.Overhead)], 0);
+            string? method = null;
+            while (method is null && read < head.Length)
+            {
+                var count = await stream.ReadAsync(head.AsMemory(read), timer.Token).ConfigureAwait(false);
+                read += count > 0 ? count : throw MessageFraming.TruncatedMessage();
+                method = read < length ? RpcFrames.PeekMethod(head.AsSpan(0, read)) : null;
+            }
+
+            var request = read == length ? RpcFrames.ParseRequest(head, options) : null;
+            method ??= request?.Method
+                ?? throw new RpcException(RpcStatus.InvalidArgument, "Invalid RPC request: it must start with version 1 and the method.");
+            await AuthorizeAsync(handlers, method, length, timer.Token).ConfigureAwait(false);
+            request ??= RpcFrames.ParseRequest(await stream.ReadBodyAsync(length, head.AsMemory(0, read), timer.Token).ConfigureAwait(false), options);
+
+            // In protobuf, the last occurrence of a field wins.
+            return request.Method == method ? request : throw new RpcException(RpcStatus.InvalidArgument, "Invalid RPC request: it names two methods.");
         }
-        catch (MessageTooLargeException e)
+        catch (IOException e) when (e is MessageTooLargeException or StrangerLimitException)
         {
             throw new RpcException(RpcStatus.ResourceExhausted, e.Message);
         }

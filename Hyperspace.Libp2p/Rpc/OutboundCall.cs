@@ -107,6 +107,11 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private void Send(IPeerStream stream, byte[] request)
     {
         _stream = stream;
+        if (options.UserMethods.Contains(method))
+        {
+            stream.Exempt();
+        }
+
         stream.CountAs(@switch.Traffic, method, options.GetTrafficKind(peer, method, false));
         stream.ExpectBytes(options.MaxFrameBytes + RpcFrames.Overhead, isSpeculative: true);
 

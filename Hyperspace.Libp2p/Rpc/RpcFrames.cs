@@ -1,4 +1,7 @@
+using System.Buffers;
+using System.Text;
 using Google.Protobuf;
+using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc.Wire;
 
 namespace Hyperspace.Libp2p.Rpc;
@@ -61,6 +64,14 @@ internal static class RpcFrames
     public static byte[] EncodeDuplicate() => new Response { Duplicate = new Duplicate() }.ToLengthPrefixed();
 
     public static byte[] EncodeEnd() => new Response { End = new End() }.ToLengthPrefixed();
+
+    /// <summary>Returns the method from a request's first bytes, or null unless they contain the version followed by the whole method.</summary>
+    public static string? PeekMethod(ReadOnlySpan<byte> head) =>
+        head is [0x08, (byte)Version, 0x12, .. var rest]
+        && Varint.TryRead(rest, out var length, out var prefix) == OperationStatus.Done
+        && length <= (ulong)(rest.Length - prefix)
+            ? Encoding.UTF8.GetString(rest.Slice(prefix, (int)length))
+            : null;
 
     /// <summary>Parses and validates a request. Does not check that the method exists.</summary>
     /// <exception cref="RpcException">The request is invalid. The exception holds the status to return to the caller.</exception>

@@ -15,7 +15,7 @@ public static class RpcLimits
     /// </summary>
     public const int MaxCallsPerPeer = 256;
 
-    /// <summary>The maximum total number of concurrent inbound calls. Further calls fail with RESOURCE_EXHAUSTED.</summary>
+    /// <summary>The maximum number of concurrent inbound calls from all trusted peers. Further calls fail with RESOURCE_EXHAUSTED.</summary>
     public const int MaxCalls = 1024;
 
     /// <summary>The maximum length of a method name, in UTF-16 code units.</summary>

@@ -52,6 +52,15 @@ public sealed record RpcOptions
     /// </summary>
     public Func<PeerId, string, bool, TrafficKind> GetTrafficKind { get; init; } = static (_, _, _) => TrafficKind.Exempt;
 
+    /// <summary>
+    /// A function that receives the caller, the method and the request's size in bytes, before the payload is read. It throws <see cref="RpcException"/> to
+    /// reject the call. By default, every call is allowed.
+    /// </summary>
+    public Func<PeerId, string, int, CancellationToken, ValueTask> AuthorizeAsync { get; init; } = static (_, _, _, _) => default;
+
+    /// <summary>The methods that this peer calls only at its user's request. Their responses do not count toward the strangers' pool.</summary>
+    public IReadOnlySet<string> UserMethods { get; init; } = new HashSet<string>();
+
     /// <inheritdoc cref="RpcLimits.RequestTimeout"/>
     public TimeSpan RequestTimeout { get; init; } = RpcLimits.RequestTimeout;
 

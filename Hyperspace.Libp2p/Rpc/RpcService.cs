@@ -25,12 +25,14 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     private readonly TraceBudget _traces;
     private readonly MovingCalls _moves = new();
     private readonly ReceivedCalls _received;
+    private readonly ReceivedCalls _receivedFromStrangers;
     private readonly ConcurrentDictionary<string, RpcHandler> _handlers = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
     private readonly Dictionary<PeerId, int> _callsByPeer = [];
     private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _calls;
+    private int _trustedCalls;
     private bool _stopped;
 
     /// <summary>Creates the service and registers its protocol handler on <paramref name="switch"/>. Add methods with <see cref="Handle"/>.</summary>
@@ -42,6 +44,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
         _logger = logger ?? NullLogger<RpcService>.Instance;
         _traces = new TraceBudget(_time);
         _received = new ReceivedCalls(RpcLimits.MaxRememberedCalls, _time);
+        _receivedFromStrangers = new ReceivedCalls(RpcLimits.MaxRememberedCalls, _time);
 
         // The switch resets excess streams without a status. Set its limit higher so that the first calls over the RPC limit still receive one.
         _switch.Handle(ProtocolId, ServeAsync, _options.MaxCallsPerPeer + 32, runOnLimited: true);
@@ -130,8 +133,9 @@ public sealed class RpcService : IRpc, IAsyncDisposable
 
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
-        var call = new InboundCall(stream, _switch, _moves, _received, _options, _traces, _time, _logger);
-        var refusal = Admit(stream.RemotePeer);
+        var isStranger = _switch.IsStranger(stream.RemotePeer);
+        var call = new InboundCall(stream, _switch, _moves, isStranger ? _receivedFromStrangers : _received, _options, _traces, _time, _logger);
+        var refusal = Admit(stream.RemotePeer, isStranger);
         if (refusal is not null)
         {
             await call.RefuseAsync(refusal, cancellationToken).ConfigureAwait(false);
@@ -144,11 +148,11 @@ public sealed class RpcService : IRpc, IAsyncDisposable
         }
         finally
         {
-            Release(stream.RemotePeer);
+            Release(stream.RemotePeer, isStranger);
         }
     }
 
-    private RpcException? Admit(PeerId peer)
+    private RpcException? Admit(PeerId peer, bool isStranger)
     {
         lock (_gate)
         {
@@ -158,21 +162,23 @@ public sealed class RpcService : IRpc, IAsyncDisposable
                 return new RpcException(RpcStatus.Unavailable, "The peer is shutting down.");
             }
 
-            if (_calls >= _options.MaxCalls || peerCalls >= _options.MaxCallsPerPeer)
+            if ((!isStranger && _trustedCalls >= _options.MaxCalls) || peerCalls >= _options.MaxCallsPerPeer)
             {
                 return new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent calls. Retry after some calls have completed.");
             }
 
             _calls++;
+            _trustedCalls += isStranger ? 0 : 1;
             _callsByPeer[peer] = peerCalls + 1;
             return null;
         }
     }
 
-    private void Release(PeerId peer)
+    private void Release(PeerId peer, bool isStranger)
     {
         lock (_gate)
         {
+            _trustedCalls -= isStranger ? 0 : 1;
             if (--_callsByPeer[peer] == 0)
             {
                 _callsByPeer.Remove(peer);

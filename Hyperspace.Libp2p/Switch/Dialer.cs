@@ -24,6 +24,7 @@ internal sealed class Dialer(
 ) : IDisposable
 {
     private readonly SemaphoreSlim _slots = new(options.MaxDials);
+    private readonly SemaphoreSlim _trustedSlots = new(options.MaxDials);
 
     /// <summary>The backoff state of recently failed addresses. The switch clears a peer's backoff when it adds a connection to that peer.</summary>
     public DialBackoffTable Backoff { get; } =
@@ -36,7 +37,9 @@ internal sealed class Dialer(
     /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
     public async Task<UpgradedConnection> DialAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {
-        if (!await _slots.WaitAsync(options.ConnectTimeout, cancellationToken).ConfigureAwait(false))
+        // Strangers can cause dials to addresses that never respond.
+        var slots = expected is not null && options.IsTrusted?.Invoke(expected) == true ? _trustedSlots : _slots;
+        if (!await slots.WaitAsync(options.ConnectTimeout, cancellationToken).ConfigureAwait(false))
         {
             throw new IOException($"Cannot dial {address}: the maximum of {options.MaxDials} concurrent dials was reached.");
         }
@@ -59,7 +62,7 @@ internal sealed class Dialer(
         }
         finally
         {
-            _slots.Release();
+            slots.Release();
         }
     }
 
@@ -119,7 +122,11 @@ internal sealed class Dialer(
         upgraded.Channel.Dispose();
     }
 
-    public void Dispose() => _slots.Dispose();
+    public void Dispose()
+    {
+        _slots.Dispose();
+        _trustedSlots.Dispose();
+    }
 
     private async Task<UpgradedConnection> AttemptAsync(Multiaddr address, PeerId? expected, CancellationToken cancellationToken)
     {

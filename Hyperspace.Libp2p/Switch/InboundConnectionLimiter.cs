@@ -1,4 +1,5 @@
 using System.Net;
+using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Libp2p.Switch;
 
@@ -7,16 +8,25 @@ namespace Hyperspace.Libp2p.Switch;
 /// <param name="MaxConcurrent">The maximum number of concurrent upgrades.</param>
 internal readonly record struct InboundLimits(int PerSecond, int MaxConcurrent);
 
+/// <summary>An inbound connection whose handshake has not finished.</summary>
+/// <param name="Group">The IP group whose limits apply, or null if only the total limits apply.</param>
+/// <param name="Source">The IP address of the remote host or of its relay, or null if it is unknown.</param>
+/// <param name="Abort">Closes the connection.</param>
+internal sealed record InboundUpgrade(IPAddress? Group, IPAddress? Source, Action Abort);
+
 /// <summary>
 /// Limits the rate and concurrency of inbound connection upgrades, both in total and per IP group (one IPv4 address or IPv6 /64). A connection that exceeds its
-/// group's limit is rejected without counting toward the total limit.
+/// group's limit is rejected without counting toward the total limit. Hosts at which trusted peers were seen are exempt from the total rate,
+/// and their upgrades are replaced last.
 /// </summary>
 internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimits perIp, TimeProvider time)
 {
     private const int SweepThreshold = 1024;
 
     private readonly Lock _gate = new();
-    private readonly Bucket _total = new(total, time);
+    private readonly Bucket _total = new(total with { MaxConcurrent = int.MaxValue }, time);
+    private readonly List<(InboundUpgrade Upgrade, bool IsPreferred)> _running = [];
+    private readonly OrderedDictionary<IPAddress, bool> _preferred = [];
     private readonly Dictionary<IPAddress, Bucket> _byIp = [];
 
     /// <summary>The number of IP groups (IPv4 addresses or IPv6 /64 prefixes) being tracked.</summary>
@@ -31,44 +41,73 @@ internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimit
         }
     }
 
-    /// <summary>
-    /// Returns whether a connection from the given IP group (IPv4 address or IPv6 /64) may be upgraded. If so, call <see cref="Leave"/> after the upgrade. If
-    /// the group is null, only the total limits apply.
-    /// </summary>
-    public bool TryEnter(IPAddress? group)
+    /// <summary>Records the address of a trusted peer.</summary>
+    public void Prefer(IPAddress source)
     {
         lock (_gate)
         {
+            if (_preferred.TryAdd(IpGroup.From(source), true) && _preferred.Count > SwitchLimits.MaxConnections)
+            {
+                _preferred.RemoveAt(0);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a connection may be upgraded. If so, call <see cref="Leave"/> after the upgrade. At the concurrency limit, the oldest upgrade is
+    /// aborted, so that idle sockets cannot block new connections.
+    /// </summary>
+    public bool TryEnter(InboundUpgrade upgrade)
+    {
+        InboundUpgrade? replaced = null;
+        lock (_gate)
+        {
+            var (group, isPreferred) = (upgrade.Group, upgrade.Source is { } source && _preferred.ContainsKey(IpGroup.From(source)));
             Bucket? groupBucket = null;
             if (group is not null && !_byIp.TryGetValue(group, out groupBucket))
             {
                 groupBucket = new Bucket(perIp, time);
             }
 
-            if ((groupBucket is not null && !groupBucket.HasCapacity()) || !_total.HasCapacity())
+            if ((groupBucket is not null && !groupBucket.HasCapacity()) || !(isPreferred || _total.HasCapacity()))
             {
                 return false;
             }
 
-            _total.Take();
+            if (!isPreferred)
+            {
+                _total.Take();
+            }
+
             if (groupBucket is not null)
             {
                 groupBucket.Take();
+                groupBucket.Running++;
                 _byIp[group!] = groupBucket;
                 Sweep();
             }
 
-            return true;
+            if (_running.Count >= total.MaxConcurrent)
+            {
+                var oldest = Math.Max(0, _running.FindIndex(entry => !entry.IsPreferred));
+                replaced = _running[oldest].Upgrade;
+                _running.RemoveAt(oldest);
+            }
+
+            _running.Add((upgrade, isPreferred));
         }
+
+        replaced?.Abort();
+        return true;
     }
 
     /// <summary>Releases the slot of a finished upgrade.</summary>
-    public void Leave(IPAddress? group)
+    public void Leave(InboundUpgrade upgrade)
     {
         lock (_gate)
         {
-            _total.Running--;
-            if (group is not null)
+            _running.RemoveAll(entry => ReferenceEquals(entry.Upgrade, upgrade));
+            if (upgrade.Group is { } group)
             {
                 _byIp[group].Running--;
             }
@@ -112,11 +151,7 @@ internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimit
             return Running == 0 && _tokens >= 2.0 * limits.PerSecond;
         }
 
-        public void Take()
-        {
-            _tokens--;
-            Running++;
-        }
+        public void Take() => _tokens--;
 
         private void Refill()
         {

@@ -188,9 +188,12 @@ public sealed partial class Libp2pSwitch
     private void Admit(RawConnection raw)
     {
         var group = IsExempt(raw.RemoteAddress) ? null : IpGroup.From(raw.RemoteAddress);
-        if (_connections.CanAccept(group) && _inboundLimiter.TryEnter(group))
+        var upgrade = new InboundUpgrade(group, IpGroup.GetIpAddress(raw.RemoteAddress), raw.Stream.Dispose);
+
+        // Only the handshake shows whether the caller is trusted, and therefore exempt from the limit for its address.
+        if (_connections.CanAccept(_options.IsTrusted is null ? group : null) && _inboundLimiter.TryEnter(upgrade))
         {
-            _tasks.Run(() => UpgradeInboundAsync(raw, group));
+            _tasks.Run(() => UpgradeInboundAsync(raw, upgrade));
         }
         else
         {
@@ -202,7 +205,7 @@ public sealed partial class Libp2pSwitch
     private bool IsExempt(Multiaddr remote) =>
         remote.Components is [{ Protocol: "ip4" or "ip6", Value: { } ip }, ..] && _options.ExemptNetworks.Any(n => n.Contains(IPAddress.Parse(ip)));
 
-    private async Task UpgradeInboundAsync(RawConnection raw, IPAddress? group)
+    private async Task UpgradeInboundAsync(RawConnection raw, InboundUpgrade slot)
     {
         try
         {
@@ -218,7 +221,7 @@ public sealed partial class Libp2pSwitch
         }
         finally
         {
-            _inboundLimiter.Leave(group);
+            _inboundLimiter.Leave(slot);
         }
     }
 }

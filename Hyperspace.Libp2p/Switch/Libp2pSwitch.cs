@@ -49,6 +49,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         _transports = [_tcp, new WebSocketTransport(_hosts, options.Proxy, options.TimeProvider) { OnConnecting = _tcp.OnConnecting }];
         _logger = options.LoggerFactory.CreateLogger("Hyperspace.Libp2p.Switch");
         LocalPeer = options.KeyPair.PeerId;
+        Strangers = new StrangerPool(peer => !IsStranger(peer), _tags);
         _connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
         _store = new PeerStore(options.MaxKnownPeers, options.MaxAddressesPerPeer, options.AddressTtl, options.TimeProvider, _connections.Contains);
         _peerLog = new PeerConnectionLogger(_logger, options.TimeProvider, options.IsLogged);
@@ -91,6 +92,15 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
     /// <inheritdoc/>
     public TrafficMeter Traffic { get; }
+
+    /// <summary>Whether this peer is a relay or a public DHT server, which has a larger pool for strangers. The value can be changed at any time.</summary>
+    public bool ServesPublic
+    {
+        get => Strangers.Scale > 1;
+        set => Strangers.Scale = value ? SwitchLimits.PublicServerScale : 1;
+    }
+
+    internal StrangerPool Strangers { get; }
 
     /// <summary>A snapshot of the open connections.</summary>
     public IReadOnlyList<ConnectionInfo> Connections =>
@@ -174,6 +184,9 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
     /// <inheritdoc/>
     public Task DisconnectAsync(PeerId peer) => Task.WhenAll(_connections.GetConnections(peer).Select(c => c.CloseAsync()));
+
+    /// <inheritdoc/>
+    public bool IsStranger(PeerId peer) => _options.IsTrusted?.Invoke(peer) == false;
 
     /// <inheritdoc/>
     public bool HasDialed(PeerId peer) => GetConnections(peer).Any(c => !c.Inbound);
@@ -271,9 +284,11 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         )
         {
             Meter = Traffic,
+            Strangers = Strangers,
         };
         Traffic.CountHandshake(upgraded.Inbound);
-        if (_disposed != 0 || !_connections.TryAdd(connection, IsExempt(upgraded.RemoteAddress) ? null : IpGroup.From(upgraded.RemoteAddress)))
+        var isExempt = RememberIfTrusted(connection) || IsExempt(upgraded.RemoteAddress);
+        if (_disposed != 0 || !_connections.TryAdd(connection, isExempt ? null : IpGroup.From(upgraded.RemoteAddress)))
         {
             Dialer.Discard(upgraded);
             throw new IOException(
@@ -322,12 +337,26 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         }
 
         _connections.Remove(connection);
+        Strangers.Remove(connection);
+        RememberIfTrusted(connection);
         if (connection.IsLost && !_stopped.IsCancellationRequested)
         {
             OnConnectionLost(connection);
         }
 
         _observers.Refresh(connection.RemotePeer, connection.CloseReason);
+    }
+
+    /// <summary>Gives the address of a trusted peer priority in later handshakes. Returns whether the peer is trusted.</summary>
+    private bool RememberIfTrusted(PeerConnection connection)
+    {
+        var isTrusted = _options.IsTrusted?.Invoke(connection.RemotePeer) == true;
+        if (isTrusted && IpGroup.GetIpAddress(connection.RemoteAddress) is { } ip)
+        {
+            _inboundLimiter.Prefer(ip);
+        }
+
+        return isTrusted;
     }
 
     private void OnInboundStream(PeerStream stream)

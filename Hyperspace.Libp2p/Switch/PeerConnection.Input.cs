@@ -7,6 +7,7 @@ namespace Hyperspace.Libp2p.Switch;
 internal sealed partial class PeerConnection : IYamuxHost
 {
     private readonly List<PeerStream> _touched = [];
+    private readonly List<PeerStream> _refused = [];
     private bool _controlBufferOverflowed;
     private bool _hasReceived;
 
@@ -36,6 +37,8 @@ internal sealed partial class PeerConnection : IYamuxHost
             lock (_gate)
             {
                 OnDataReceived();
+                _upgraded.Channel.Received.Trim();
+                CountBuffers();
                 flush = BeginFlush();
             }
 
@@ -55,6 +58,21 @@ internal sealed partial class PeerConnection : IYamuxHost
         }
 
         _touched.Clear();
+        foreach (var stream in _refused)
+        {
+            _session.Reset(stream.State);
+            _session.DropUnread(stream.State);
+        }
+
+        _refused.Clear();
+    }
+
+    // The reset is deferred, because a callback must not call into the session.
+    private void Refuse(PeerStream stream)
+    {
+        stream.Publish();
+        stream.Fault(new StrangerLimitException());
+        _refused.Add(stream);
     }
 
     // Callbacks from the Yamux session, invoked under the lock.
@@ -78,7 +96,18 @@ internal sealed partial class PeerConnection : IYamuxHost
         _pending.Append(payload);
     }
 
-    void IYamuxHost.StreamOpened(YamuxStream stream) => _onInboundStream(new PeerStream(this, stream));
+    void IYamuxHost.StreamOpened(YamuxStream stream)
+    {
+        var opened = new PeerStream(this, stream);
+        if (opened.Lease?.TryAdd(1, 0) == false)
+        {
+            Refuse(opened);
+        }
+        else
+        {
+            _onInboundStream(opened);
+        }
+    }
 
     void IYamuxHost.StreamAcknowledged(YamuxStream stream) => _backlog.Release();
 
@@ -91,6 +120,12 @@ internal sealed partial class PeerConnection : IYamuxHost
         }
 
         var target = (PeerStream)stream.Host!;
+        if (target.IsFaulted || target.Lease?.TryAdd(0, data.Length) == false)
+        {
+            Refuse(target);
+            return;
+        }
+
         target.Receive(data);
         _receivedDataBytes += data.Length;
         CountData(target, 0, data.Length);
@@ -104,6 +139,7 @@ internal sealed partial class PeerConnection : IYamuxHost
     {
         var target = (PeerStream)stream.Host!;
         target.IsEndedByRemote = true;
+        ReleaseSlotIfDisposed(target);
         target.Publish();
         target.EndOfInput();
     }
@@ -112,6 +148,7 @@ internal sealed partial class PeerConnection : IYamuxHost
     {
         var target = (PeerStream)stream.Host!;
         target.IsEndedByRemote = true;
+        ReleaseSlotIfDisposed(target);
         target.Publish();
         target.Fault(new IOException("The stream was reset by the remote peer."));
     }

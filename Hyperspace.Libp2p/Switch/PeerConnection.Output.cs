@@ -46,6 +46,7 @@ internal sealed partial class PeerConnection
     public async ValueTask WriteAsync(PeerStream stream, ReadOnlyMemory<byte> data, bool isLast, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        var size = data.Length;
         while (true)
         {
             Task? wait = null;
@@ -90,6 +91,7 @@ internal sealed partial class PeerConnection
                     WakeNextWriter();
                 }
 
+                CountBuffers();
                 flush = BeginFlush();
             }
 
@@ -97,6 +99,15 @@ internal sealed partial class PeerConnection
             if (wait is null)
             {
                 return;
+            }
+
+            // A call's result may have been paid for, so it is never dropped. Its handler limits the unsent results instead.
+            var lease = stream.Traffic.Kind == TrafficKind.Call && stream.Traffic.IsAssigned ? null : stream.Lease;
+            if (lease?.TryAdd(0, size) == false)
+            {
+                PassTurn(turn);
+                stream.Reset();
+                throw new StrangerLimitException();
             }
 
             try
@@ -107,6 +118,10 @@ internal sealed partial class PeerConnection
             {
                 PassTurn(turn);
                 throw;
+            }
+            finally
+            {
+                lease?.TryAdd(0, -size);
             }
         }
     }
@@ -202,6 +217,7 @@ internal sealed partial class PeerConnection
     private void EndFlush()
     {
         _flushing = false;
+        CountBuffers();
         Volatile.Write(ref _flushedAt, _time.GetTimestamp());
         _drained?.TrySetResult();
         _drained = null;

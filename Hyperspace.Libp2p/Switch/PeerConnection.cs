@@ -59,6 +59,8 @@ internal sealed partial class PeerConnection
     private readonly long _startedAt;
     private ITimer? _ticks;
     private IOException? _fault;
+    private StrangerPool.Lease? _buffers;
+    private int _exemptStreams;
 
     /// <param name="upgraded">The upgraded transport connection.</param>
     /// <param name="options">The switch options.</param>
@@ -91,6 +93,15 @@ internal sealed partial class PeerConnection
 
     /// <summary>The switch's traffic meter.</summary>
     public required TrafficMeter Meter { get; init; }
+
+    /// <summary>The switch's pool for strangers.</summary>
+    public required StrangerPool Strangers { get; init; }
+
+    /// <summary>Whether the connection was closed to make room in the strangers' pool.</summary>
+    public bool IsEvicted { get; private set; }
+
+    /// <summary>Whether the connection carries a circuit or a call of the local user.</summary>
+    public bool HasExemptStreams => Volatile.Read(ref _exemptStreams) > 0;
 
     public PeerId RemotePeer => _upgraded.RemotePeer;
 
@@ -158,6 +169,7 @@ internal sealed partial class PeerConnection
         bool flush;
         lock (_gate)
         {
+            CountBuffers();
             _session.Ping(Now);
             flush = BeginFlush();
         }
@@ -224,6 +236,33 @@ internal sealed partial class PeerConnection
         Abort(fault ?? new IOException("The connection was closed by this peer."));
     }
 
+    /// <summary>Closes the connection in the background. The caller may hold any lock.</summary>
+    public void Evict()
+    {
+        IsEvicted = true;
+        _ = Task.Run(
+            () =>
+            {
+                // The GoAway keeps an honest peer from redialing. Waiting for a peer that does not read would keep the buffers alive.
+                var reason = new StrangerLimitException();
+                _ = CloseAsync(fault: reason);
+                Abort(reason);
+            },
+            CancellationToken.None
+        );
+    }
+
+    /// <inheritdoc cref="IPeerStream.Exempt"/>
+    public void Exempt(PeerStream stream)
+    {
+        lock (_gate)
+        {
+            _exemptStreams += stream.IsExempt ? 0 : 1;
+            (stream.IsExempt, stream.State.AutoTuneLimit) = (true, uint.MaxValue);
+            stream.Lease?.End();
+        }
+    }
+
     // Operations called by streams. Each updates the session under the lock and flushes the resulting frames.
 
     public void CloseWrite(PeerStream stream) => ExecuteAndFlush(stream, static (connection, s) =>
@@ -247,6 +286,7 @@ internal sealed partial class PeerConnection
             }
 
             s.Fault(new IOException("The stream was reset by this peer."));
+            ReleaseSlotIfDisposed(s);
         });
 
     /// <summary>Releases a disposed stream. Sends FIN if it was not sent yet, and discards any data that still arrives.</summary>
@@ -264,6 +304,10 @@ internal sealed partial class PeerConnection
                 connection._session.Discard(s.State, connection.Now);
             }
 
+            // A stream that waits for the remote peer's FIN still uses memory.
+            s.Lease?.End(keepsSlot: !s.State.IsRemoved);
+            connection._exemptStreams -= s.IsExempt ? 1 : 0;
+            s.IsExempt = false;
             connection.EndCounting(s);
             s.EndOfInput();
         });
@@ -308,6 +352,26 @@ internal sealed partial class PeerConnection
         }
 
         StartFlush(flush);
+    }
+
+    private static void ReleaseSlotIfDisposed(PeerStream stream)
+    {
+        if (stream.State.Discarding)
+        {
+            stream.Lease?.End();
+        }
+    }
+
+    private void CountBuffers()
+    {
+        if (_fault is null)
+        {
+            (_buffers ??= Strangers.CreateLease(this))?.TryHold(
+                _upgraded.Channel.Received.Capacity + (_flushing ? _pending.Length + _spare.Length : 0),
+                isAllocated: true
+            );
+            _upgraded.Channel.Received.IsMinimal = _buffers is not null;
+        }
     }
 
     private void ExecuteAndFlush(PeerStream stream, Action<PeerConnection, PeerStream> action)

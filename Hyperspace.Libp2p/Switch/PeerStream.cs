@@ -37,7 +37,17 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
         _connection = connection;
         State = state;
         state.Host = this;
+        Lease = connection.Strangers.CreateLease(connection);
+        state.AutoTuneLimit = Lease is null ? uint.MaxValue : SwitchLimits.MaxStrangerWindow;
     }
+
+    /// <summary>The stream's part of the strangers' pool, or null if the remote peer was trusted when the stream opened.</summary>
+    public StrangerPool.Lease? Lease { get; }
+
+    /// <summary>Whether the stream protects its connection from eviction. Set under the connection's lock.</summary>
+    public bool IsExempt { get; set; }
+
+    public bool IsFaulted => _fault is not null;
 
     public PeerId RemotePeer => _connection.RemotePeer;
 
@@ -89,11 +99,22 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
 
     public void ExpectBytes(int bytes, bool isSpeculative)
     {
-        if (bytes > State.TargetWindow)
+        // A larger window lets a stranger add unread data on top of the message that is already reserved.
+        if (bytes > State.TargetWindow && (Lease is null || IsExempt || !_connection.Strangers.IsHalfFull))
         {
             _connection.GrowWindow(this, (uint)bytes, isSpeculative);
         }
     }
+
+    public void Reserve(int bytes)
+    {
+        if (Lease?.TryHold(bytes) == false)
+        {
+            throw new StrangerLimitException();
+        }
+    }
+
+    public void Exempt() => _connection.Exempt(this);
 
     private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
@@ -132,6 +153,7 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
             var count = (int)taken.Length;
             taken.CopyTo(buffer.Span);
             _pipe.Reader.AdvanceTo(taken.End);
+            Lease?.TryAdd(0, -count);
             _unreported += (uint)count;
             if (_unreported >= State.TargetWindow / 4)
             {

@@ -9,6 +9,21 @@ public static class SwitchLimits
     /// </summary>
     public const int MaxConnections = 1024;
 
+    /// <summary>The maximum number of connections with all strangers together, whether inbound, outbound or relayed.</summary>
+    public const int MaxStrangerConnections = 128;
+
+    /// <summary>The maximum number of inbound streams of all strangers together, including streams without a negotiated protocol.</summary>
+    public const int MaxStrangerStreams = 512;
+
+    /// <summary>The maximum number of bytes buffered for all strangers together: unread data, messages being read or handled, and blocked writes.</summary>
+    public const long MaxStrangerBytes = 10 << 20;
+
+    /// <summary>The size up to which auto-tuning grows the receive window of a stranger's stream, in bytes.</summary>
+    public const uint MaxStrangerWindow = 1 << 20;
+
+    /// <summary>The factor by which a relay or public DHT server multiplies the strangers' connections, streams and bytes.</summary>
+    public const int PublicServerScale = 6;
+
     /// <summary>
     /// The connection count above which the switch starts closing the least valuable connections. Keep this well below <see cref="MaxConnections"/> to leave
     /// room for new peers.
@@ -35,9 +50,9 @@ public static class SwitchLimits
 
     /// <summary>
     /// The maximum number of inbound connections being upgraded at the same time. Each upgrade spends resources on a peer that is not yet authenticated.
-    /// Further connections are closed immediately.
+    /// A further connection replaces the oldest upgrade.
     /// </summary>
-    public const int MaxInboundUpgrades = 64;
+    public const int MaxInboundUpgrades = 256;
 
     /// <summary>
     /// The maximum number of concurrent inbound upgrades per IPv4 address or IPv6 /64, so that one host's idle sockets cannot block other hosts.

@@ -20,6 +20,12 @@ public sealed record SwitchOptions
     /// </summary>
     public Func<PeerId, bool>? IsBlocked { get; init; }
 
+    /// <summary>
+    /// A fast, thread-safe predicate that returns whether an authenticated peer is trusted. All other peers are strangers, and share one small pool of
+    /// connections, streams and bytes. If null (the default), there is no pool, and the general limits apply to every peer.
+    /// </summary>
+    public Func<PeerId, bool>? IsTrusted { get; init; }
+
     /// <summary>A predicate that selects the peers whose connections and failed dials are logged. The default selects all peers.</summary>
     public Func<PeerRecord, bool> IsLogged { get; init; } = _ => true;
 

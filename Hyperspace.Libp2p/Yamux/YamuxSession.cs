@@ -121,7 +121,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         }
 
         // If the window is consumed within four round trips, it is limiting the sender, so grow it.
-        if (RoundTrip is { } rtt && now - stream.EpochStart < 4 * rtt && stream.TargetWindow < options.MaxWindow)
+        if (RoundTrip is { } rtt && now - stream.EpochStart < 4 * rtt && stream.TargetWindow < Math.Min(options.MaxWindow, stream.AutoTuneLimit))
         {
             var growth = Math.Min(stream.TargetWindow, options.MaxWindow - stream.TargetWindow);
             if (_windowGrowth + growth <= options.WindowBudget)
@@ -166,6 +166,9 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
         stream.Unread -= count;
         _unread -= count;
     }
+
+    /// <summary>Stops counting the unread bytes of a stream whose data the host has dropped.</summary>
+    public void DropUnread(YamuxStream stream) => ReleaseUnread(stream, stream.Unread);
 
     /// <summary>Sends a ping unless one is in flight.</summary>
     public void Ping(TimeSpan now)

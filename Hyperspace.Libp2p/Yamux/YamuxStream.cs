@@ -12,6 +12,9 @@ internal sealed class YamuxStream(uint id, bool inbound)
     /// <summary>An object that the owner of the session has attached to this stream for its own use.</summary>
     public object? Host { get; set; }
 
+    /// <summary>The window size at which auto-tuning stops. The owner of the session can set it.</summary>
+    public uint AutoTuneLimit { get; set; } = uint.MaxValue;
+
     /// <summary>The number of bytes that may be sent before the next window update from the remote peer.</summary>
     public uint SendWindow { get; internal set; } = YamuxOptions.InitialWindow;
 

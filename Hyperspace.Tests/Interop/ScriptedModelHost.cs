@@ -55,9 +55,6 @@ internal sealed class ScriptedModelHost(IModelHost real) : IModelHost
     public IAsyncEnumerable<ChatEvent> ChatAsync(SoldModel model, ChatRequest request, CancellationToken cancellationToken) =>
         Scripted.Contains(model) ? RunAsync(request, cancellationToken) : real.ChatAsync(model, request, cancellationToken);
 
-    public Task<EmbeddingResult> EmbedAsync(SoldModel model, EmbeddingRequest request, CancellationToken cancellationToken) =>
-        real.EmbedAsync(model, request, cancellationToken);
-
     public void ReportServed(ModelOffer model, string request, PayerId? buyer, Amount earned, TimeSpan duration, string? error, TokenUsage tokens) =>
         real.ReportServed(model, request, buyer, earned, duration, error, tokens);
 

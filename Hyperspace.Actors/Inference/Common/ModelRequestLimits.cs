@@ -15,9 +15,6 @@ internal static class ModelRequestLimits
     /// <summary>The maximum number of requests that wait for one backend. Further requests fail with status 429.</summary>
     public const int MaxQueued = 64;
 
-    /// <summary>The maximum number of running and waiting requests of all strangers together, so that strangers cannot fill a queue.</summary>
-    public const int MaxStrangerRequests = 48;
-
     /// <summary>The maximum number of texts in a request for embeddings.</summary>
     public const int MaxEmbeddingInputs = 2048;
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Inference.Backends;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Contracts;
@@ -9,6 +10,7 @@ namespace Hyperspace.Actors.Inference.Selling;
 internal sealed class BackendQueue(IModelBackend backend, int concurrency, TimeProvider time) : IDisposable
 {
     private readonly SemaphoreSlim _slots = new(concurrency);
+    private readonly SemaphoreSlim _strangerSlots = new(StrangerLimits.GetSlots(concurrency, isStranger: true));
     private int _requests;
 
     public IModelBackend Backend => backend;
@@ -18,18 +20,24 @@ internal sealed class BackendQueue(IModelBackend backend, int concurrency, TimeP
 
     /// <summary>Waits for a slot. Returns an error, or null if the caller has a slot and must call <see cref="Exit"/>.</summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    public async Task<ModelError?> EnterAsync(CancellationToken cancellationToken)
+    public async Task<ModelError?> EnterAsync(bool isStranger, CancellationToken cancellationToken)
     {
-        var hasSlot = false;
+        var (hasSlot, hasStrangerSlot) = (false, false);
         try
         {
-            if (Interlocked.Increment(ref _requests) > concurrency + ModelRequestLimits.MaxQueued)
+            if (Interlocked.Increment(ref _requests) > StrangerLimits.GetSlots(concurrency + ModelRequestLimits.MaxQueued, isStranger))
             {
-                return Busy($"{ModelRequestLimits.MaxQueued} requests are already waiting");
+                return Busy("its queue is full");
             }
 
             using var timeout = new CancellationTokenSource(ModelRequestLimits.QueueTimeout, time);
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+            if (isStranger)
+            {
+                await _strangerSlots.WaitAsync(linked.Token).ConfigureAwait(false);
+                hasStrangerSlot = true;
+            }
+
             await _slots.WaitAsync(linked.Token).ConfigureAwait(false);
             hasSlot = true;
             return null;
@@ -41,13 +49,22 @@ internal sealed class BackendQueue(IModelBackend backend, int concurrency, TimeP
         finally
         {
             Interlocked.Add(ref _requests, hasSlot ? 0 : -1);
+            if (hasStrangerSlot && !hasSlot)
+            {
+                _strangerSlots.Release();
+            }
         }
     }
 
     /// <summary>Releases a slot.</summary>
-    public void Exit()
+    public void Exit(bool isStranger)
     {
         _slots.Release();
+        if (isStranger)
+        {
+            _strangerSlots.Release();
+        }
+
         Interlocked.Decrement(ref _requests);
     }
 

@@ -4,7 +4,7 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Inference.Selling;
 
-/// <summary>Runs requests on this peer's backends, within each backend's concurrency limit and bounded queue. It handles no payments.</summary>
+/// <summary>Runs HTTP buyers' requests on this peer's backends, within the strangers' share of each backend's slots. It handles no payments.</summary>
 internal interface IModelHost
 {
     /// <summary>The models that this peer sells, for all audiences.</summary>
@@ -19,10 +19,6 @@ internal interface IModelHost
     /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     IAsyncEnumerable<ChatEvent> ChatAsync(SoldModel model, ChatRequest request, CancellationToken cancellationToken);
-
-    /// <summary>Waits for a free slot, and computes embeddings.</summary>
-    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    Task<EmbeddingResult> EmbedAsync(SoldModel model, EmbeddingRequest request, CancellationToken cancellationToken);
 
     /// <summary>Logs a request that was served for a buyer, and reports it to the activity feed.</summary>
     void ReportServed(ModelOffer model, string request, PayerId? buyer, Amount earned, TimeSpan duration, string? error, TokenUsage tokens);

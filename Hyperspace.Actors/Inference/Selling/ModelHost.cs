@@ -19,13 +19,23 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
     public SoldModel? Find(string name) => runtime.Components.Services.Catalog.State.Models.GetValueOrDefault(name);
 
     /// <summary>Runs a job, and streams output events and one final event.</summary>
-    public IAsyncEnumerable<ChatEvent> RunAsync(SoldModel model, ModelJob job, CancellationToken cancellationToken) =>
-        job is ChatJob chat ? ChatAsync(model, chat.Request, cancellationToken) : StreamVectorsAsync(model, (EmbeddingJob)job, cancellationToken);
+    public IAsyncEnumerable<ChatEvent> RunAsync(SoldModel model, ModelJob job, bool isStranger, CancellationToken cancellationToken) =>
+        job is ChatJob chat
+            ? ChatAsync(model, chat.Request, isStranger, cancellationToken)
+            : StreamVectorsAsync(model, (EmbeddingJob)job, isStranger, cancellationToken);
 
-    public async IAsyncEnumerable<ChatEvent> ChatAsync(SoldModel model, ChatRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public IAsyncEnumerable<ChatEvent> ChatAsync(SoldModel model, ChatRequest request, CancellationToken cancellationToken) =>
+        ChatAsync(model, request, isStranger: true, cancellationToken);
+
+    private async IAsyncEnumerable<ChatEvent> ChatAsync(
+        SoldModel model,
+        ChatRequest request,
+        bool isStranger,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         var (queue, job) = (GetQueue(model), new ChatJob(request));
-        if (await queue.EnterAsync(cancellationToken).ConfigureAwait(false) is { } busy)
+        if (await queue.EnterAsync(isStranger, cancellationToken).ConfigureAwait(false) is { } busy)
         {
             yield return new ChatEvent.Failed(busy);
             yield break;
@@ -49,7 +59,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
         }
         finally
         {
-            queue.Exit();
+            queue.Exit(isStranger);
         }
     }
 
@@ -67,10 +77,11 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
     private async IAsyncEnumerable<ChatEvent> StreamVectorsAsync(
         SoldModel model,
         EmbeddingJob job,
+        bool isStranger,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var result = await EmbedAsync(model, job.Request, cancellationToken).ConfigureAwait(false);
+        var result = await EmbedAsync(model, job.Request, isStranger, cancellationToken).ConfigureAwait(false);
         if (result is not EmbeddingResult.Completed completed)
         {
             yield return new ChatEvent.Failed(((EmbeddingResult.Failed)result).Error);
@@ -86,10 +97,10 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
         yield return new ChatEvent.Finished("stop", usage);
     }
 
-    public async Task<EmbeddingResult> EmbedAsync(SoldModel model, EmbeddingRequest request, CancellationToken cancellationToken)
+    private async Task<EmbeddingResult> EmbedAsync(SoldModel model, EmbeddingRequest request, bool isStranger, CancellationToken cancellationToken)
     {
         var queue = GetQueue(model);
-        if (await queue.EnterAsync(cancellationToken).ConfigureAwait(false) is { } busy)
+        if (await queue.EnterAsync(isStranger, cancellationToken).ConfigureAwait(false) is { } busy)
         {
             return new EmbeddingResult.Failed(busy);
         }
@@ -100,7 +111,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
         }
         finally
         {
-            queue.Exit();
+            queue.Exit(isStranger);
         }
     }
 

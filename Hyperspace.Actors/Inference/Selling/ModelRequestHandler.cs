@@ -22,7 +22,6 @@ namespace Hyperspace.Actors.Inference.Selling;
 internal sealed class ModelRequestHandler(ToolComponents tools, ModelHost host)
 {
     private readonly PaidStreams _streams = PaidStreams.For(tools.System);
-    private int _strangerRequests;
 
     private PeerServices Peer => tools.Services.Peer;
 
@@ -41,29 +40,18 @@ internal sealed class ModelRequestHandler(ToolComponents tools, ModelHost host)
             tools.Inbound.CreateReceiptBytes(call.Caller, request.RequestId, tool: null, paid)
         );
         using var stream = opened.Value;
-        var stranger = Peer.Directory.IsTrusted(buyer.Value) ? 0 : 1;
-        var isOverQuota = Interlocked.Add(ref _strangerRequests, stranger) > ModelRequestLimits.MaxStrangerRequests && stranger > 0;
-        try
-        {
-            var (job, error) =
-                opened.IsRefused ? (null, ModelError.From(opened.Refusal))
-                : isOverQuota ? (null, ModelError.From(new Refusal(ErrorCodes.RateLimited, "The seller is busy. Nothing was paid. Retry later.")))
-                : ModelJob.FromWire(request);
-            if ((error ?? await AdmitAsync(buyer, model!.Offer, job!, request, stream!).ConfigureAwait(false)) is { } rejected)
-            {
-                await (stream?.EndAsync() ?? Task.CompletedTask).ConfigureAwait(false);
-                yield return Rejected(rejected);
-                yield break;
-            }
 
-            await foreach (var frame in DeliverAsync(buyer, model!, job!, stream!, cancellationToken).ConfigureAwait(false))
-            {
-                yield return frame.ToByteArray();
-            }
-        }
-        finally
+        var (job, error) = opened.IsRefused ? (null, ModelError.From(opened.Refusal)) : ModelJob.FromWire(request);
+        if ((error ?? await AdmitAsync(buyer, model!.Offer, job!, request, stream!).ConfigureAwait(false)) is { } rejected)
         {
-            Interlocked.Add(ref _strangerRequests, -stranger);
+            await (stream?.EndAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+            yield return Rejected(rejected);
+            yield break;
+        }
+
+        await foreach (var frame in DeliverAsync(buyer, model!, job!, stream!, cancellationToken).ConfigureAwait(false))
+        {
+            yield return frame.ToByteArray();
         }
     }
 
@@ -112,7 +100,7 @@ internal sealed class ModelRequestHandler(ToolComponents tools, ModelHost host)
         Refusal? chargeFailure;
         try
         {
-            await foreach (var evt in host.RunAsync(model, job, cancellationToken).ConfigureAwait(false))
+            await foreach (var evt in host.RunAsync(model, job, tools.Inbound.IsStranger(buyer.Value), cancellationToken).ConfigureAwait(false))
             {
                 TokenUsage? reported = evt switch
                 {

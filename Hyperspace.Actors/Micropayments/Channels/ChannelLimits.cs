@@ -8,17 +8,8 @@ internal static class ChannelLimits
     /// <summary>The maximum number of streams of tools and models that this peer serves concurrently.</summary>
     public const int MaxStreams = 256;
 
-    /// <summary>
-    /// The maximum number of channels, counted separately for outgoing and incoming channels. The limit exists because each channel adds an entry to a journal
-    /// that is replayed in full at startup.
-    /// </summary>
+    /// <summary>The maximum number of payees, and of open incoming channels. Strangers can open a channel only while fewer than half are in use.</summary>
     public const int MaxChannels = 10_000;
-
-    /// <summary>
-    /// The limit on incoming channels that applies when a stranger opens a credit channel. The remaining capacity is reserved for trusted peers and funded
-    /// channels.
-    /// </summary>
-    public const int MaxChannelsForStrangers = MaxChannels / 2;
 
     /// <summary>
     /// The maximum number of open channels per payer. A payer normally needs one per currency. It briefly needs more when a channel's deposit is used up,

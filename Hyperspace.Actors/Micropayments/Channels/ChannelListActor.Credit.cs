@@ -60,7 +60,7 @@ internal sealed partial class ChannelListActor
     {
         if (admit.Deposit.IsZero)
         {
-            CommitAndReply(_state.Decide(admit, GetDefaultLimit(admit.PayerPeerId)), admit.ChannelId.Value);
+            CommitAndReply(_state.Decide(admit, GetDefaultLimit(admit.PayerPeerId), isStranger: _quotas.IsStranger(admit.PayerPeerId)), admit.ChannelId.Value);
         }
         else
         {

@@ -11,10 +11,7 @@ using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>
-/// Tracks all of this peer's payment channels. The actor is the only entity in its shard region. It needs no snapshots, because the size of its journal depends
-/// on the number of channels. That number is limited to <see cref="ChannelLimits.MaxChannels"/>.
-/// </summary>
+/// <summary>Tracks all of this peer's payment channels. The actor is the only entity in its shard region.</summary>
 internal sealed partial class ChannelListActor : JournaledActor
 {
     /// <summary>The entity ID of the single channel list.</summary>
@@ -58,6 +55,7 @@ internal sealed partial class ChannelListActor : JournaledActor
             GetTotalsAsync(_state)
                 .PipeTo(Sender, Self, failure: e => new Refusal(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}"))
         );
+        Command<CanExpire>(query => Sender.Tell(new ExpiryDecision(_state.FindPayerOfClosed(query.ChannelId) is { } payer && quotas.IsStranger(payer))));
         RegisterCreditHandlers();
         RegisterDepositHandlers(options.Deposits.TotalMicro);
         Command<StopEntity>(_ => Context.Stop(Self));
@@ -120,4 +118,7 @@ internal sealed partial class ChannelListActor : JournaledActor
 
         return views;
     }
+
+    /// <summary>Asks whether a channel is a stranger's closed credit channel, whose debt this list records.</summary>
+    internal sealed record CanExpire(ChannelId ChannelId);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Access;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -61,9 +62,17 @@ internal sealed partial record ChannelListState
     private ImmutableDictionary<(string Payer, Currency Currency), (ulong CreditMicro, int Open)> Credit { get; init; } =
         ImmutableDictionary<(string, Currency), (ulong, int)>.Empty;
 
+    private int OpenCount { get; init; }
+
+    /// <summary>The closed credit channels. Their IDs are never admitted again, so their vouchers stay invalid after their journals are deleted.</summary>
+    private ImmutableHashSet<ChannelId> ClosedOnCredit { get; init; } = [];
+
     public IEnumerable<ChannelId> PayeeIds => Payees.Keys;
 
     public IEnumerable<ChannelId> OpenPayeeIds => Payees.Where(channel => channel.Value.IsOpen).Select(channel => channel.Key);
+
+    /// <summary>Returns the payer of a closed credit channel, or null for any other channel.</summary>
+    public string? FindPayerOfClosed(ChannelId id) => ClosedOnCredit.Contains(id) ? Payees[id].Payer : null;
 
     /// <summary>
     /// Decides whether to add an outgoing channel to the channel list. Returns either the event to persist or a refusal. Returns neither if the channel is
@@ -87,13 +96,8 @@ internal sealed partial record ChannelListState
     /// <param name="admit">The channel to admit.</param>
     /// <param name="defaultLimitMicro">The credit limit for payers that have no individual limit, in micro-units.</param>
     /// <param name="owedMicro">The amount that this peer owes the payer over credit channels, in micro-units.</param>
-    /// <param name="isStrangerCredit">Whether the channel is a stranger's credit channel, which costs nothing to open.</param>
-    public (object? Event, Refusal? Refusal) Decide(
-        ChannelListCommands.AdmitPayee admit,
-        ulong defaultLimitMicro,
-        ulong owedMicro = 0,
-        bool isStrangerCredit = false
-    )
+    /// <param name="isStranger">Whether the payer is a stranger.</param>
+    public (object? Event, Refusal? Refusal) Decide(ChannelListCommands.AdmitPayee admit, ulong defaultLimitMicro, ulong owedMicro = 0, bool isStranger = false)
     {
         var (_, open) = Credit.GetValueOrDefault((admit.PayerPeerId, admit.Deposit.Currency));
         var known = Payees.TryGetValue(admit.ChannelId, out var before);
@@ -102,12 +106,13 @@ internal sealed partial record ChannelListState
         return admit switch
         {
             _ when known && before.Payer != admit.PayerPeerId => (null, Refuse("The channel belongs to a different payer.")),
+            _ when ClosedOnCredit.Contains(admit.ChannelId) => (null, Refuse("The channel is closed. Open a new channel with a new salt.")),
             _ when known && admit.Deposit.MicroUnits <= before.Credit.MicroUnits => (null, null),
             _ when !known && admit.MustBeFirst && Credit.ContainsKey((admit.PayerPeerId, admit.Deposit.Currency)) => (
                 null,
                 Refuse("The payer already has channels to this peer. Reconcile them with channel.terms first.")
             ),
-            _ when !known && Payees.Count >= (isStrangerCredit ? ChannelLimits.MaxChannelsForStrangers : ChannelLimits.MaxChannels) => (
+            _ when !known && OpenCount >= StrangerLimits.GetSlots(ChannelLimits.MaxChannels, isStranger) => (
                 null,
                 Refuse("This peer has reached its channel limit. Use another provider.")
             ),
@@ -164,6 +169,8 @@ internal sealed partial record ChannelListState
         var before = Payees.GetValueOrDefault(channelId);
         return this with
         {
+            OpenCount = OpenCount - (before.IsOpen ? 1 : 0) + (isOpen ? 1 : 0),
+            ClosedOnCredit = !isOpen && before.Credit.MicroUnits > 0 ? ClosedOnCredit.Add(channelId) : ClosedOnCredit,
             Payees = Payees.SetItem(channelId, (payer, credit, isOpen)),
             Credit = Credit.SetItem(
                 (payer, credit.Currency),

@@ -15,6 +15,16 @@ internal sealed partial class ChannelRpc
         bool IsRequested(PaymentTerms offered) =>
             (query.ChainId == 0 || offered.ChainId == query.ChainId) && (query.Currency.Length == 0 || offered.Currency == query.Currency);
 
+        // Refuse before the payer deposits. A former customer can still reconcile its channels and calls.
+        if (
+            query.Channels is not { Requests.Count: > 0 }
+            && !await acceptsNewChannels(caller, cancellationToken).ConfigureAwait(false)
+            && !await HasChannelAsync(caller, null, cancellationToken).ConfigureAwait(false)
+        )
+        {
+            return new ChannelTermsReply { RefusedCode = ErrorCodes.ChannelRefused, RefusedMessage = NothingForSale };
+        }
+
         var offers = await AcceptedPaymentTerms.GetOffersAsync(escrows, identity.Wallet.Address, cancellationToken).ConfigureAwait(false);
         if (terms.Concat(offers).FirstOrDefault(IsRequested) is not { } found)
         {
@@ -62,6 +72,7 @@ internal sealed partial class ChannelRpc
         if (
             channelsQuery.Requests is [var first, ..]
             && ToFirstOpen(channelsQuery.Opening, first.ChannelId, caller) is { } open
+            && await acceptsNewChannels(caller, cancellationToken).ConfigureAwait(false)
             && await AskAsync<PayeeChannelView>(open, cancellationToken).ConfigureAwait(false) is { Refusal.Code: not ErrorCodes.ChannelRefused } failed
         )
         {
@@ -106,6 +117,21 @@ internal sealed partial class ChannelRpc
         ).Value;
         standing.Highest = highest?.Voucher;
         return new ProvenChannel { Terms = highest?.Terms, Standing = standing };
+    }
+
+    private async Task<bool> HasChannelAsync(PayerId caller, ChannelId? id, CancellationToken cancellationToken)
+    {
+        foreach (var currency in terms.Select(offered => Currency.Parse(offered.Currency)).Distinct())
+        {
+            var known = await AskAsync<ChannelsOfPayer>(channels, new ChannelListCommands.GetByPayer(caller.Value, currency), cancellationToken)
+                .ConfigureAwait(false);
+            if ((known.Value ?? throw ChannelListUnavailable()).ChannelIds.Any(channel => id is null || channel == id))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private static RpcException ChannelListUnavailable() =>

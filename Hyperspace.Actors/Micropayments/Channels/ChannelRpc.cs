@@ -21,6 +21,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <param name="identity">The identity of this peer, the payee.</param>
 /// <param name="streams">The running streams.</param>
 /// <param name="refunds">Whether failed calls are refunded.</param>
+/// <param name="acceptsNewChannels">Returns whether a payer is trusted, or can buy something from this peer.</param>
 /// <param name="time">The time provider.</param>
 internal sealed partial class ChannelRpc(
     IActorRef payeeChannels,
@@ -30,9 +31,13 @@ internal sealed partial class ChannelRpc(
     PeerIdentity identity,
     PaidStreams streams,
     bool refunds,
+    Func<PayerId, CancellationToken, Task<bool>> acceptsNewChannels,
     TimeProvider time
 )
 {
+    private const string NothingForSale =
+        "This peer sells nothing to strangers, so it accepts no payment channel. Ask its owner for a circle ticket, or to run 'hyperspace trust'.";
+
     /// <summary>Registers the handlers for all <c>channel.*</c> methods.</summary>
     public void Register(IRpc rpc)
     {
@@ -104,6 +109,14 @@ internal sealed partial class ChannelRpc(
         }
 
         var id = ChannelIds.ToId(ChannelIds.Compute(request.Terms));
+        if (
+            !await acceptsNewChannels(caller, cancellationToken).ConfigureAwait(false)
+            && !await HasChannelAsync(caller, id, cancellationToken).ConfigureAwait(false)
+        )
+        {
+            return new OpenChannelReply { RefusedCode = ErrorCodes.ChannelRefused, RefusedMessage = NothingForSale };
+        }
+
         return await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Open(id, caller, request.Terms, request.Binding, request.Funded), cancellationToken)
             .ConfigureAwait(false) switch
         {

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
@@ -20,12 +21,17 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
 
     public TimeProvider Time => time;
 
+    private IPeerDirectory? Directory { get; init; }
+
     /// <summary>The lock that is held while checking that a channel's balance covers its streams.</summary>
     public Lock BackingGate { get; } = new();
 
     /// <summary>Returns the streams of an actor system.</summary>
-    public static PaidStreams For(ActorSystem system) =>
-        Instances.GetValue(system, s => new(ActorRegistry.For(s), Akka.DependencyInjection.DependencyResolver.For(s).Resolver.GetService<TimeProvider>()));
+    public static PaidStreams For(ActorSystem system) => Instances.GetValue(system, s =>
+        {
+            var services = Akka.DependencyInjection.DependencyResolver.For(s).Resolver;
+            return new(ActorRegistry.For(s), services.GetService<TimeProvider>()) { Directory = services.GetService<IPeerDirectory>() };
+        });
 
     /// <summary>Registers a stream until it is disposed. Returns a refusal if there are too many streams, or if the request ID is in use.</summary>
     /// <param name="payer">The payer.</param>
@@ -36,8 +42,8 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
     public Reply<PaidStream> Open(PayerId payer, string requestId, Voucher? voucher, Amount limit, Func<Amount, ByteString> createReceipt)
     {
         var stream = new PaidStream(this, payer, requestId, ChannelIds.ToId(voucher is null ? default : voucher.ChannelId.Span), limit, createReceipt);
-        return _running.Count >= ChannelLimits.MaxStreams
-                ? new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {ChannelLimits.MaxStreams} streams. Try again later.")
+        var max = StrangerLimits.GetSlots(ChannelLimits.MaxStreams, Directory?.IsTrusted(payer.Value) == false);
+        return _running.Count >= max ? new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {max} streams. Try again later.")
             : _running.TryAdd((payer, requestId), stream) ? stream
             : new Refusal(ErrorCodes.Conflict, "A stream with this request id is already running. Use a new request id.");
     }

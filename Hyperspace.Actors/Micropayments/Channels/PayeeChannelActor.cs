@@ -2,8 +2,10 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -43,7 +45,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     // Must exceed the maximum duration of a paid call, because running calls are tracked only in memory.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(11);
-    private static readonly TimeSpan UnknownChannelTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan UnknownChannelTimeout = TimeSpan.FromSeconds(1);
     private readonly IReadOnlyActorRegistry _registry;
     private readonly PayeeContext _payee;
 
@@ -77,6 +79,13 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         Command<VoidInMemory>(Resolve);
         Command<PayeeChannelCommands.Get>(get => PersistAndReply(State.Decide(get)));
         Command<PayeeChannelCommands.GetHighestVoucher>(get => PersistAndReply(State.Decide(get)));
+        Command<ExpireChannel>(expire =>
+            Expire<IPayeeChannelMessage>(
+                expire,
+                IsIdle && State is { Phase: ChannelPhase.Closed, OnChain: false },
+                new Refusal(ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel.")
+            )
+        );
         RegisterOpeningHandlers();
         RegisterEscrowHandlers();
         RegisterPayoutHandlers();
@@ -95,7 +104,22 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
 
     protected override int TrackedRequestCount => State.Requests.Count;
 
-    protected override bool IsIdle => _waiters is not { Count: > 0 } && !State.HasRunningCalls && !_isClosing && State.Escrow.PayoutDueMicro == 0;
+    protected override bool IsIdle =>
+        _suspended.Count == 0 && _waiters is not { Count: > 0 } && !State.HasRunningCalls && !_isClosing && State.Escrow.PayoutDueMicro == 0;
+
+    /// <summary>Deletes the journal of a stranger's closed credit channel, and returns whether it did. The channel list keeps the ID and the debt.</summary>
+    public static async Task<bool> ExpireAsync(IReadOnlyActorRegistry registry, IdleEntity entity, CancellationToken cancellationToken)
+    {
+        var id = new ChannelId(entity.Id);
+        var decision = await registry
+            .Get<ActorKeys.Channels>()
+            .Ask<object>(new ChannelListActor.CanExpire(id), ChannelLimits.AskTimeout, cancellationToken)
+            .ConfigureAwait(false);
+        return decision is ExpiryDecision { IsExpired: true }
+            && await entity
+                .TryDeleteAsync(registry.Get<ActorKeys.PayeeChannels>(), new ExpireChannel(id, entity.SequenceNr), cancellationToken)
+                .ConfigureAwait(false);
+    }
 
     // Any peer can query a nonexistent channel, so such an entity is passivated quickly.
     protected override void OnRecovered()
@@ -303,4 +327,6 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     }
 
     private sealed record Resumed(long Id, object Message);
+
+    internal sealed record ExpireChannel(ChannelId ChannelId, long SequenceNr) : IPayeeChannelMessage, IExpireCommand, IInternalMessage;
 }

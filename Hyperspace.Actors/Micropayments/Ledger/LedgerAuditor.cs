@@ -241,6 +241,12 @@ internal sealed class LedgerAuditor(PeerOptions options)
                 continue;
             }
 
+            // Retention deletes closed credit channels, so only the ledger still has their totals.
+            if (channelFigures is null && after.GetValueOrDefault(id) is PayeeBook { OnChain: false } settled && settled.SettledMicro >= settled.SpentMicro)
+            {
+                continue;
+            }
+
             _compared++;
             if (ledgerFigures != channelFigures)
             {

@@ -42,7 +42,9 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         (_services, _network, _random) = (services, network, random);
         Receive<WorkerCommands.Serve>(Serve);
         Receive<Registered>(OnRegistered);
-        Receive<WorkerCommands.CheckAvailability>(ask => Sender.Tell(_state.CheckAvailability(ask.TaskType) ?? (object)new WorkerAvailable(ask.TaskType)));
+        Receive<WorkerCommands.CheckAvailability>(ask =>
+            Sender.Tell(_state.CheckAvailability(ask.TaskType, IsStranger(ask.Caller)) ?? (object)new WorkerAvailable(ask.TaskType))
+        );
         Receive<WorkerCommands.Assign>(Assign);
         Receive<WorkerCommands.Cancel>(cancel =>
         {
@@ -181,7 +183,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         if (
             TaskOffers.Topic.GetRecord(message, now) is { } offer
             && _services.Directory.IsInAudience(offer.Caller.ToString(), Audience.Public)
-            && _state.CheckAvailability(offer.TaskType) is null
+            && _state.CheckAvailability(offer.TaskType, IsStranger(offer.Caller.ToString())) is null
             && _prices.TryGetValue(offer.TaskType, out var price)
             && new ToolPrice(price).IsWithin(new ToolPrice(offer.Budget))
             && _random.NextDouble() < TaskOffers.GetBidProbability(offer.WorkerCount)
@@ -214,6 +216,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
     }
 
+    private bool IsStranger(string? caller) => !string.IsNullOrEmpty(caller) && !_services.Directory.IsTrusted(caller);
+
     private void Assign(WorkerCommands.Assign assign)
     {
         if (_state.WasCanceled(assign))
@@ -223,6 +227,13 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         }
         else if (_state.FindByCaller(assign.Peer, assign.WorkId) is not { } known)
         {
+            // Concurrent calls all pass the availability check before the first one is assigned.
+            if (IsStranger(assign.Peer) && _state.CheckAvailability(assign.TaskType, isStranger: true) is { } busy)
+            {
+                Sender.Tell(new TaskDone(null, busy.ToErrorText()));
+                return;
+            }
+
             _state = _state.WithWork(new Work($"new_{Guid.CreateVersion7():N}", assign, null, [Sender]));
             StartNext();
         }

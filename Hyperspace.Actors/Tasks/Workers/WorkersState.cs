@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
@@ -58,8 +59,8 @@ internal sealed record WorkersState
     public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Exists(cancel => cancel.Peer == assign.Peer && cancel.WorkId == assign.WorkId);
 
     /// <summary>Returns a refusal if no agent can start a task of the given type now, or null if an agent is available.</summary>
-    public Refusal? CheckAvailability(string taskType) =>
-        FindFreeWorker(taskType) is not null && WorkItems.Count < TaskLimits.MaxConcurrentWork ? null
+    public Refusal? CheckAvailability(string taskType, bool isStranger = false) =>
+        FindFreeWorker(taskType) is not null && WorkItems.Count < TaskLimits.MaxConcurrentWork && !(isStranger && IsFullForStrangers(taskType)) ? null
         : Workers.Exists(w => w.TaskType == taskType)
             ? new Refusal(ErrorCodes.RateLimited, $"All agents that serve '{taskType}' on this peer are busy. Retry later, or use another peer.")
         : new Refusal(ErrorCodes.RateLimited, $"No agent that serves '{taskType}' is currently connected to this peer. Retry later, or use another peer.");
@@ -114,6 +115,12 @@ internal sealed record WorkersState
             .OrderBy(w => w.Id, StringComparer.Ordinal)
             .Select(w => ((Work, Worker)?)(FindFreeWorker(w.Request.TaskType) is { } worker ? (w, worker) : null))
             .FirstOrDefault(pair => pair is not null);
+
+    /// <summary>Returns whether the remaining slots are reserved for trusted callers.</summary>
+    private bool IsFullForStrangers(string taskType) =>
+        WorkItems.Count >= StrangerLimits.GetSlots(TaskLimits.MaxConcurrentWork, isStranger: true)
+        || WorkItems.Values.Count(work => work.Request.TaskType == taskType)
+            >= StrangerLimits.GetSlots(Workers.Sum(w => w.TaskType == taskType ? w.MaxConcurrency : 0), isStranger: true);
 
     private int GetLoad(Worker worker) => WorkItems.Values.Count(work => worker.Agent.Equals(work.Agent) && work.Request.TaskType == worker.TaskType);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
@@ -24,8 +25,8 @@ internal sealed class InFlightToolRuns(
 {
     private readonly ConcurrentDictionary<CallKey, (string Fingerprint, Lazy<Task<ToolOutcome>> Outcome, TaskCompletionSource Canceled)> _running = new();
 
-    /// <summary>Whether the maximum number of concurrent runs has been reached.</summary>
-    public bool IsFull => _running.Count >= capacity;
+    /// <summary>Returns whether the slots for a stranger, or for a trusted caller, are in use.</summary>
+    public bool IsFull(bool isStranger) => _running.Count >= StrangerLimits.GetSlots(capacity, isStranger);
 
     /// <summary>Returns whether the tool is still running for a request.</summary>
     public bool IsRunning(CallKey call) => _running.ContainsKey(call);

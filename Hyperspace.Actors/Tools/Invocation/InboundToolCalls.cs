@@ -133,6 +133,9 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     private bool IsOfferedTo(PeerId? caller, ToolDefinition tool) =>
         tool.Audience.IsPublic || (caller is not null && peer.Directory.IsInAudience(caller.ToString(), tool.Audience));
 
+    /// <summary>Returns whether the limits for strangers apply to a caller.</summary>
+    public bool IsStranger(string caller) => !peer.Directory.IsTrusted(caller);
+
     /// <summary>Counts a stranger's free call against the daily quota. Returns a refusal, or null if the tool may run.</summary>
     public ValueTask<Refusal?> AdmitFreeCallAsync(string caller) => quotas.AdmitFreeCallAsync(caller);
 

@@ -211,7 +211,7 @@ internal sealed partial class ToolInvokeHandler(
             }
         }
 
-        var joinsFreeRun = request.ToEnd && (request.Cancel || !freeRuns.IsFull) && freeRuns.IsRunning(key);
+        var joinsFreeRun = request.ToEnd && (request.Cancel || !freeRuns.IsFull(calls.IsStranger(caller))) && freeRuns.IsRunning(key);
         if (result is null && paid is null && !joinsFreeRun && await calls.AdmitFreeCallAsync(caller).ConfigureAwait(false) is { } overQuota)
         {
             yield return Refused(overQuota);
@@ -256,7 +256,7 @@ internal sealed partial class ToolInvokeHandler(
                 yield break;
             }
         }
-        else if (result is null && (joinsFreeRun || (request.ToEnd && !freeRuns.IsFull)))
+        else if (result is null && (joinsFreeRun || (request.ToEnd && !freeRuns.IsFull(calls.IsStranger(caller)))))
         {
             result = await freeRuns
                 .JoinAsync(key, fingerprint, RunFreeAsync, static _ => { }, cancellationToken, calls.GetMaxRunDuration(tool))
@@ -325,7 +325,7 @@ internal sealed partial class ToolInvokeHandler(
         InboundToolCalls.ValidateAgreedPrice(tool.Definition, request.Agreed)
         ?? (request.Cancel ? null : await calls.PrepareAsync(tool, caller, cancellationToken).ConfigureAwait(false))
         ?? (
-            !tool.Definition.Price.IsZero && paidRuns.IsFull
+            !tool.Definition.Price.IsZero && paidRuns.IsFull(calls.IsStranger(caller))
                 ? new Refusal(ErrorCodes.RateLimited, "This peer has reached its limit of concurrent paid calls. Try again later.")
                 : null
         );

@@ -2,23 +2,29 @@ namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
 /// Limits the total size of large responses that are still being sent. Without this limit, slow or stalled callers could exhaust this process's memory. While
-/// the limit is exceeded, new calls are refused before anything is run or paid. This type is thread-safe.
+/// the limit is exceeded, new calls are refused before anything is run or paid. All strangers count as one caller, and not toward the total.
+/// This type is thread-safe.
 /// </summary>
 internal sealed class UnsentResponseLimiter(long maxBytes = 256 * 1024 * 1024, long maxBytesPerCaller = 64 * 1024 * 1024)
 {
     /// <summary>The size, in bytes, from which a response counts as large.</summary>
     public const int LargeThresholdBytes = 64 * 1024;
 
+    private const string Strangers = "";
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, long> _callers = new(StringComparer.Ordinal);
     private long _bytes;
+
+    /// <summary>A predicate that returns whether a caller is a stranger.</summary>
+    public Func<string, bool> IsStranger { get; init; } = _ => false;
 
     /// <summary>Returns whether the caller's new calls must be refused until pending responses are delivered.</summary>
     public bool IsFullFor(string caller)
     {
         lock (_gate)
         {
-            return _bytes >= maxBytes || _callers.GetValueOrDefault(caller) >= maxBytesPerCaller;
+            return _bytes >= maxBytes || _callers.GetValueOrDefault(IsStranger(caller) ? Strangers : caller) >= maxBytesPerCaller;
         }
     }
 
@@ -32,6 +38,7 @@ internal sealed class UnsentResponseLimiter(long maxBytes = 256 * 1024 * 1024, l
             return null;
         }
 
+        caller = IsStranger(caller) ? Strangers : caller;
         Add(caller, bytes);
         return new TrackedResponse(this, caller, bytes);
     }
@@ -40,7 +47,7 @@ internal sealed class UnsentResponseLimiter(long maxBytes = 256 * 1024 * 1024, l
     {
         lock (_gate)
         {
-            _bytes += bytes;
+            _bytes += caller is Strangers ? 0 : bytes;
             if ((_callers[caller] = _callers.GetValueOrDefault(caller) + bytes) == 0)
             {
                 _callers.Remove(caller);

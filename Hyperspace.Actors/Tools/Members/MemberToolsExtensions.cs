@@ -54,7 +54,7 @@ internal static class MemberToolsExtensions
                     calls,
                     registry,
                     outcomes,
-                    new UnsentResponseLimiter(),
+                    new UnsentResponseLimiter { IsStranger = resolver.GetService<DailyQuotas>().IsStranger },
                     peer.Time,
                     log,
                     PeerCluster.GetProcessId(system)

@@ -33,10 +33,13 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         return TaskTypes.IsTaskType(document.RootElement.GetStringOrNull("taskType")) ? null : TaskTypes.CreateRefusal();
     }
 
-    public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+        PrepareAsync(definition, configuration, caller: null, cancellationToken);
+
+    public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
         await registry
             .Get<ActorKeys.Workers>()
-            .Ask<object>(new WorkerCommands.CheckAvailability(GetTaskType(configuration)), Timeout, cancellationToken)
+            .Ask<object>(new WorkerCommands.CheckAvailability(GetTaskType(configuration)) { Caller = caller }, Timeout, cancellationToken)
             .ConfigureAwait(false) as Refusal;
 
     public string WithCaller(string parameters, PeerId? caller)

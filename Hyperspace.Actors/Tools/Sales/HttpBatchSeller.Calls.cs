@@ -79,7 +79,7 @@ internal sealed partial class HttpBatchSeller
             {
                 Code = ErrorCodes.PeerUnreachable,
             }
-        : runs.IsFull
+        : runs.IsFull(isStranger: true)
             ? new Refusal(ErrorCodes.PeerUnreachable, "This peer has reached its limit of concurrent paid calls. Nothing was charged. Try again later.")
         : null;
 

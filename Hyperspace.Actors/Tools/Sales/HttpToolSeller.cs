@@ -152,7 +152,7 @@ internal sealed partial class HttpToolSeller(
                 ? rejected
             : await calls.PrepareAsync(tool, call.Caller, cancellationToken).ConfigureAwait(false) is { } unready
                 ? SaleResponses.Refused(unready with { Code = ErrorCodes.PeerUnreachable })
-            : runs.IsFull
+            : runs.IsFull(isStranger: true)
                 ? SaleResponses.Refused(
                     new Refusal(ErrorCodes.PeerUnreachable, "This peer has reached its limit of concurrent paid calls. Nothing was charged. Try again later.")
                 )

@@ -109,11 +109,12 @@ public class ChannelListStateTests
     }
 
     [Fact]
-    public void Strangers_cannot_use_the_channels_that_are_reserved_for_trusted_peers()
+    public void Strangers_fill_at_most_half_of_the_slots_and_a_closed_channel_frees_its_slot()
     {
-        var state = Enumerable.Range(0, ChannelLimits.MaxChannelsForStrangers).Aggregate(new ChannelListState(), (list, i) => Admit(list, $"c{i}", $"p{i}", 1));
+        var state = Enumerable.Range(0, ChannelLimits.MaxChannels / 2).Aggregate(new ChannelListState(), (list, i) => Admit(list, $"c{i}", $"p{i}", 1));
         var admit = new ChannelListCommands.AdmitPayee(new("one more"), "one more", Amount.MicroUsdc(1));
-        Assert.NotNull(state.Decide(admit, MaxCreditMicro, isStrangerCredit: true).Refusal);
+        Assert.NotNull(state.Decide(admit, MaxCreditMicro, isStranger: true).Refusal);
+        Assert.NotNull(state.Apply(new ChannelListEvents.PayeeReleased(new("c0"), 1)).Decide(admit, MaxCreditMicro, isStranger: true).Event);
         Assert.NotNull(state.Decide(admit, MaxCreditMicro).Event);
     }
 

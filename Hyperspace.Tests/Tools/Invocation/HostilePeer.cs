@@ -44,6 +44,8 @@ internal sealed class HostilePeer : IAsyncDisposable
 
     public PeerIdentity Identity { get; }
 
+    public Libp2pSwitch Switch => _switch;
+
     public string Address => _switch.ListenAddresses[0].WithPeer(Identity.PeerId).ToString();
 
     public string ToolId => $"{Identity.PeerId}/{Tool}";
