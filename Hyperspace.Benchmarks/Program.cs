@@ -18,6 +18,7 @@ using Hyperspace.Benchmarks.Profiles;
 using Hyperspace.Benchmarks.Scale;
 using Hyperspace.Benchmarks.Soak;
 using Hyperspace.Benchmarks.Speed;
+using Hyperspace.Benchmarks.Strangers;
 using Hyperspace.Benchmarks.Tasks;
 using Hyperspace.Benchmarks.Telemetry;
 
@@ -143,6 +144,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     MatrixCommand.Create(json),
     MemoryCommand.Create(json),
     TasksCommand.Create(json),
+    StrangersCommand.Create(json),
     DashboardCommand.Create(json),
     TelemetryCommand.Create(json),
     SimCommand.Create(json),

@@ -4,6 +4,7 @@ using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Payments;
 using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Benchmarks.Profiles;
 
@@ -123,7 +124,7 @@ internal static class ProfileScenario
 
     private static async Task<string> IdleWithManyPeersAsync(PeerPair pair, CancellationToken stop)
     {
-        await using var neighbours = await GossipingPeers.ConnectAsync(pair.Caller.Listen, 999, stop);
+        await using var neighbours = await GossipingPeers.ConnectAsync(pair.Caller.Listen, id => TestCircles.TrustAsync(pair.Caller.Api, id), 999, stop);
         await Task.Delay(SampleDuration, stop);
         return await Perf.SampleAsync([pair.Caller], () => Task.Delay(SampleDuration, stop), stop);
     }

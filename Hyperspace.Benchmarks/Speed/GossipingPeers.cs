@@ -15,7 +15,7 @@ internal sealed class GossipingPeers : IAsyncDisposable
     /// <summary>The number of peers that are still connected. A peer closes connections beyond its limit once they are 20 s old.</summary>
     public int ConnectedCount => _peers.Count(peer => peer.Network.ConnectedPeers.Count > 0);
 
-    public static async Task<GossipingPeers> ConnectAsync(string address, int count, CancellationToken cancellationToken)
+    public static async Task<GossipingPeers> ConnectAsync(string address, Func<string, Task> trustAsync, int count, CancellationToken cancellationToken)
     {
         var neighbours = new GossipingPeers();
         var clock = Stopwatch.StartNew();
@@ -33,6 +33,9 @@ internal sealed class GossipingPeers : IAsyncDisposable
             var gossip = new GossipSubService(network, keys);
             neighbours._peers.Add((network, gossip, keys));
             gossip.Subscribe(Topics.Trajectories(Topics.UntypedTaskType), _ => { });
+
+            // A peer keeps only a few connections with strangers.
+            await trustAsync(keys.PeerId.ToString());
             await network.StartAsync(cancellationToken);
             await network.DialAsync(Multiaddr.Parse(address), cancellationToken);
         }

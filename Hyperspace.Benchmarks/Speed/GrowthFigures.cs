@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Libp2p;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Payments;
+using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Benchmarks.Speed;
 
@@ -33,7 +34,13 @@ internal static class GrowthFigures
             {
                 // The provider counts as one connected peer.
                 figures.AddRange(
-                    await MeasureWithNeighborsAsync(subject.Pair.Caller.Listen, count - 1, () => measureAsync(cancellationToken), cancellationToken)
+                    await MeasureWithNeighborsAsync(
+                        subject.Pair.Caller.Listen,
+                        id => TestCircles.TrustAsync(subject.Pair.Caller.Api, id),
+                        count - 1,
+                        () => measureAsync(cancellationToken),
+                        cancellationToken
+                    )
                 );
             }
 
@@ -63,7 +70,13 @@ internal static class GrowthFigures
         {
             await using var shop = await ShopFigures.StartAsync(cancellationToken);
             await SellAsync(shop);
-            return await MeasureWithNeighborsAsync(shop.Peer.Listen, count, () => SellAsync(shop), cancellationToken);
+            return await MeasureWithNeighborsAsync(
+                shop.Peer.Listen,
+                id => TestCircles.TrustAsync(shop.Peer.Api, id),
+                count,
+                () => SellAsync(shop),
+                cancellationToken
+            );
         });
         var byTools = await MeasureAtEachCountAsync(ToolCounts, "known tools", progress, async count =>
         {
@@ -90,7 +103,7 @@ internal static class GrowthFigures
             await using var peers = await Libp2pImplementation.Hyperspace.StartAsync(2);
             await peers.DialAllAsync();
             await StreamAsync(peers);
-            return await MeasureWithNeighborsAsync($"{peers[1].Addresses[0]}", count - 1, () => StreamAsync(peers), cancellationToken);
+            return await MeasureWithNeighborsAsync($"{peers[1].Addresses[0]}", _ => Task.CompletedTask, count - 1, () => StreamAsync(peers), cancellationToken);
         });
 
     /// <summary>
@@ -145,12 +158,13 @@ internal static class GrowthFigures
     /// </summary>
     private static async Task<IReadOnlyList<Figure>> MeasureWithNeighborsAsync(
         string address,
+        Func<string, Task> trustAsync,
         int count,
         Func<Task<IReadOnlyList<Figure>>> measureAsync,
         CancellationToken cancellationToken
     )
     {
-        await using var neighbours = await GossipingPeers.ConnectAsync(address, count, cancellationToken);
+        await using var neighbours = await GossipingPeers.ConnectAsync(address, trustAsync, count, cancellationToken);
         await Task.Delay(SettleDelay, cancellationToken);
         var figures = await measureAsync();
         var disconnected = count - neighbours.ConnectedCount;
