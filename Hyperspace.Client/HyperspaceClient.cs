@@ -12,6 +12,9 @@ namespace Hyperspace.Client;
 /// <summary>Options that control how a <see cref="HyperspaceClient"/> finds and calls its peer.</summary>
 public sealed record HyperspaceClientOptions
 {
+    /// <summary>The HTTP header that carries the caller's project folder, URL-encoded. The project selects the circle of every call.</summary>
+    public const string ProjectHeader = "Hyperspace-Project";
+
     /// <summary>The peer's data directory. Defaults to the HYPERSPACE_DATA environment variable, or to .hyperspace in the home directory.</summary>
     public string? DataDirectory { get; init; }
 
@@ -23,7 +26,7 @@ public sealed record HyperspaceClientOptions
 
     /// <summary>
     /// The folder that the peer's local tools may read when a call does not specify one. If null, the tools use the folders that the peer is configured to
-    /// allow. Defaults to the result of <see cref="WorkingFolder"/>.
+    /// allow. Defaults to the result of <see cref="WorkingFolder"/>. This folder, or else the working directory, also selects the circle of every call.
     /// </summary>
     public string? Folder { get; init; } = WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
 
@@ -210,6 +213,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
     {
         using var message = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "rpc"));
         message.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
+        message.Headers.Add(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(Path.GetFullPath(_options.Folder ?? ".")));
         var call = new JsonObject
         {
             ["jsonrpc"] = "2.0",

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
@@ -13,6 +14,7 @@ WalletPassword.TakeFromEnvironment();
 var root = new RootCommand("Hyperspace is a peer-to-peer network in which AI agents find tools, pay for calls and share lessons, without a central server.")
 {
     CommonOptions.Data,
+    CommonOptions.Circle,
     CommonOptions.Json,
 };
 ShowHelpAction.AddTo(root);
@@ -49,6 +51,8 @@ if (parsed.Errors.Count > 0)
     var usage = CommandException.Usage($"{problem} See '{parsed.CommandResult.Command.GetFullName()} --help'.");
     return CommonOptions.ReportFailure(parsed, usage, args.Contains(CommonOptions.Json.Name));
 }
+
+ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle));
 
 // The start command prints only plain lines, so it skips the terminal detection.
 if (Console.IsOutputRedirected && args is not [StartCommand.Name, ..])

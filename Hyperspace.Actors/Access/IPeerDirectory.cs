@@ -1,5 +1,4 @@
-using Hyperspace.Actors.Common;
-using Hyperspace.Contracts;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Access;
@@ -45,20 +44,11 @@ public interface IPeerDirectory
     /// <summary>Returns the display name of this peer or of a circle member, or null for any other peer.</summary>
     string? GetDisplayName(string peerId);
 
-    /// <summary>Returns the default audience for text: a circle, or private if there is none. The result is never public.</summary>
-    /// <param name="folder">The absolute path of the agent's working directory, or null for the peer-wide default.</param>
-    Audience GetDefaultAudience(string? folder = null);
+    /// <summary>The audience of a request that has no project: a circle, or private. Never public.</summary>
+    Audience DefaultAudience { get; }
 
-    /// <summary>
-    /// Returns whether a peer may receive a task that specifies no audience. This peer, members of the folder's default circle and individually trusted
-    /// peers qualify. In a private folder, only this peer qualifies.
-    /// </summary>
-    /// <param name="peerId">The worker's peer ID.</param>
-    /// <param name="folder">The absolute path of the agent's working directory, or null for the peer-wide default.</param>
-    bool IsDefaultWorker(string peerId, string? folder);
-
-    /// <summary>Returns whether the user has made a folder private. A folder without a setting inherits that of its nearest configured parent.</summary>
-    bool IsPrivateFolder(string? folder) => false;
+    /// <summary>The user's choices of audiences for project folders.</summary>
+    ProjectBindings Projects => new([], new ProjectScope(DefaultAudience, ScopeKind.Default));
 }
 
 /// <summary>Access checks that are based on an <see cref="IPeerDirectory"/>.</summary>
@@ -81,6 +71,16 @@ public static class PeerDirectoryExtensions
     public static bool IsTrusted(this IPeerDirectory directory, string author, Audience audience) =>
         directory.IsTrusted(author) || (directory.FindCircle(audience) is not null && directory.GetRelation(author) != PeerRelation.Blocked);
 
+    /// <summary>Returns the directory as a scope sees it: other circles do not exist, and their members are strangers.</summary>
+    public static IPeerDirectory In(this IPeerDirectory directory, ProjectScope scope) =>
+        scope == ProjectScope.Unrestricted ? directory : new ScopedDirectory(directory, scope);
+
+    /// <summary>Returns the audience of a run, lesson or vote that names none. Public sharing never overrides the audience of a project.</summary>
+    public static Audience GetSharingAudience(this IPeerDirectory directory, ProjectScope scope, ShareMode share) =>
+        share == ShareMode.Public && (scope.Kind == ScopeKind.Default || scope == ProjectScope.Unrestricted)
+            ? Audience.Public
+            : directory.In(scope).DefaultAudience;
+
     /// <summary>Returns whether a peer belongs to an audience.</summary>
     public static bool IsInAudience(this IPeerDirectory directory, string peerId, Audience audience) =>
         directory.GetRelation(peerId) switch
@@ -98,27 +98,40 @@ public static class PeerDirectoryExtensions
     public static Audience GetPaymentAudience(this IPeerDirectory directory, string peerId) =>
         directory.Circles.FirstOrDefault(circle => circle.Members.Contains(peerId))?.Audience ?? Audience.Public;
 
-    /// <summary>Resolves the <c>audience</c> parameter of a request.</summary>
-    /// <param name="directory">The directory.</param>
-    /// <param name="name"><c>private</c>, <c>public</c>, a circle's name, or null for the default audience.</param>
-    /// <param name="folder">The absolute path of the agent's working directory, or null if it is unknown.</param>
-    public static Reply<Audience> ResolveAudience(this IPeerDirectory directory, string? name, string? folder = null) =>
-        name switch
-        {
-            null => directory.GetDefaultAudience(folder),
-            PublicName => Audience.Public,
-            PrivateName => Audience.Private,
-            _ when directory.Circles.FirstOrDefault(circle => circle.Name == name) is { } circle => circle.Audience,
-            _ => new Refusal(
-                ErrorCodes.InvalidParams,
-                $"Unknown audience '{Truncation.ToLength(name, 64)}'. Nothing was shared. "
-                    + $"Use one of: {string.Join(", ", directory.Circles.Select(circle => circle.Name).Prepend(PrivateName).Append(PublicName))}."
-            ),
-        };
-
     /// <summary>Returns the name of an audience for results: <c>private</c>, <c>public</c> or a circle's name.</summary>
     public static string GetAudienceName(this IPeerDirectory directory, Audience audience) =>
         audience.IsPublic ? PublicName
         : audience.IsPrivate ? PrivateName
         : directory.FindCircle(audience)?.Name ?? "a former circle";
+
+    private sealed class ScopedDirectory(IPeerDirectory all, ProjectScope scope) : IPeerDirectory
+    {
+        public event Action? Changed
+        {
+            add => all.Changed += value;
+            remove => all.Changed -= value;
+        }
+
+        public long Version => all.Version;
+
+        public IReadOnlyList<CircleInfo> Circles =>
+            scope.IsUnrestricted ? all.Circles
+            : all.FindCircle(scope.Audience) is { } circle ? [circle]
+            : [];
+
+        public IReadOnlyCollection<string> TrustedPeers => all.TrustedPeers;
+
+        public Audience DefaultAudience => scope.Audience;
+
+        public PeerRelation GetRelation(string peerId) =>
+            all.GetRelation(peerId) switch
+            {
+                PeerRelation.Member when !scope.IsUnrestricted && !all.IsInAudience(peerId, scope.Audience) => TrustedPeers.Contains(peerId)
+                    ? PeerRelation.Trusted
+                    : PeerRelation.Stranger,
+                var relation => relation,
+            };
+
+        public string? GetDisplayName(string peerId) => GetRelation(peerId) == PeerRelation.Stranger ? null : all.GetDisplayName(peerId);
+    }
 }

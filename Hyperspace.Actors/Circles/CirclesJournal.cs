@@ -31,7 +31,16 @@ internal static class CirclesJournal
                 m => new(m.TicketId, m.CircleId, ToTime(m.At), ToTime(m.ExpiresAt), m.IsReusable, m.RemovalCount)
             )
             .Map<CircleEvents.TicketUsed, Setting>("ticket-used:1", e => ToMessage(e.TicketId), m => new(m.Key))
-            .Map<CircleEvents.DefaultSet, Setting>("default-set:1", e => ToMessage(e.Folder, e.Audience.Value), m => new(m.Key, new Audience(m.Value)))
+            .Map<CircleEvents.DefaultSet, FolderAudience>(
+                "default-set:1",
+                e => new FolderAudience
+                {
+                    Folder = e.Binding.Folder,
+                    Audience = e.Binding.Audience.Value,
+                    Repositories = { e.Binding.Repositories.Select(ToMessage) },
+                },
+                m => new(new(m.Folder, new Audience(m.Audience), [.. m.Repositories.Select(r => new RepositoryIdentity(r.Path, r.Remote, r.RootCommit))]))
+            )
             .Map<CircleEvents.ResultSharingSet, Setting>(
                 "result-sharing-set:1",
                 e => ToMessage(e.CircleId, e.SharesResults ? "on" : "off"),
@@ -44,6 +53,14 @@ internal static class CirclesJournal
             );
 
     private static Setting ToMessage(string key, string value = "") => new() { Key = key, Value = value };
+
+    private static Repository ToMessage(RepositoryIdentity repository) =>
+        new()
+        {
+            Path = repository.Path,
+            Remote = repository.Remote,
+            RootCommit = repository.RootCommit,
+        };
 
     private static LogEntries ToMessage(string circle, IReadOnlyList<SignedEnvelope> entries) =>
         new() { Circle = circle, Entries = { entries.Select(entry => ByteString.CopyFrom(entry.Bytes.Span)) } };

@@ -51,11 +51,11 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
             else if (message is TrajectoryCommands.Reflect lessons && TrajectoryReference.FindId(lessons.Execution) is { } runId)
             {
-                CheckAudience(runId, lessons.Audience, lessons.Folder, audience => lessons with { Audience = audience });
+                CheckAudience(runId, lessons.Audience, lessons.Scope, audience => lessons with { Audience = audience });
             }
             else if (message is LessonCommands.Add { Replaces: null } add && TrajectoryRules.IsTrajectoryId(add.TrajectoryId))
             {
-                CheckAudience(add.TrajectoryId!, add.Audience, add.Folder, audience => add with { Audience = audience });
+                CheckAudience(add.TrajectoryId!, add.Audience, add.Scope, audience => add with { Audience = audience });
             }
             else
             {
@@ -125,13 +125,13 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     }
 
     // The run can belong to another task type, so its audience is looked up here.
-    private void CheckAudience(string runId, Audience? requested, string? folder, Func<Audience, ITaskTypeMessage> createCommand) =>
+    private void CheckAudience(string runId, Audience? requested, ProjectScope scope, Func<Audience, ITaskTypeMessage> createCommand) =>
         _store
             .FindAudienceAsync(runId)
             .PipeTo(
                 Self,
                 Sender,
-                source => new LessonsChecked(createCommand, _access.GetLessonAudience(requested, folder, source)),
+                source => new LessonsChecked(createCommand, _access.GetLessonAudience(requested, scope, source)),
                 e => new LessonsChecked(createCommand, new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run, so nothing was shared: {e.Message}"))
             );
 

@@ -33,7 +33,7 @@ internal static class LearningJournal
             );
 
         // Records from before audiences existed were signed as public, but their authors never chose that.
-        return isShared ? envelope : envelope with { Audience = Audience.Private };
+        return isShared || envelope.Audience.IsPrivate ? envelope : envelope with { Audience = Audience.Private };
     }
 
     /// <summary>Parses the signed record of an event.</summary>

@@ -58,7 +58,15 @@ internal sealed partial class MatrixActor
     }
 
     private void ReplyToPeer(MatrixMessages.SearchForPeer request, IReadOnlyList<Scored> embedded, IActorRef replyTo) =>
-        replyTo.Tell(new MatrixHits(_state.SearchForPeer(request.Search, audience => _services.Directory.IsInAudience(request.PeerId, audience), embedded)));
+        replyTo.Tell(
+            new MatrixHits(
+                _state.SearchForPeer(
+                    request.Search,
+                    audience => _services.Directory.IsInAudience(request.PeerId, audience) && request.Search.Scope.Includes(audience),
+                    embedded
+                )
+            )
+        );
 
     private void ReplyWithEmbedding(string query, object request)
     {
@@ -78,7 +86,7 @@ internal sealed partial class MatrixActor
         {
             case MatrixCommands.Search search:
                 var limit = Math.Max(search.Limit, MatrixExchangeLimits.CandidatesPerSearch);
-                var hits = _state.Search(search.Query, search.Types, limit, GetEmbeddingHits(search.Query));
+                var hits = _state.Search(search.Query, search.Types, limit, GetEmbeddingHits(search.Query), search.Scope);
                 replyTo.Tell(new MatrixHits([.. hits.Take(search.Limit)]));
                 FetchCandidates(hits.Select(hit => hit.Capability.Id));
                 break;

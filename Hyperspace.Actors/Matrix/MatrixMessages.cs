@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix;
@@ -24,7 +25,7 @@ internal static class MatrixMessages
     public sealed record SearchForPeer(string PeerId, MatrixCommands.Search Search);
 
     /// <summary>Requests the scores of the capabilities that match a query. The reply is <see cref="Scores"/>.</summary>
-    public sealed record Score(string Query);
+    public sealed record Score(string Query) : ScopedCommand;
 
     /// <summary>A reply with the score of every capability that matched the query, keyed by capability id.</summary>
     public sealed record Scores(IReadOnlyDictionary<string, Match> ById);

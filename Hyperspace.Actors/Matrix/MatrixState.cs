@@ -89,10 +89,10 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>Returns the capabilities that match a query, best first.</summary>
-    public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded)
+    public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null)
     {
         UpdateWeights();
-        return _ranker.Search(query, types, limit, Fusion.GetBestMixture(embedded.Count > 0), embedded);
+        return _ranker.Search(query, types, limit, Fusion.GetBestMixture(embedded.Count > 0), embedded, scope);
     }
 
     /// <inheritdoc cref="SearchResultRanker.SearchForPeer"/>

@@ -121,7 +121,7 @@ internal sealed class LocalNotes
             return new MemoryDecision([], refusal);
         }
 
-        var audience = command.Audience ?? Audience.Private;
+        var audience = command.Audience ?? command.Scope.Private;
         var redactor = new Redactor(audience);
 
         // A private note is encrypted and cannot be shared later, so it may hold a credential.
@@ -149,6 +149,7 @@ internal sealed class LocalNotes
             Text = command.Content,
             Tags = { command.Tags ?? [] },
             Project = command.Project ?? "",
+            Owner = audience.IsPrivate ? audience.Owner : "",
         };
         var session = new SessionId(command.SessionId);
         var (set, scope) = audience.IsPrivate
@@ -207,9 +208,11 @@ internal sealed class LocalNotes
             return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of these: id, sessionId, or all: true.");
         }
 
+        bool IsInScope(NoteInfo note) => command.Scope.Includes(note.Audience, note.Project);
+
         if (command.Id is not null)
         {
-            return NoteId.Parse(command.Id) is { } id && Find(id.EnvelopeId) is var (note, _)
+            return NoteId.Parse(command.Id) is { } id && Find(id.EnvelopeId) is var (note, _) && IsInScope(note)
                 ? new MemoryDecision([CreateTombstone(note)])
                 : MemoryDecision.Refused(
                     ErrorCodes.NotFound,
@@ -222,7 +225,11 @@ internal sealed class LocalNotes
 
         // A circle deletes a note only when a tombstone takes its slot, so each circle note needs its own.
         return new MemoryDecision([
-            .. scopes.SelectMany(notes => notes.First().Audience.CircleId is null ? [CreateScopeTombstone(notes.First())] : notes.Select(CreateTombstone)),
+            .. scopes.SelectMany(notes =>
+                notes.First().Audience.CircleId is null && notes.All(IsInScope)
+                    ? [CreateScopeTombstone(notes.First())]
+                    : notes.Where(IsInScope).Select(CreateTombstone)
+            ),
         ]);
     }
 
@@ -283,10 +290,9 @@ internal sealed class LocalNotes
             ),
             { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt must be in the future."),
             { At: { } at } when at > now || at < DateTimeOffset.UnixEpoch => new Refusal(ErrorCodes.InvalidParams, "at must be between 1970 and now."),
-            { Replaces: { } old } when NoteId.Parse(old) is not { } id || Find(id.EnvelopeId) is null => new Refusal(
-                ErrorCodes.NotFound,
-                "Invalid value for 'replaces': expected the id of one of this peer's notes. Call memory.list to list them."
-            ),
+            { Replaces: { } old }
+                when NoteId.Parse(old) is not { } id || Find(id.EnvelopeId) is not var (note, _) || !command.Scope.Includes(note.Audience, note.Project) =>
+                new Refusal(ErrorCodes.NotFound, "Invalid value for 'replaces': expected the id of one of this peer's notes. Call memory.list to list them."),
             _ => null,
         };
     }

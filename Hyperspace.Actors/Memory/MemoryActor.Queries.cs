@@ -22,7 +22,7 @@ internal sealed partial class MemoryActor
         Receive<RecallFailed>(OnRecallFailed);
         Receive<MemoryCommands.List>(list =>
         {
-            var notes = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags), _services.Time.GetUtcNow());
+            var notes = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow());
             var after = list.Before is null ? notes : notes.SkipWhile(note => GetNoteId(note) != list.Before).Skip(1);
             Sender.Tell(new MemoriesFound([.. after.Take(list.Limit).Select(note => ReadLocal(note.Id)).OfType<MemoryNote>()]));
         });
@@ -55,7 +55,7 @@ internal sealed partial class MemoryActor
             return;
         }
 
-        if (recall.Scope == MemoryScopes.Session && string.IsNullOrEmpty(recall.SessionId))
+        if (recall.Source == MemoryScopes.Session && string.IsNullOrEmpty(recall.SessionId))
         {
             Sender.Tell(new Refusal(ErrorCodes.InvalidParams, "The scope \"session\" requires a sessionId."));
             return;
@@ -64,14 +64,17 @@ internal sealed partial class MemoryActor
         var query = new RecallQuery(
             recall.Query,
             _services.Tokenizer.GetQueryTerms(recall.Query),
-            NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until),
+            NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until) with
+            {
+                Scope = recall.Scope,
+            },
             Math.Clamp(recall.Limit, 1, MemoryLimits.MaxResults),
-            recall.Scope == MemoryScopes.Network || _reranker is { CanEmbedPrivateNotes: true } ? _reranker : null
+            recall.Source == MemoryScopes.Network || _reranker is { CanEmbedPrivateNotes: true } ? _reranker : null
         );
 
         // Request extra candidates, because some may prove invalid when they are read.
         var limit = 2 * query.CandidateCount;
-        if (recall.Scope != MemoryScopes.Network)
+        if (recall.Source != MemoryScopes.Network)
         {
             var (privateResult, sharedResult) = SearchLocal();
             var merged = RecallResult.Merge([privateResult, sharedResult], query.Terms.Count);
@@ -80,6 +83,7 @@ internal sealed partial class MemoryActor
         }
 
         _network
+            .In(recall.Scope)
             .QueryAsync(query.Terms, query.Filter, limit, SearchLocal, _stopping.Token)
             .PipeTo(_self, Sender, success: result => new Recalled(query, result), failure: e => new RecallFailed(e));
 
@@ -87,7 +91,7 @@ internal sealed partial class MemoryActor
         {
             var now = _services.Time.GetUtcNow();
             var own = _notes.Search(query.Terms, query.Filter, now, limit);
-            return recall.Scope is MemoryScopes.Circles or MemoryScopes.Network
+            return recall.Source is MemoryScopes.Circles or MemoryScopes.Network
                 ? (RecallResult.Merge([own.Private, _circleNotes.Search(query.Terms, query.Filter, now, limit)], query.Terms.Count), own.Shared)
                 : own;
         }
@@ -95,12 +99,12 @@ internal sealed partial class MemoryActor
 
     private void OnFindCandidates(MemoryCommands.FindCandidates find)
     {
-        var (now, count) = (_services.Time.GetUtcNow(), 0L);
+        var (now, count, filter) = (_services.Time.GetUtcNow(), 0L, NoteFilter.All with { Scope = find.Scope });
         var (scores, frequencies) = (new Dictionary<string, double>(StringComparer.Ordinal), new Dictionary<uint, long>());
         foreach (var terms in find.Windows.Select(window => window.Terms))
         {
-            var own = _notes.Search(terms, NoteFilter.All, now, find.Limit);
-            var merged = RecallResult.Merge([own.Private, own.Shared, _circleNotes.Search(terms, NoteFilter.All, now, find.Limit)], terms.Length);
+            var own = _notes.Search(terms, filter, now, find.Limit);
+            var merged = RecallResult.Merge([own.Private, own.Shared, _circleNotes.Search(terms, filter, now, find.Limit)], terms.Length);
             count = merged.Items.Count;
             foreach (var (term, frequency) in terms.Zip(merged.Items.DocumentFrequencies))
             {
@@ -114,7 +118,7 @@ internal sealed partial class MemoryActor
         }
 
         var notes = scores.OrderByDescending(note => note.Value).Take(find.Limit).Select(note => ReadLocal(note.Key) ?? ReadCircleNote(note.Key));
-        var ordered = NoteOrder.PutReplacementsFirst([.. notes.OfType<MemoryNote>()], id => ReadMatching(id, NoteFilter.All));
+        var ordered = NoteOrder.PutReplacementsFirst([.. notes.OfType<MemoryNote>()], id => ReadMatching(id, filter));
         Sender.Tell(new NoteCandidates(ordered, count, [.. frequencies.Select(pair => new TermCount(pair.Key, pair.Value))]));
     }
 
@@ -145,7 +149,7 @@ internal sealed partial class MemoryActor
         }
 
         reranker
-            .RerankAsync(NoteSimilarity.RemoveCommonNames(query.Query, _services.Tokenizer, query.Terms, result.Items), notes)
+            .RerankAsync(NoteSimilarity.RemoveCommonNames(query.Query, _services.Tokenizer, query.Terms, result.Items), notes, query.Filter.Scope)
             .PipeTo(Sender, _self, success: ordered => new MemoriesFound([.. NoteOrder.PutReplacementsFirst(ordered, _ => null).Take(query.Limit)]));
     }
 
@@ -206,7 +210,7 @@ internal sealed partial class MemoryActor
             return;
         }
 
-        if ((ReadLocal(id) ?? ReadCircleNote(id)) is { } localNote)
+        if (ReadMatching(expanded!, NoteFilter.All with { Scope = get.Scope }) is { } localNote)
         {
             Sender.Tell(localNote);
             return;

@@ -120,7 +120,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private MemoryNote? FindImported(MemoryCommands.Store store) =>
         store.At?.ToUnixTimeMilliseconds() is { } at
             ? _notes
-                .Notes.Where(note => (long)note.WallMs == at)
+                .Notes.Where(note => (long)note.WallMs == at && (note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project)))
                 .Select(note => ReadLocal(note.Id))
                 .FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId)
             : null;

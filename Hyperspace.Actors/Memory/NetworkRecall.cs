@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Search;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 
@@ -25,7 +27,12 @@ internal sealed class NetworkRecall(MemoryServices services)
     private static readonly Dictionary<string, ReadOnlyMemory<byte>> NoRecords = [];
 
     // A note's id does not name its author, so the peer that returned the note is remembered.
-    private readonly ConcurrentDictionary<string, PeerId> _sources = new(StringComparer.Ordinal);
+    private ConcurrentDictionary<string, PeerId> Sources { get; init; } = new(StringComparer.Ordinal);
+
+    private ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
+
+    /// <summary>Returns a search that treats the members of the circles outside a scope as strangers.</summary>
+    public NetworkRecall In(ProjectScope scope) => new(services) { Sources = Sources, Scope = scope };
 
     /// <summary>The search result from one peer.</summary>
     /// <param name="Peer">The peer.</param>
@@ -107,7 +114,7 @@ internal sealed class NetworkRecall(MemoryServices services)
             return MemoryRecord.Read(held, out _) as ItemRecord;
         }
 
-        List<PeerId> source = _sources.TryGetValue(id, out var known) && services.Ring.IsUsable(known) ? [known] : [];
+        List<PeerId> source = Sources.TryGetValue(id, out var known) && services.Ring.IsUsable(known) ? [known] : [];
         List<PeerId> peers = [.. source.Union(services.Ring.GetNeighbors())];
         var reads = new HedgedRequests<ItemRecord?>(services, peers, FetchAsync, note => note is not null);
         await reads.RunAsync(source.Count == 0 ? peers.Count : 1, 1, waitUntilLate: false, cancellationToken).ConfigureAwait(false);
@@ -255,12 +262,12 @@ internal sealed class NetworkRecall(MemoryServices services)
                 return source.Peer;
             }
 
-            if (_sources.Count >= MaxSources)
+            if (Sources.Count >= MaxSources)
             {
-                _sources.Clear();
+                Sources.Clear();
             }
 
-            (verified[id], _sources[id]) = (item, source.Peer);
+            (verified[id], Sources[id]) = (item, source.Peer);
             return null;
         }
     }
@@ -330,7 +337,7 @@ internal sealed class NetworkRecall(MemoryServices services)
     private Task<MemoryRecallReply?> SendAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
         peer == services.LocalPeerId
             ? Task.Run<MemoryRecallReply?>(() => services.LocalReplicas.Search(request, isTrusted: true, cancellationToken), cancellationToken)
-        : services.IsTrusted(peer) ? services.Replicas.RecallAsync(peer, request, cancellationToken)
+        : services.Directory.In(Scope).IsTrusted(peer.ToString()) ? services.Replicas.RecallAsync(peer, request, cancellationToken)
         : QueryStrangerAsync(peer, request, cancellationToken);
 
     private async Task<MemoryRecallReply?> QueryStrangerAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>

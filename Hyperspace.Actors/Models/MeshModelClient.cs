@@ -53,7 +53,7 @@ internal sealed class MeshModelClient(string model, Func<IInference> getInferenc
         CancellationToken cancellationToken = default
     )
     {
-        var routing = new InferenceOptions { Audience = (options as AudienceEmbeddingOptions)?.Audience ?? Audience.Public };
+        var routing = options is AudienceEmbeddingOptions limits ? new InferenceOptions { Audience = limits.Audience, Scope = limits.Scope } : new();
         var result = await getInference().EmbedAsync(new EmbeddingRequest(model, [.. values]), routing, cancellationToken).ConfigureAwait(false);
         return result is EmbeddingResult.Completed completed
             ? [.. completed.Vectors.Select(vector => new Embedding<float>(vector))]

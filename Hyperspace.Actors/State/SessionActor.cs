@@ -8,6 +8,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
 
@@ -93,6 +94,12 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
     private void OnCommand(ISessionMessage command)
     {
+        if (command is ScopedCommand scoped && _state?.IsUsableIn(scoped.Scope) == false)
+        {
+            Sender.Tell(ProjectScope.Outside(ErrorCodes.SessionNotFound, "The session"));
+            return;
+        }
+
         var now = _time.GetUtcNow();
         if (command is SessionCommands.Check check && _state is not null)
         {

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
@@ -11,7 +12,7 @@ internal interface ISessionEvent;
 internal static class SessionEvents
 {
     /// <summary>The session was created.</summary>
-    public sealed record Begun(SessionId Id, string? AgentId, Amount Max, string? Context, DateTimeOffset At) : ISessionEvent;
+    public sealed record Begun(SessionId Id, string? AgentId, Amount Max, string? Context, DateTimeOffset At, Audience? Owner = null) : ISessionEvent;
 
     /// <summary>Part of the budget was reserved for an operation.</summary>
     public sealed record AmountReserved(string ReservationId, Amount Amount, string Operation, string? ChannelKey, string? InputHash, DateTimeOffset At)

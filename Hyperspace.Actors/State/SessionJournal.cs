@@ -64,6 +64,7 @@ internal static class SessionJournal
         {
             Id = record.Id.Value,
             Max = ToMessage(record.Max),
+            Owner = record.Owner?.Value ?? "",
             AtTicks = record.At.UtcTicks,
         };
         if (record.AgentId is not null)
@@ -79,7 +80,8 @@ internal static class SessionJournal
             message.HasAgentId ? message.AgentId : null,
             ToRecord(message.Max),
             message.HasContext ? message.Context : null,
-            FromTicks(message.AtTicks)
+            FromTicks(message.AtTicks),
+            message.Owner.Length > 0 ? new(message.Owner) : null
         );
 
     private static AmountReservedV1 ToMessage(SessionEvents.AmountReserved record)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -64,6 +65,9 @@ internal sealed partial record SessionState
 
     /// <summary>The part of the budget that is neither spent nor reserved.</summary>
     public Amount Remaining => Begun.Max - Spent - Reserved;
+
+    /// <summary>Returns whether a scope may use the session. A task's session is exempt, because the task hands it to workers in other folders.</summary>
+    public bool IsUsableIn(ProjectScope scope) => Begun.Owner is null || scope.Includes(Begun.Owner) || TaskCommands.FindOwner(Begun.Id) is not null;
 
     /// <summary>Validates a command and returns the resulting event or refusal. <paramref name="state"/> is null before the session begins.</summary>
     public static SessionDecision Decide(SessionState? state, ISessionMessage command, GuardPolicy policy, DateTimeOffset now) =>
@@ -151,6 +155,7 @@ internal sealed partial record SessionState
         )
         {
             AwaitsRefunds = !Refundable.IsEmpty,
+            Owner = Begun.Owner,
         };
 
     // A task reports only its final cost, because it does not persist the amount that it charged. An unknown task reports no cost, which is no refund.
@@ -177,7 +182,9 @@ internal sealed partial record SessionState
                 ErrorCodes.TooLarge,
                 $"The context exceeds {SessionLimits.MaxContextBytes} bytes. Store large data elsewhere and reference it in the context."
             )
-            : SessionDecision.FromEvent(new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now));
+            : SessionDecision.FromEvent(
+                new SessionEvents.Begun(begin.SessionId, begin.AgentId, begin.Max, begin.Context, now, begin.Scope.IsUnrestricted ? null : begin.Scope.Audience)
+            );
     }
 
     private SessionDecision DecideRepeatedBegin(SessionCommands.Begin begin) =>

@@ -193,6 +193,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
             IdempotencyKey = GetIdempotencyKey(step.Step.Id, step.Attempt),
             Traceparent = state.Begun.Request.Traceparent,
             RequiresCompleteResult = true,
+            Scope = state.Begun.Request.Scope,
 
             // Cap the price at its value when the worker was selected. A worker whose price has risen is ranked against the other workers again.
             MaxPrice = new ToolPrice(step.PriceMicro is { } price && price < limit.MicroUnits ? new Amount(price, limit.Currency) : limit),
@@ -225,7 +226,7 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         {
             IsShared = state.Begun.Request.IsShared,
             Audience = state.Begun.Request.Audience,
-            Sharing = TaskSharing.Default with { Folder = state.Begun.Request.Sharing.Folder },
+            Owner = state.Begun.Request.Owner,
             Lineage = TaskValidation.GetSubtaskLineage(state.Begun),
             Traceparent = state.Begun.Request.Traceparent,
             ResumedFrom = earlier?.Id,

@@ -54,7 +54,10 @@ internal sealed class TaskBudget(TaskServices services)
     /// task.
     /// </summary>
     public static SessionCommands.Begin CreateBeginCommand(TaskEvents.Begun begun) =>
-        new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(TaskValidation.GetSubtaskLineage(begun)));
+        new(TaskServices.GetSessionId(begun.Id), null, begun.Budget, WorkerInput.ToSessionContext(TaskValidation.GetSubtaskLineage(begun)))
+        {
+            Scope = new(begun.Request.Owner),
+        };
 
     /// <summary>
     /// Creates the command that charges a task's cost to the session that pays for the task. The command also releases the rest of the reserved budget. Returns

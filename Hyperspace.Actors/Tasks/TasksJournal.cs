@@ -90,7 +90,7 @@ internal static class TasksJournal
         SetIfNotNull(request.Traceparent, value => message.Traceparent = value);
         SetIfNotNull(request.Audience?.Value, value => message.Audience = value);
         SetIfNotNull(request.Sharing.Audience?.Value, value => message.RunAudience = value);
-        SetIfNotNull(request.Sharing.Folder, value => message.Folder = value);
+        SetIfNotNull(ToOwner(request.Owner), value => message.Owner = value);
         SetIfNotNull(request.ResumedFrom?.Value, value => message.ResumedFrom = value);
         if (request.Sharing.Reward is { } reward)
         {
@@ -114,13 +114,9 @@ internal static class TasksJournal
         {
             Context = m.HasContext ? m.Context : null,
             IsShared = !m.IsPrivate,
+            Owner = m.HasOwner ? new Audience(m.Owner) : Audience.Private,
             Audience = m.HasAudience ? new Audience(m.Audience) : null,
-            Sharing = new TaskSharing(
-                m.HasRunAudience ? new Audience(m.RunAudience) : null,
-                m.HasFolder ? m.Folder : null,
-                m.IncludesResults,
-                m.HasReward ? m.Reward : null
-            ),
+            Sharing = new TaskSharing(m.HasRunAudience ? new Audience(m.RunAudience) : null, m.IncludesResults, m.HasReward ? m.Reward : null),
             Lineage = new TaskLineage([.. m.Path], m.MaxTasks, m.IsPrivate),
             Traceparent = m.HasTraceparent ? m.Traceparent : null,
             ResumedFrom = m.HasResumedFrom ? new TaskId(m.ResumedFrom) : null,
@@ -198,11 +194,20 @@ internal static class TasksJournal
         var message = new TaskListedV1 { Id = record.Id.Value, AtTicks = record.At.UtcTicks };
         SetIfNotNull(record.TaskType, value => message.TaskType = value);
         SetIfNotNull(record.SessionId?.Value, value => message.SessionId = value);
+        SetIfNotNull(ToOwner(record.Owner), value => message.Owner = value);
         return message;
     }
 
     private static TaskListEvents.Listed ToRecord(TaskListedV1 m) =>
-        new(new TaskId(m.Id), m.HasTaskType ? m.TaskType : null, m.HasSessionId ? new SessionId(m.SessionId) : null, FromTicks(m.AtTicks));
+        new(
+            new TaskId(m.Id),
+            m.HasTaskType ? m.TaskType : null,
+            m.HasSessionId ? new SessionId(m.SessionId) : null,
+            FromTicks(m.AtTicks),
+            m.HasOwner ? new(m.Owner) : null
+        );
+
+    private static string? ToOwner(Audience? owner) => owner == Audience.Private ? null : owner?.Value;
 
     private static TaskClosedV1 ToMessage(TaskListEvents.Closed record) =>
         new()
@@ -224,7 +229,7 @@ internal static class TasksJournal
     private static TaskListSnapshotV1 ToMessage(TaskListState state) =>
         new()
         {
-            Listed = { state.Tasks.Values.Select(t => ToMessage(new TaskListEvents.Listed(t.Id, t.TaskType, t.SessionId, t.StartedAt))) },
+            Listed = { state.Tasks.Values.Select(t => ToMessage(new TaskListEvents.Listed(t.Id, t.TaskType, t.SessionId, t.StartedAt, t.Owner))) },
             Closed =
             {
                 state.Tasks.Values.Where(t => t.EndedAt is not null).Select(t => ToMessage(new TaskListEvents.Closed(t.Id, t.Status, t.EndedAt!.Value, []))),

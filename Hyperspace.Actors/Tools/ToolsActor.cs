@@ -36,7 +36,7 @@ internal sealed class ToolsActor : HandlerActor
         Receive<Terminated>(_ => _inFlightCalls--);
         Receive<ToolCommands.Discover>(discovery.Forward);
         Receive<ToolCommands.LoadProviders>(discovery.Forward);
-        Receive<ToolCommands.GetAgentCard>(get => cards.FindAsync(get.ToolId).PipeTo(Sender, success: reply => reply.ToMessage()));
+        Receive<ToolCommands.GetAgentCard>(get => cards.FindAsync(get.ToolId, get.Scope).PipeTo(Sender, success: reply => reply.ToMessage()));
         ReceiveAny(registry.Forward);
     }
 

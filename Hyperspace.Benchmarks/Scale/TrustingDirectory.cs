@@ -21,7 +21,5 @@ internal sealed class TrustingDirectory(IPeerDirectory inner) : IPeerDirectory
 
     public string? GetDisplayName(string peerId) => inner.GetDisplayName(peerId);
 
-    public Audience GetDefaultAudience(string? folder = null) => inner.GetDefaultAudience(folder);
-
-    public bool IsDefaultWorker(string peerId, string? folder) => inner.IsDefaultWorker(peerId, folder);
+    public Audience DefaultAudience => inner.DefaultAudience;
 }

@@ -31,7 +31,8 @@ public static class CircleCommands
     /// <summary>Sets the default audience with which text is shared. Replies with <see cref="CircleList"/>.</summary>
     /// <param name="Name">A circle's name, or <c>private</c>.</param>
     /// <param name="Folder">The absolute path of the project folder, with symbolic links resolved, or null for the whole peer.</param>
-    public sealed record SetDefault(string Name, string? Folder);
+    /// <param name="Repositories">The repositories that contain the folder or are inside it.</param>
+    public sealed record SetDefault(string Name, string? Folder, IReadOnlyList<RepositoryIdentity> Repositories);
 
     /// <summary>Changes the settings of a circle. A null setting stays unchanged. Replies with <see cref="CircleView"/>.</summary>
     /// <param name="Name">The circle's name.</param>
@@ -50,6 +51,12 @@ public static class CircleCommands
     /// <summary>Returns all circles and trust settings. Replies with <see cref="CircleList"/>.</summary>
     public sealed record List;
 }
+
+/// <summary>The values by which the other clones of a Git repository are recognized.</summary>
+/// <param name="Path">The canonical path of the main working tree.</param>
+/// <param name="Remote">The normalized URL of the main remote, such as <c>example.com/team/shop</c>, or an empty string if there is none.</param>
+/// <param name="RootCommit">The ID of the first commit, or an empty string if it is unknown, as in a shallow clone.</param>
+public sealed record RepositoryIdentity(string Path, string Remote, string RootCommit);
 
 /// <summary>The relation of a peer to the local peer.</summary>
 public enum PeerRelation

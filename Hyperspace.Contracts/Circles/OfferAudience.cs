@@ -10,13 +10,13 @@ public readonly record struct OfferAudience(Audience? Requested, Audience? Defau
 
     /// <summary>
     /// Returns the audience of the offer. A replacement never inherits the public, because it may have other credentials or another backend. It inherits any
-    /// other audience, but becomes private if it comes from a different circle.
+    /// other audience, but becomes private if it comes from a different circle or project.
     /// </summary>
     /// <param name="replaced">The audience of the offer that is replaced, or null for a new offer.</param>
     public Audience Resolve(Audience? replaced)
     {
-        var circle = Default is { CircleId: not null } ? Default : null;
-        var inherited = replaced is { IsPublic: false } ? replaced : circle;
-        return Requested ?? (inherited is not null && (circle is null || circle == inherited) ? inherited : Audience.Private);
+        var own = Default is { IsPublic: false } ? Default : Audience.Private;
+        var inherited = replaced is { IsPublic: false } ? replaced : own;
+        return Requested ?? (own.Owner.Length == 0 || own.Owner == inherited.Owner ? inherited : Audience.PrivateTo(own.Owner));
     }
 }

@@ -5,8 +5,8 @@ namespace Hyperspace.Contracts.Inference;
 /// <summary>Runs model requests on this peer's own backends or on other peers', and pays for them. Failures are returned, not thrown.</summary>
 public interface IInference
 {
-    /// <summary>Lists the models that this peer may use, with one entry per seller. The list is ordered by model and then by preference.</summary>
-    Task<IReadOnlyList<ModelListing>> ListAsync(CancellationToken cancellationToken);
+    /// <summary>Lists the models that a scope may use, with one entry per seller. The list is ordered by model and then by preference.</summary>
+    Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken);
 
     /// <summary>
     /// Streams a chat completion. The first event is <see cref="ChatEvent.Started"/>, or <see cref="ChatEvent.Failed"/> if no seller served the request.
@@ -21,7 +21,7 @@ public interface IInference
 }
 
 /// <summary>The limits and preferences of one model request.</summary>
-public sealed record InferenceOptions
+public sealed record InferenceOptions : ScopedCommand
 {
     /// <summary>The session whose budget and guards apply, or null for none.</summary>
     public string? SessionId { get; init; }

@@ -59,7 +59,7 @@ public enum MatrixSource
 public static class MatrixCommands
 {
     /// <summary>Searches for capabilities that match a task, best first. Replies with <see cref="MatrixHits"/> or a <see cref="Refusal"/>.</summary>
-    public sealed record Search(string Query, IReadOnlyList<string> Types, int Limit);
+    public sealed record Search(string Query, IReadOnlyList<string> Types, int Limit) : ScopedCommand;
 
     /// <summary>Persists a vote on a search result and shares it. Replies with <see cref="MatrixVoteRecorded"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="Id">The capability ID.</param>

@@ -29,14 +29,14 @@ public static class MemoryCommands
         string? Replaces = null,
         string? Project = null,
         DateTimeOffset? At = null
-    );
+    ) : ScopedCommand;
 
     /// <summary>Validates a note like <see cref="Store"/>, but stores nothing. Replies with <see cref="MemoryPreview"/>.</summary>
     public sealed record Preview(Store Note);
 
     /// <summary>Searches notes. Replies with <see cref="MemoriesFound"/>.</summary>
     /// <param name="Query">The natural-language search query.</param>
-    /// <param name="Scope">The set of notes to search.</param>
+    /// <param name="Source">The set of notes to search.</param>
     /// <param name="SessionId">Returns only notes from this session.</param>
     /// <param name="Tags">Returns only notes that have all of these tags.</param>
     /// <param name="Since">Returns only notes written at or after this time.</param>
@@ -44,13 +44,13 @@ public static class MemoryCommands
     /// <param name="Limit">The maximum number of notes to return.</param>
     public sealed record Recall(
         string Query,
-        MemoryScopes Scope = MemoryScopes.Mine,
+        MemoryScopes Source = MemoryScopes.Mine,
         string? SessionId = null,
         IReadOnlyList<string>? Tags = null,
         DateTimeOffset? Since = null,
         DateTimeOffset? Until = null,
         int Limit = 10
-    );
+    ) : ScopedCommand;
 
     /// <summary>
     /// Finds candidate matches for a query among the notes of this peer and its circles. The caller ranks the candidates. Replies with
@@ -58,17 +58,17 @@ public static class MemoryCommands
     /// </summary>
     /// <param name="Windows">The distinct search terms of each section of the query.</param>
     /// <param name="Limit">The maximum number of matching notes. Newer notes that replace a match do not count toward this limit.</param>
-    public sealed record FindCandidates(IReadOnlyList<QueryWindow> Windows, int Limit);
+    public sealed record FindCandidates(IReadOnlyList<QueryWindow> Windows, int Limit) : ScopedCommand;
 
     /// <summary>Gets a note by ID. Replies with <see cref="MemoryNote"/>.</summary>
-    public sealed record Get(string Id);
+    public sealed record Get(string Id) : ScopedCommand;
 
     /// <summary>Lists the notes that this peer wrote, newest first. Replies with <see cref="MemoriesFound"/>.</summary>
     /// <param name="SessionId">Returns only notes from this session.</param>
     /// <param name="Before">Returns only notes older than the note with this ID.</param>
     /// <param name="Limit">The maximum number of notes to return.</param>
     /// <param name="Tags">Returns only notes that have all of these tags.</param>
-    public sealed record List(string? SessionId = null, string? Before = null, int Limit = 100, IReadOnlyList<string>? Tags = null);
+    public sealed record List(string? SessionId = null, string? Before = null, int Limit = 100, IReadOnlyList<string>? Tags = null) : ScopedCommand;
 
     /// <summary>
     /// Permanently deletes this peer's notes from all replicas. Set exactly one of the parameters that select the notes. Replies with
@@ -77,7 +77,7 @@ public static class MemoryCommands
     /// <param name="Id">The ID of the note to delete.</param>
     /// <param name="SessionId">The ID of the session whose notes to delete.</param>
     /// <param name="All">Whether to delete all of this peer's notes.</param>
-    public sealed record Forget(string? Id = null, string? SessionId = null, bool All = false);
+    public sealed record Forget(string? Id = null, string? SessionId = null, bool All = false) : ScopedCommand;
 
     /// <summary>Restores this peer's notes from their replicas after local data loss. Replies with <see cref="MemoriesRestored"/>.</summary>
     /// <param name="Key">The encryption key for private notes as 64 hex digits, or null to use this peer's current key.</param>

@@ -3,13 +3,17 @@ using Hyperspace.Contracts.Circles;
 namespace Hyperspace.Contracts.SelfImproving;
 
 /// <summary>A command that changes one lesson of a task type's playbook. Any command can be answered with a <see cref="Refusal"/>.</summary>
-public interface ILessonCommand : ITaskTypeMessage;
+public interface ILessonCommand : ITaskTypeMessage
+{
+    /// <inheritdoc cref="ScopedCommand.Scope"/>
+    ProjectScope Scope { get; }
+}
 
 /// <summary>Commands for single lessons. Each ID is a complete bullet ID.</summary>
 public static class LessonCommands
 {
     /// <summary>Records a lesson and sends it to its audience. Replies with <see cref="BulletView"/>.</summary>
-    public sealed record Add(string TaskType, string Text) : ILessonCommand
+    public sealed record Add(string TaskType, string Text) : ScopedCommand, ILessonCommand
     {
         /// <summary>The ID of the lesson that this lesson corrects, or null if there is none.</summary>
         public string? Replaces { get; init; }
@@ -23,9 +27,6 @@ public static class LessonCommands
         /// </summary>
         public Audience? Audience { get; init; }
 
-        /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
-        public string? Folder { get; init; }
-
         /// <summary>The name of the repository in which the lesson was learned, or null if it is unknown.</summary>
         public string? Project { get; init; }
 
@@ -34,16 +35,16 @@ public static class LessonCommands
     }
 
     /// <summary>Reports that a lesson helped or was wrong. Replies with <see cref="BulletView"/>.</summary>
-    public sealed record Rate(string TaskType, string Id, bool IsHelpful) : ILessonCommand;
+    public sealed record Rate(string TaskType, string Id, bool IsHelpful) : ScopedCommand, ILessonCommand;
 
     /// <summary>Retracts this peer's lesson, or hides any other lesson on this peer. Replies with <see cref="Retracted"/>.</summary>
-    public sealed record Delete(string TaskType, string Id) : ILessonCommand;
+    public sealed record Delete(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
     /// <summary>Shares one of this peer's lessons with an additional audience. Replies with <see cref="BulletView"/>.</summary>
-    public sealed record Publish(string TaskType, string Id, Audience Audience) : ILessonCommand;
+    public sealed record Publish(string TaskType, string Id, Audience Audience) : ScopedCommand, ILessonCommand;
 
     /// <summary>Approves or rejects a pending lesson. Replies with <see cref="LessonReviewed"/>.</summary>
-    public sealed record Review(string TaskType, string Id, bool IsApproved) : ILessonCommand;
+    public sealed record Review(string TaskType, string Id, bool IsApproved) : ScopedCommand, ILessonCommand;
 }
 
 /// <summary>Confirms that a review was persisted and sent to the given circle.</summary>

@@ -70,7 +70,8 @@ public static class TrajectoryCommands
     /// <see cref="TrajectoryRecorded"/> or a <see cref="Refusal"/>.
     /// </summary>
     public sealed record Record(string TaskType, string? Input, IReadOnlyList<TrajectoryStepView> Steps, string? Output, double Reward, string? SessionId)
-        : ITaskTypeMessage
+        : ScopedCommand,
+            ITaskTypeMessage
     {
         /// <summary>
         /// The ID of a failed run that this run tries to correct. Both runs must have the same input. A correction is tracked separately and never counts as an
@@ -85,13 +86,9 @@ public static class TrajectoryCommands
         public string? ContextId { get; init; }
 
         /// <summary>
-        /// The audience that the user asked for, or null for the default audience of <see cref="Folder"/>. If the value is <see cref="Audience.Private"/>, no
-        /// outline is published either.
+        /// The audience that the user asked for, or null for the scope's. If the value is private, no outline is published either.
         /// </summary>
         public Audience? Audience { get; init; }
-
-        /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
-        public string? Folder { get; init; }
 
         /// <summary>Whether strangers may learn the task type's name. Leave this false if a language model chose the name.</summary>
         public bool IsTaskTypePublic { get; init; }
@@ -107,7 +104,7 @@ public static class TrajectoryCommands
     }
 
     /// <summary>Gets the task inputs that the agent should practice next. Replies with <see cref="CurriculumView"/>.</summary>
-    public sealed record Curriculum(string TaskType, int Limit) : ITaskTypeMessage;
+    public sealed record Curriculum(string TaskType, int Limit) : ScopedCommand, ITaskTypeMessage;
 
     /// <summary>
     /// Subscribes this peer to a task type and requests the existing data for that type from connected peers. The subscription persists across restarts.
@@ -116,27 +113,24 @@ public static class TrajectoryCommands
     public sealed record Follow(string TaskType) : ITaskTypeMessage;
 
     /// <summary>Gets the best runs, ordered by similarity to the input. Replies with <see cref="TrajectoryMatches"/>.</summary>
-    public sealed record Query(string TaskType, string? Input, int Limit) : ITaskTypeMessage;
+    public sealed record Query(string TaskType, string? Input, int Limit) : ScopedCommand, ITaskTypeMessage;
 
     /// <summary>
     /// Gets a stored run. If the run is truncated and <paramref name="Full"/> is true, fetches the complete run from other peers. Replies with
     /// <see cref="TrajectoryFound"/> or a <see cref="Refusal"/>.
     /// </summary>
-    public sealed record Get(string TaskType, string TrajectoryId, bool Full) : ITaskTypeMessage;
+    public sealed record Get(string TaskType, string TrajectoryId, bool Full) : ScopedCommand, ITaskTypeMessage;
 
     /// <summary>Adds a run's insights to the playbook. Replies with <see cref="BulletsReflected"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="TaskType">The task type of the run.</param>
     /// <param name="Execution">The run, as a trajectory ID or as free-form JSON or text.</param>
     /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
-    public sealed record Reflect(string TaskType, string? Execution, IReadOnlyList<string> Insights) : ITaskTypeMessage
+    public sealed record Reflect(string TaskType, string? Execution, IReadOnlyList<string> Insights) : ScopedCommand, ITaskTypeMessage
     {
         /// <summary>
         /// The requested audience. If null, the run's audience is used if it is private or a circle. For any other run, the default audience is used.
         /// </summary>
         public Audience? Audience { get; init; }
-
-        /// <summary>The absolute path of the agent's working directory, which selects the default circle. Null for the peer-wide default.</summary>
-        public string? Folder { get; init; }
 
         /// <summary>The name of the repository in which the lessons were learned, or null if it is unknown.</summary>
         public string? Project { get; init; }
@@ -148,19 +142,19 @@ public static class TrajectoryCommands
     /// <summary>Retracts one of this peer's runs or lessons. Replies with <see cref="Retracted"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="TaskType">The task type of the run or lesson.</param>
     /// <param name="Id">A trajectory ID or a bullet ID.</param>
-    public sealed record Retract(string TaskType, string Id) : ITaskTypeMessage;
+    public sealed record Retract(string TaskType, string Id) : ScopedCommand, ITaskTypeMessage;
 
     /// <summary>Lists the task types that this peer or its circles use. Replies with <see cref="TrustedTaskTypes"/>.</summary>
     public sealed record ListTaskTypes;
 
     /// <summary>Gets the playbook of a task type. Replies with <see cref="PlaybookView"/>.</summary>
-    public sealed record GetPlaybook(string TaskType) : ITaskTypeMessage;
+    public sealed record GetPlaybook(string TaskType) : ScopedCommand, ITaskTypeMessage;
 
     /// <summary>
     /// Gets the trusted playbook entries and example runs that an agent should see before its next run. Replies with
     /// <see cref="LearningContext"/> or a <see cref="Refusal"/>.
     /// </summary>
-    public sealed record GetContext(string TaskType, string? Input, int Limit) : ITaskTypeMessage
+    public sealed record GetContext(string TaskType, string? Input, int Limit) : ScopedCommand, ITaskTypeMessage
     {
         /// <summary>The maximum size of the context's text in tokens (o200k encoding), or null for no limit.</summary>
         public int? TokenBudget { get; init; }
@@ -289,7 +283,31 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
 
     /// <summary>The number of other peers that reported the same lesson.</summary>
     public int Confirmations { get; init; }
+
+    /// <summary>The earliest report of the lesson in each audience, if the same text was reported in several audiences. Otherwise empty.</summary>
+    public IReadOnlyList<LessonOrigin> Origins { get; init; } = [];
+
+    /// <summary>Returns the lesson as a scope may see it, or null if it was reported only outside the scope.</summary>
+    public BulletView? In(ProjectScope scope) =>
+        Origins.Count == 0 ? (scope.Includes(Audience, Project) ? this : null)
+        : Origins.All(origin => scope.Includes(origin.Audience, origin.Project)) ? this
+        : Origins.FirstOrDefault(origin => scope.Includes(origin.Audience, origin.Project)) is var (audience, author, project)
+            ? this with
+            {
+                Audience = audience,
+                Author = author,
+                Project = project,
+                Origins = [],
+                Tools = [],
+                Sources = [],
+                Ratings = [],
+                Confirmations = 0,
+            }
+        : null;
 }
+
+/// <summary>The audience, author's peer ID and repository name of one report of a lesson.</summary>
+public sealed record LessonOrigin(Audience Audience, string Author, string? Project);
 
 /// <summary>The state of a lesson.</summary>
 public enum LessonStatus

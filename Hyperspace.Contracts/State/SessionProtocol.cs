@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 
@@ -18,7 +19,7 @@ public static class SessionCommands
     /// <param name="AgentId">The ID of the agent that owns the session, if specified.</param>
     /// <param name="Max">The total budget of the session.</param>
     /// <param name="Context">Arbitrary JSON to store and return with the session.</param>
-    public sealed record Begin(SessionId SessionId, string? AgentId, Amount Max, string? Context) : ISessionMessage;
+    public sealed record Begin(SessionId SessionId, string? AgentId, Amount Max, string? Context) : ScopedCommand, ISessionMessage;
 
     /// <summary>
     /// Reserves part of the budget before an operation runs. The reserved amount is later either charged (committed) or released. Replies with
@@ -36,7 +37,8 @@ public static class SessionCommands
     /// A hash of the operation's input, which lets the guard detect an agent that repeats a failing call. Null disables loop detection.
     /// </param>
     public sealed record Reserve(SessionId SessionId, string ReservationId, Amount Amount, string Operation, string? ChannelKey, string? InputHash = null)
-        : ISessionMessage
+        : ScopedCommand,
+            ISessionMessage
     {
         /// <summary>
         /// The caller's idempotency key for the operation. The command fails with CONFLICT if an open or completed reservation already uses the key. See
@@ -49,7 +51,7 @@ public static class SessionCommands
     /// Looks up the operation that used an idempotency key. Replies with <see cref="IdempotencyLookupResult"/>, waiting first if the operation is in flight.
     /// Fails with CONFLICT if the key was used for a different operation or input.
     /// </summary>
-    public sealed record LookUpIdempotencyKey(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ISessionMessage;
+    public sealed record LookUpIdempotencyKey(SessionId SessionId, string IdempotencyKey, string Operation, string InputHash) : ScopedCommand, ISessionMessage;
 
     /// <summary>
     /// Completes a budget reservation by charging <paramref name="Cost"/>, which cannot exceed the reserved amount. This command is idempotent. Replies with a
@@ -115,10 +117,10 @@ public static class SessionCommands
     /// Ends the session. Open reservations can still be committed or released. Repeating this command has no effect, and the session keeps the result from the
     /// first command. Replies with <see cref="SessionView"/>.
     /// </summary>
-    public sealed record End(SessionId SessionId, string? Result) : ISessionMessage;
+    public sealed record End(SessionId SessionId, string? Result) : ScopedCommand, ISessionMessage;
 
     /// <summary>Gets the session, including its trace. Replies with <see cref="SessionView"/>.</summary>
-    public sealed record Get(SessionId SessionId) : ISessionMessage;
+    public sealed record Get(SessionId SessionId) : ScopedCommand, ISessionMessage;
 }
 
 /// <summary>Confirms that an amount was reserved from the session's budget.</summary>
@@ -206,4 +208,7 @@ public sealed record SessionView(
 {
     /// <summary>Whether a part of the spent amount may still be refunded.</summary>
     public bool AwaitsRefunds { get; init; }
+
+    /// <summary>The audience of the scope in which the session began, or null if the peer began it for another peer's task.</summary>
+    public Audience? Owner { get; init; }
 }

@@ -58,8 +58,14 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
     /// <summary>Whether to record the run as a trajectory that other peers can learn from. Requires a task type.</summary>
     public bool IsShared { get; init; } = true;
 
-    /// <summary>The peers whose workers may be selected, or null for this peer, the default circle and trusted peers. Tools named by ID are exempt.</summary>
+    /// <summary>The peers whose workers may be selected, or null for this peer, the owner's circle and trusted peers. Tools named by ID are exempt.</summary>
     public Audience? Audience { get; init; }
+
+    /// <summary>The audience of the scope in which the task began. Only that scope can see the task.</summary>
+    public Audience Owner { get; init; } = Audience.Private;
+
+    /// <summary>The scope of the task's searches and calls: the circle that the caller named, or else the owner's.</summary>
+    public ProjectScope Scope => new(Audience?.CircleId is null ? Owner : Audience);
 
     /// <summary>The options for recording the run, if <see cref="IsShared"/> is true.</summary>
     public TaskSharing Sharing { get; init; } = TaskSharing.Default;
@@ -75,14 +81,13 @@ public sealed record TaskRequest(string Input, string? TaskType, string? Plan, S
 }
 
 /// <summary>The options for recording a task as a run.</summary>
-/// <param name="Audience">The audience of the run, or null for the default audience of <paramref name="Folder"/>.</param>
-/// <param name="Folder">The absolute path of the caller's working directory, or null if it is unknown.</param>
+/// <param name="Audience">The audience of the run, or null for the task's owner.</param>
 /// <param name="IncludesResults">Whether the run includes the workers' outputs and error messages.</param>
 /// <param name="Reward">The reward to record if the task completes. If null, the task is recorded only if it fails.</param>
-public sealed record TaskSharing(Audience? Audience, string? Folder, bool IncludesResults, double? Reward)
+public sealed record TaskSharing(Audience? Audience, bool IncludesResults, double? Reward)
 {
-    /// <summary>Records only failures, without results, for the peer's default audience.</summary>
-    public static TaskSharing Default { get; } = new(null, null, IncludesResults: false, null);
+    /// <summary>Records only failures, without results, for the task's owner.</summary>
+    public static TaskSharing Default { get; } = new(null, IncludesResults: false, null);
 }
 
 /// <summary>The ancestors of a task and the limits inherited from them.</summary>
@@ -142,7 +147,7 @@ public static class TaskCommands
     /// <param name="SessionId">Returns only tasks from this session.</param>
     /// <param name="Before">The pagination cursor: the ID of the last task on the previous page.</param>
     /// <param name="Limit">The maximum number of tasks to return.</param>
-    public sealed record List(SessionId? SessionId = null, TaskId? Before = null, int Limit = 100);
+    public sealed record List(SessionId? SessionId = null, TaskId? Before = null, int Limit = 100) : ScopedCommand;
 
     /// <summary>
     /// Creates a plan for a task without starting the task. The plan is written by the language model that the user configured as the planner. Replies with
@@ -150,7 +155,7 @@ public static class TaskCommands
     /// </summary>
     /// <param name="Input">The task's input as JSON text.</param>
     /// <param name="Audience">The task's audience. If the planner is a mesh model, only a seller in this audience receives the task.</param>
-    public sealed record Plan(string Input, Audience Audience);
+    public sealed record Plan(string Input, Audience Audience) : ScopedCommand;
 
     /// <summary>
     /// The prefix that marks a session's budget reservation as belonging to a task. Each reservation has a field that normally holds the key of a payment
@@ -267,7 +272,11 @@ public sealed record TaskView(
 }
 
 /// <summary>A summary of a task in the task list.</summary>
-public sealed record TaskEntry(TaskId Id, WorkStatus Status, string? TaskType, SessionId? SessionId, DateTimeOffset StartedAt, DateTimeOffset? EndedAt);
+public sealed record TaskEntry(TaskId Id, WorkStatus Status, string? TaskType, SessionId? SessionId, DateTimeOffset StartedAt, DateTimeOffset? EndedAt)
+{
+    /// <inheritdoc cref="TaskRequest.Owner"/>
+    public Audience Owner { get; init; } = Audience.Private;
+}
 
 /// <summary>A page of this peer's tasks.</summary>
 public sealed record TaskList(IReadOnlyList<TaskEntry> Tasks);

@@ -195,7 +195,7 @@ public static class ToolCommands
 
     /// <summary>Gets the card of an agent announced by any peer. Replies with <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="ToolId">The agent's tool ID.</param>
-    public sealed record GetAgentCard(ToolId ToolId);
+    public sealed record GetAgentCard(ToolId ToolId) : ScopedCommand;
 
     /// <summary>Unregisters a tool of this peer and persists the change. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Unregister(string Name);
@@ -242,6 +242,7 @@ public static class ToolCommands
     /// <param name="Limit">The maximum number of tools to return.</param>
     /// <param name="Timeout">The maximum time to wait for the network.</param>
     public sealed record Discover(string? Query, IReadOnlyList<string> Capabilities, double? MinReputation, Amount? MaxPrice, int Limit, TimeSpan Timeout)
+        : ScopedCommand
     {
         /// <summary>
         /// The default value of <see cref="MinScore"/>. It is roughly the score of a tool that matches only one common word of the query. An unrelated tool
@@ -261,7 +262,7 @@ public static class ToolCommands
     /// <summary>
     /// Calls a local or remote tool, paying from the session's budget if required. Replies with <see cref="InvocationResult"/> or a <see cref="Refusal"/>.
     /// </summary>
-    public sealed record Invoke(ToolId ToolId, string Params, SessionId SessionId, TimeSpan Timeout)
+    public sealed record Invoke(ToolId ToolId, string Params, SessionId SessionId, TimeSpan Timeout) : ScopedCommand
     {
         /// <summary>
         /// The maximum price to pay. If null, the limit is the tool's last known price, from either a <see cref="Discover"/> command or an earlier payment by
@@ -313,6 +314,7 @@ public static class ToolCommands
     /// <param name="TokensPerVoucher">The number of tokens that each voucher pays for.</param>
     /// <param name="Timeout">The timeout for the whole stream.</param>
     public sealed record Stream(ToolId ToolId, string Params, SessionId SessionId, Amount MaxCost, int TokensAhead, int TokensPerVoucher, TimeSpan Timeout)
+        : ScopedCommand
     {
         /// <inheritdoc cref="Invoke.MaxPrice"/>
         public ToolPrice? MaxPrice { get; init; }

@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Common;
 
@@ -13,6 +14,7 @@ namespace Hyperspace.Host.Api;
 /// <summary>A JSON-RPC client for the local API of a running peer.</summary>
 internal sealed class ApiClient : IDisposable
 {
+    private static string? _lastNotice;
     private readonly HttpClient _http;
     private int _lastId;
 
@@ -26,10 +28,25 @@ internal sealed class ApiClient : IDisposable
         _http = LocalConnection.CreateHttpClient(dataDirectory, timeout ?? TimeSpan.FromMinutes(11));
         _http.BaseAddress = api;
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+        foreach (var (name, value) in ScopeHeaders)
+        {
+            _http.DefaultRequestHeaders.Add(name, value);
+        }
     }
+
+    /// <summary>The headers that select the scope of this process's calls.</summary>
+    public static IReadOnlyList<(string Name, string Value)> ScopeHeaders { get; private set; } = [];
 
     /// <summary>The API's address and bearer token.</summary>
     public (Uri Url, string Token) Address => (_http.BaseAddress!, _http.DefaultRequestHeaders.Authorization!.Parameter!);
+
+    /// <summary>Makes all calls of this process use the scope of its working directory, or of a named circle.</summary>
+    public static void UseProject(string? circle)
+    {
+        // A deleted working directory has no path. The peer treats a relative path as an unknown project.
+        var folder = Directory.Exists(".") ? Environment.CurrentDirectory : ".";
+        ScopeHeaders = [(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder)), (RequestScope.CircleHeader, Uri.EscapeDataString(circle ?? ""))];
+    }
 
     /// <summary>Connects a WebSocket to <c>/ws</c>.</summary>
     public Task ConnectAsync(ClientWebSocket socket, CancellationToken cancellationToken) =>
@@ -114,6 +131,11 @@ internal sealed class ApiClient : IDisposable
             throw new CommandException(
                 $"The peer at {_http.BaseAddress} did not respond to {method} within {_http.Timeout.TotalMinutes:0.##} min. Check the peer's log."
             );
+        }
+
+        if (ScopeHeaders.Count > 0 && (string?)reply?["notice"] is { } notice && Interlocked.Exchange(ref _lastNotice, notice) != notice)
+        {
+            await Console.Error.WriteLineAsync(notice);
         }
 
         // Printed here, so that no command can omit the report. A preview shows the redacted text itself.

@@ -6,6 +6,7 @@ using Hyperspace.Client;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
 using Hyperspace.Host.Endpoints.Inference;
@@ -40,6 +41,7 @@ internal static class ApiServer
         var (peer, dispatcher) = (ResolveLazily<PeerHealth>(app), ResolveLazily<JsonRpcDispatcher>(app));
         var stopping = app.Lifetime.ApplicationStopping;
         app.Use((context, next) => ApiAuthentication.AuthorizeAsync(context, next, token, peer.Value, startupTimeout));
+        app.Use(ServeInScopeAsync);
         app.MapMethods("/healthz", ReadMethods, async (PeerHealth health) =>
         {
             var report = await health.CheckAsync();
@@ -57,6 +59,19 @@ internal static class ApiServer
         app.Map("/ws", ServeSocketAsync);
         var models = ResolveLazily<ModelApiEndpoint>(app);
         app.Map($"{ModelApiEndpoint.BasePath}/{{**path}}", context => models.Value.ServeAsync(context));
+    }
+
+    private static async Task ServeInScopeAsync(HttpContext context, RequestDelegate next)
+    {
+        RequestScope.Begin(context.Request.Headers);
+        try
+        {
+            await next(context);
+        }
+        catch (JsonRpcException e) when (!context.Response.HasStarted)
+        {
+            await WriteErrorAsync(context, HttpStatusCode.Forbidden, e.Message);
+        }
     }
 
     private static Lazy<T> ResolveLazily<T>(WebApplication app)

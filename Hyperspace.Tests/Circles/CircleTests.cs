@@ -123,8 +123,11 @@ public sealed class CircleTests : IAsyncLifetime
         async Task<string> GetDefaultAsync(string? folder) => (await _ada.CallAsync("circle.getDefault", new { folder }))["audience"]!.GetValue<string>();
         Assert.Equal("private", await GetDefaultAsync(null));
         await _ada.CallAsync("circle.create", new { name = "home" });
+        Assert.Equal("home", await GetDefaultAsync(null));
         await _ada.CallAsync("circle.create", new { name = "work" });
         await _ada.CallAsync("circle.create", new { name = "club" });
+        Assert.Equal("private", await GetDefaultAsync(null));
+        await _ada.CallAsync("circle.setDefault", new { name = "home" });
         await _ada.CallAsync("circle.setDefault", new { name = "work", folder = link });
         await AssertRefusedAsync(_ada.CallAsync("circle.setDefault", new { name = "work", folder = "/a\0b" }), "absolute path");
         await _ada.StopAsync();
@@ -132,7 +135,11 @@ public sealed class CircleTests : IAsyncLifetime
 
         Assert.Equal(
             ("home", "work", "home"),
-            (await GetDefaultAsync(null), await GetDefaultAsync(Path.Combine(project, "src")), await GetDefaultAsync(project + "2"))
+            (
+                await GetDefaultAsync(null),
+                await GetDefaultAsync(Path.Combine(project, "src")),
+                await GetDefaultAsync(Directory.CreateDirectory(project + "2").FullName)
+            )
         );
         await _ada.CallAsync("circle.leave", new { name = "work" });
         Assert.Equal("private", await GetDefaultAsync(project));
@@ -170,7 +177,7 @@ public sealed class CircleTests : IAsyncLifetime
 
     private static Task<int> PublishAsync(CirclePeer peer, string text, string slot = "")
     {
-        var (keys, audience) = (peer.Get<PeerIdentity>().Keys, peer.Get<IPeerDirectory>().GetDefaultAudience());
+        var (keys, audience) = (peer.Get<PeerIdentity>().Keys, peer.Get<IPeerDirectory>().DefaultAudience);
         return peer.Get<ICircleRecords>()
             .PublishAsync(SignedEnvelope.Seal(keys, RecordType, Encoding.UTF8.GetBytes(text), peer.Get<HybridClock>().Next(), null, audience, slot));
     }

@@ -23,10 +23,7 @@ internal sealed class FakePeerDirectory(string self = "", PeerRelation others = 
 
     public string? GetDisplayName(string peerId) => null;
 
-    public Audience GetDefaultAudience(string? folder = null) => Circles.Count > 0 ? Circles[0].Audience : Audience.Private;
-
-    public bool IsDefaultWorker(string peerId, string? folder) =>
-        GetRelation(peerId) == PeerRelation.Trusted || this.IsInAudience(peerId, GetDefaultAudience(folder));
+    public Audience DefaultAudience => Circles.Count > 0 ? Circles[0].Audience : Audience.Private;
 
     public void Set(string peerId, PeerRelation relation)
     {

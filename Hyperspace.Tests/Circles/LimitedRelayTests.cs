@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
@@ -45,7 +46,7 @@ public class LimitedRelayTests
         async Task ChangePriceAsync(decimal price)
         {
             await ada.CallAsync("tool.price", new { name = "counter", price });
-            await Eventually.TrueAsync(() => bob.Get<CachedTools>().Find(toolId)?.Definition.Price.MicroUnits == price * 1_000_000);
+            await Eventually.TrueAsync(() => bob.Get<CachedTools>().Find(toolId, ProjectScope.Unrestricted)?.Definition.Price.MicroUnits == price * 1_000_000);
         }
     }
 

@@ -30,11 +30,20 @@ internal sealed class MarkerPlanter(CirclePeer peer)
     /// <summary>For each method or tool that was called, null if any call succeeded, or else the last error.</summary>
     public ConcurrentDictionary<string, string?> Errors { get; } = new();
 
+    /// <summary>The project folder of every call, or null for none.</summary>
+    public string? Folder { get; init; }
+
+    /// <summary>The start of this instance's markers.</summary>
+    public string MarkerPrefix { get; init; } = Prefix;
+
+    /// <summary>Every result and error, with the name of its method or tool.</summary>
+    public ConcurrentQueue<(string Name, string Text)> Responses { get; } = new();
+
     /// <summary>Returns a new marker for an input.</summary>
     public string Plant(string input)
     {
         var number = Interlocked.Increment(ref _count);
-        var marker = Prefix + string.Concat(Enumerable.Range(0, 4).Select(digit => "bcdfghjkmnpqrvwx"[(number >> (4 * digit)) & 15]));
+        var marker = MarkerPrefix + string.Concat(Enumerable.Range(0, 4).Select(digit => "bcdfghjkmnpqrvwx"[(number >> (4 * digit)) & 15]));
         _inputs[marker] = input;
         return marker;
     }
@@ -72,13 +81,13 @@ internal sealed class MarkerPlanter(CirclePeer peer)
     }
 
     /// <summary>Calls every MCP tool in one run: with all text arguments, with the required ones only, and with each flag set.</summary>
-    public async Task CallMcpToolsAsync(Func<string, JsonObject> getFixed)
+    public async Task CallMcpToolsAsync(Func<string, JsonObject> getFixed, bool alsoWithoutFixed = true)
     {
         var headers = new Dictionary<string, string>
         {
             ["Authorization"] = $"Bearer {peer.Api.Address.Token}",
             ["Hyperspace-Run"] = Plant("MCP run id"),
-            ["Hyperspace-Folder"] = Uri.EscapeDataString(Path.Combine(Path.GetTempPath(), Plant("MCP folder"))),
+            ["Hyperspace-Folder"] = Uri.EscapeDataString(Folder ?? Path.Combine(Path.GetTempPath(), Plant("MCP folder"))),
         };
         await using var client = await McpClient.CreateAsync(
             new HttpClientTransport(new HttpClientTransportOptions { Endpoint = new Uri(peer.Process.Api, "mcp"), AdditionalHeaders = headers })
@@ -95,7 +104,7 @@ internal sealed class MarkerPlanter(CirclePeer peer)
             var calls = new List<JsonObject>();
             foreach (var names in flags.Prepend(text).Append(required))
             {
-                foreach (var arguments in new[] { getFixed(tool.Name), [] })
+                foreach (var arguments in new[] { getFixed(tool.Name), [] }.Take(alsoWithoutFixed ? 2 : 1))
                 {
                     foreach (var name in names.Where(name => !arguments.ContainsKey(name)))
                     {
@@ -119,11 +128,12 @@ internal sealed class MarkerPlanter(CirclePeer peer)
         }
     }
 
-    private static async Task<string?> CallToolAsync(McpClient client, string tool, JsonObject arguments)
+    private async Task<string?> CallToolAsync(McpClient client, string tool, JsonObject arguments)
     {
         try
         {
             var result = await client.CallToolAsync(tool, arguments.ToDictionary(argument => argument.Key, argument => (object?)argument.Value));
+            Responses.Enqueue((tool, JsonSerializer.Serialize(result.Content)));
             return result.IsError == true ? JsonSerializer.Serialize(result.Content) : null;
         }
         catch (McpException e)
@@ -140,6 +150,7 @@ internal sealed class MarkerPlanter(CirclePeer peer)
         using var timeout = new CancellationTokenSource(HangGuard.Timeout);
         using var socket = new ClientWebSocket();
         socket.Options.SetRequestHeader("Authorization", $"Bearer {peer.Api.Address.Token}");
+        socket.Options.SetRequestHeader("Hyperspace-Project", Uri.EscapeDataString(Folder ?? ""));
         await socket.ConnectAsync(new UriBuilder(peer.Process.Api) { Scheme = "ws", Path = "ws" }.Uri, timeout.Token);
         var request = $$"""{"jsonrpc":"2.0","id":1,"method":"{{method}}","params":{{parameters.ToJsonString()}}}""";
         await socket.SendAsync(Encoding.UTF8.GetBytes(request), WebSocketMessageType.Text, endOfMessage: true, timeout.Token);
@@ -148,6 +159,7 @@ internal sealed class MarkerPlanter(CirclePeer peer)
             await using var message = WebSocketStream.CreateReadableMessageStream(socket);
             if (await JsonNode.ParseAsync(message, cancellationToken: timeout.Token) is JsonObject response && response["id"] is not null)
             {
+                Responses.Enqueue((method, response.ToJsonString()));
                 return response["error"]?["message"]?.ToString();
             }
         }

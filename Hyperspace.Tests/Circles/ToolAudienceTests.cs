@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
@@ -118,12 +119,12 @@ public sealed class ToolAudienceTests : IAsyncLifetime
         await _bob.ConnectAsync(_ada);
         await _eve.ConnectAsync(_ada);
         var (id, topic) = (await RegisterAsync("counter", "public"), Topics.CapabilitiesFor(_ada.Id));
-        await Eventually.TrueAsync(() => _eve.Get<CachedTools>().Find(id) is not null);
+        await Eventually.TrueAsync(() => _eve.Get<CachedTools>().Find(id, ProjectScope.Unrestricted) is not null);
         await InvokeAsync(_bob, id);
         await Eventually.TrueAsync(() => _ada.Get<IPubSub>().GetSubscribers(topic).Count > 0);
 
         await _ada.CallAsync("tool.price", new { name = "counter", price = 0.002m });
-        await Eventually.TrueAsync(() => _bob.Get<CachedTools>().Find(id)?.Definition.Price == Amount.MicroUsdc(2000));
+        await Eventually.TrueAsync(() => _bob.Get<CachedTools>().Find(id, ProjectScope.Unrestricted)?.Definition.Price == Amount.MicroUsdc(2000));
         Assert.Equal(_bob.Id, Assert.Single(_ada.Get<IPubSub>().GetSubscribers(topic)).ToString());
     }
 

@@ -90,6 +90,7 @@ public sealed class MeshModelUseTests
         await market.SellAsync(chat.Url);
         await market.SellAsync(embedder.Url);
         await buyer.CallAsync("circle.create", new { name = "other" });
+        await buyer.CallAsync("circle.setDefault", new { name = TestCircles.Name });
 
         Assert.Equal("shout", (string?)(await buyer.CallAsync("recursive.plan", new { task = "hello" }))["steps"]![0]!["taskType"]);
 

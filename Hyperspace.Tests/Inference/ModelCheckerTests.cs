@@ -3,6 +3,7 @@ using System.Text;
 using System.Threading.Channels;
 using Hyperspace.Actors.Inference.Checks;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Reputation;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -72,7 +73,7 @@ public sealed class ModelCheckerTests
     {
         public ConcurrentQueue<string> Bodies { get; } = new();
 
-        public Task<IReadOnlyList<ModelListing>> ListAsync(CancellationToken cancellationToken) =>
+        public Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken) =>
             Task.FromResult<IReadOnlyList<ModelListing>>([
                 .. ids.Select(id => new ModelListing("m", id, Enum.Parse<SellerRelation>(id.Split('-')[0]), default, ModelFeatures.Chat, 0)),
             ]);

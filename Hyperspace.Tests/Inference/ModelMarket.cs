@@ -128,7 +128,7 @@ internal sealed class ModelMarket : IAsyncDisposable
         Assert.False(reply is Refusal, reply.ToString());
         var sold = ((SoldModels)reply).Models;
         await Eventually.PollAsync(
-            () => Inference.ListAsync(CancellationToken.None),
+            () => Inference.ListAsync(ProjectScope.Unrestricted, CancellationToken.None),
             listed => sold.All(m => listed.Any(l => l.Seller == seller.Id && l.Model == m.Offer.Name && (l.Price == m.Offer.Price || seller == Buyer)))
         );
         return sold;

@@ -149,7 +149,7 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     public async Task Seller_sees_the_caller_prompt_and_tokens_of_a_free_request()
     {
         await _market.SellAsync(_backend.Url, default(ModelPrice));
-        await Eventually.PollAsync(() => _market.Inference.ListAsync(default), listed => listed.Count == 2 && listed.All(model => model.Price.IsZero));
+        await Eventually.PollAsync(() => _market.Inference.ListAsync(ProjectScope.Unrestricted, default), listed => listed.Count == 2 && listed.All(model => model.Price.IsZero));
         await ChatAsync("3 stop");
         var call = Assert.Single((await _market.Seller.CallAsync("tool.calls", new { tool = "model:m" })).AsArray())!;
         Assert.Equal($"{_market.Buyer.Id} {PromptCost} 3 0", $"{call["caller"]} {call["inputTokens"]} {call["outputTokens"]} {call["earned"]}");
@@ -160,7 +160,10 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     public async Task Full_queue_is_rejected_with_429()
     {
         await ModelMarket.AskAsync(_market.Seller, new ModelCommands.Sell(_backend.Url, [], default(ModelPrice), new(Audience.Public)) { Concurrency = 1 });
-        await Eventually.PollAsync(() => _market.Inference.ListAsync(default), listed => listed.Count == 2 && listed.All(model => model.Price.IsZero));
+        await Eventually.PollAsync(
+            () => _market.Inference.ListAsync(ProjectScope.Unrestricted, default),
+            listed => listed.Count == 2 && listed.All(model => model.Price.IsZero)
+        );
         using var cancel = new CancellationTokenSource();
         var requests = Enumerable
             .Range(0, ModelRequestLimits.MaxQueued + 2)
@@ -190,7 +193,7 @@ public sealed class ModelPaymentTests : IAsyncLifetime
         // The seller is not a neighbor, so it is found through the index.
         await open.ConnectAsync(cautious);
         await Eventually.PollAsync(() => ChatAsync("600 stop", buyer: open), events => events[^1] is ChatEvent.Finished);
-        Assert.Equal(["m"], (await open.Get<IInference>().ListAsync(default)).Select(listing => listing.Model));
+        Assert.Equal(["m"], (await open.Get<IInference>().ListAsync(ProjectScope.Unrestricted, default)).Select(listing => listing.Model));
         await ModelMarket.WaitForBooksAsync(_market.Seller.Api, open.Api, cost => cost == PromptCost + 1800);
     }
 

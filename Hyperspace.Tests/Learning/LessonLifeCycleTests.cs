@@ -234,7 +234,7 @@ public class LessonLifeCycleTests
     public void Rating_an_own_lesson_does_not_withdraw_it_from_review()
     {
         StartReview();
-        var circle = _ada.Directory.GetDefaultAudience();
+        var circle = _ada.Directory.DefaultAudience;
         var id = _ada.Run(new LessonCommands.Add(Tag, Old) { Audience = Audience.Private });
         _ada.Run(new LessonCommands.Publish(Tag, id, circle));
         Assert.Equal(circle, _ada.Playbook.Find(id)!.Audience);
@@ -261,7 +261,7 @@ public class LessonLifeCycleTests
         var unused = new Reflection([new BulletTag(_ada.Add(Old), BulletEffect.Neutral)], []);
         foreach (var member in Members)
         {
-            var circle = member.Directory.GetDefaultAudience();
+            var circle = member.Directory.DefaultAudience;
             member.Send([(Assert.Single(member.State.Reflect(unused, null, member.Playbook, circle)), circle)]);
         }
 
@@ -290,7 +290,7 @@ public class LessonLifeCycleTests
                 Reward = reward,
                 Steps = { Runs.Call("peer/" + tool, $$"""{"mode":"{{mode}}"}""") },
             };
-            var stored = Runs.Stored(Seal(author, EnvelopeTypes.Trajectory, run, _admin.Directory.GetDefaultAudience()));
+            var stored = Runs.Stored(Seal(author, EnvelopeTypes.Trajectory, run, _admin.Directory.DefaultAudience));
             Array.ForEach(Members, member => member.State = member.State.WithRuns([.. member.State.Runs, stored]));
         }
     }
@@ -319,7 +319,7 @@ public class LessonLifeCycleTests
 
         public Playbook Playbook => State.BuildPlaybook(AuthorWeights.Uniform(Id), review: new ReviewRules(Id, Directory.Circles));
 
-        public LessonEditor Editor => new(Tag, State.Playbook, Playbook, _access);
+        public LessonEditor Editor => new(Tag, State.Playbook, Playbook, _access, ProjectScope.Unrestricted);
 
         /// <summary>The texts that this member's agents receive.</summary>
         public List<string> Texts => [.. Playbook.Visible.Select(lesson => lesson.Text).Order(StringComparer.Ordinal)];

@@ -44,6 +44,7 @@ public sealed class RemoteSearchTests : IAsyncLifetime
         var user = await StartAsync("user", options => options with { Matrix = api });
         await TestCircles.CreateAsync([user.Api, colleague.Api]);
         await TestCircles.CreateAsync([user.Api, outsider.Api], "other");
+        await user.CallAsync("circle.setDefault", new { name = TestCircles.Name });
         await RegisterAsync(user, "soup", "private");
         await RegisterAsync(colleague, "umbrella", TestCircles.Name);
         var secret = await RegisterAsync(colleague, "umbrella-secret", "private");

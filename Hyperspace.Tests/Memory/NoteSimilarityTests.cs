@@ -77,15 +77,18 @@ public class NoteSimilarityTests
         var (time, reasons) = (new FakeTimeProvider(), new List<string>());
         using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null));
         var reader = new NoteReranker(model, time, reasons.Add);
-        var slow = reader.RerankAsync("when can I write", Notes);
+        var slow = reader.RerankAsync("when can I write", Notes, ProjectScope.Unrestricted);
         time.Advance(NoteReranker.RerankTimeout);
         Assert.Equal(["a", "b"], (await slow).Select(note => note.Id));
 
         // Embeddings that complete after the timeout are used for the next query.
         answer.SetResult();
-        await Eventually.TrueAsync(async () => (await reader.RerankAsync("when can I write", Notes))[0].Id == "b", what: "the notes have been embedded");
+        await Eventually.TrueAsync(
+            async () => (await reader.RerankAsync("when can I write", Notes, ProjectScope.Unrestricted))[0].Id == "b",
+            what: "the notes have been embedded"
+        );
         stub.Fails = true;
-        Assert.Equal(["a", "b"], (await reader.RerankAsync("when can I write", Notes)).Select(note => note.Id));
+        Assert.Equal(["a", "b"], (await reader.RerankAsync("when can I write", Notes, ProjectScope.Unrestricted)).Select(note => note.Id));
         Assert.Contains("the endpoint returned HTTP status 503", reasons);
     }
 

@@ -94,7 +94,7 @@ public sealed class TaskAudienceTests(TaskAudienceTests.Peers peers) : IClassFix
         var tool = await FindAsync(caller, "scoped");
         var byType = new { id = "a", taskType = "scoped" };
 
-        Assert.Contains("outside the default audience, 'work'", await GetErrorAsync(work, byType), StringComparison.Ordinal);
+        Assert.Contains("No trusted worker", await GetErrorAsync(work, byType), StringComparison.Ordinal);
         Assert.NotNull(await GetErrorAsync(work, new { id = "outer", plan = new { steps = new[] { byType } } }));
         Assert.Empty(worker.Tasks);
         Assert.Null(await GetErrorAsync(null, byType));
@@ -102,7 +102,7 @@ public sealed class TaskAudienceTests(TaskAudienceTests.Peers peers) : IClassFix
 
         await TestCircles.TrustAsync(caller.Api, tool.Split('/')[0]);
         Assert.Null(await GetErrorAsync(work, byType));
-        Assert.Contains("outside the default audience, 'private'", await GetErrorAsync(secret, byType), StringComparison.Ordinal);
+        Assert.Contains("No trusted worker", await GetErrorAsync(secret, byType), StringComparison.Ordinal);
         Assert.Equal(3, worker.Tasks.Count);
 
         async Task<string?> GetErrorAsync(string? folder, object step) =>

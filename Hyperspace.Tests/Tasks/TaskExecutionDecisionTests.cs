@@ -176,7 +176,7 @@ public partial class TaskExecutionDecisionTests
     [InlineData(true, "\"3\"")]
     public void Recorded_run_contains_results_only_if_they_are_shared(bool includesResults, string? result)
     {
-        var (_, _, steps, output, _, _) = Record(new TaskSharing(null, null, includesResults, 1))!;
+        var (_, _, steps, output, _, _) = Record(new TaskSharing(null, includesResults, 1))!;
         var (_, _, _, _, stepOutput, _, _, _, _) = Assert.Single(steps);
         Assert.Equal((result, result), (output, stepOutput));
     }

@@ -131,7 +131,7 @@ public sealed partial class TokenPermissionTests : IAsyncLifetime
         foreach (var token in (string[])[_peer.Token, await CreateAsync(TokenScope.Agent)])
         {
             using var http = CreateClient(token);
-            http.DefaultRequestHeaders.Add(McpEndpoint.FolderHeader, Uri.EscapeDataString(folder));
+            http.DefaultRequestHeaders.Add(RequestScope.FolderHeader, Uri.EscapeDataString(folder));
             await using var mcp = await McpClient.CreateAsync(new HttpClientTransport(new() { Endpoint = new Uri(_peer.Api, "mcp") }, http));
             var result = JsonSerializer.Serialize(
                 await mcp.CallToolAsync("call_tool", new Dictionary<string, object?> { ["tool"] = tool, ["arguments"] = arguments })

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Circles;
 
@@ -34,8 +35,8 @@ internal static class CircleEvents
     /// <summary>A single-use ticket was redeemed.</summary>
     public sealed record TicketUsed(string TicketId) : ICircleEvent;
 
-    /// <summary>The default audience was set for a folder, or for the whole peer if <paramref name="Folder"/> is empty.</summary>
-    public sealed record DefaultSet(string Folder, Audience Audience) : ICircleEvent;
+    /// <summary>The default audience was set for a folder, or for the whole peer if the folder is empty.</summary>
+    public sealed record DefaultSet(ProjectBinding Binding) : ICircleEvent;
 
     /// <summary>Sharing of tool results with a circle was turned on or off.</summary>
     public sealed record ResultSharingSet(string CircleId, bool SharesResults) : ICircleEvent;

@@ -172,8 +172,8 @@ internal sealed partial record CirclesState
                     ErrorCodes.TooLarge,
                     $"This peer has the maximum of {CircleLimits.MaxSettings} folder settings. Use a parent folder that has one."
                 )
-            : set.Name == PeerDirectoryExtensions.PrivateName ? Events(new CircleEvents.DefaultSet(folder, Audience.Private))
-            : AsMember(set.Name, circle => Events(new CircleEvents.DefaultSet(folder, Audience.ForCircle(circle.Id))));
+            : set.Name == PeerDirectoryExtensions.PrivateName ? Events(new CircleEvents.DefaultSet(new(folder, Audience.Private, set.Repositories)))
+            : AsMember(set.Name, circle => Events(new CircleEvents.DefaultSet(new(folder, Audience.ForCircle(circle.Id), set.Repositories))));
     }
 
     /// <summary>Decides whether to change a circle's settings. If one change is rejected, no setting changes.</summary>

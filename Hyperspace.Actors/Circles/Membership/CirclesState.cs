@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Access;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Circles.Membership;
@@ -25,8 +26,13 @@ internal sealed partial record CirclesState(string Self)
     /// <summary>The known circles, in the order in which this peer joined them. Includes circles from which it was removed.</summary>
     public ImmutableList<LocalCircle> Circles { get; private init; } = [];
 
-    /// <summary>The default audience by project folder. The empty key holds the peer-wide default.</summary>
-    public ImmutableDictionary<string, Audience> Defaults { get; private init; } = [];
+    /// <summary>The audiences that the user chose, by project folder. The empty key holds the peer-wide default.</summary>
+    public ImmutableDictionary<string, ProjectBinding> Defaults { get; private init; } = [];
+
+    /// <summary>The ID of the circle that is the default because it is the only one and the user chose no default. Otherwise null.</summary>
+    public string? ImplicitDefault => !Defaults.ContainsKey("") && Active.All(circle => circle.Id == FirstCircle) ? FirstCircle : null;
+
+    private string? FirstCircle { get; init; }
 
     /// <summary>The peers that the user has trusted or blocked.</summary>
     public ImmutableDictionary<string, PeerRelation> Relations { get; private init; } = [];
@@ -67,7 +73,7 @@ internal sealed partial record CirclesState(string Self)
                     .SetItem(issued.TicketId, (issued, false)),
             },
             CircleEvents.TicketUsed used => this with { IssuedTickets = IssuedTickets.SetItem(used.TicketId, (IssuedTickets[used.TicketId].Ticket, true)) },
-            CircleEvents.DefaultSet set => this with { Defaults = Defaults.SetItem(set.Folder, set.Audience) },
+            CircleEvents.DefaultSet set => this with { Defaults = Defaults.SetItem(set.Binding.Folder, set.Binding) },
             CircleEvents.ResultSharingSet set => Update(set.CircleId, circle => circle with { SharesResults = set.SharesResults }),
             CircleEvents.RelationSet { Relation: PeerRelation.Stranger } set => this with { Relations = Relations.Remove(set.PeerId) },
             CircleEvents.RelationSet set => this with { Relations = Relations.SetItem(set.PeerId, set.Relation) },
@@ -79,7 +85,8 @@ internal sealed partial record CirclesState(string Self)
         this with
         {
             Circles = Circles.RemoveAll(old => old.Id == circle.Id).Add(circle),
-            Defaults = Active.Any() || Defaults.GetValueOrDefault("") is { IsPrivate: true } ? Defaults : Defaults.SetItem("", Audience.ForCircle(circle.Id)),
+            Defaults = Active.Any() || Defaults.GetValueOrDefault("") is { Audience.IsPrivate: true } ? Defaults : Defaults.Remove(""),
+            FirstCircle = Active.Any() ? FirstCircle : circle.Id,
         };
 
     private CirclesState Update(string circleId, Func<LocalCircle, LocalCircle> update) =>

@@ -50,13 +50,13 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory)
     public CircleView ToView(LocalCircle circle)
     {
         var state = _state;
-        var folders = state.Defaults.Where(setting => setting.Value.CircleId == circle.Id).Select(setting => setting.Key).Order().ToList();
+        var folders = state.Defaults.Where(setting => setting.Value.Audience.CircleId == circle.Id).Select(setting => setting.Key).Order().ToList();
         var members = state.IsActive(circle) ? circle.Log.Members : [];
         return new CircleView(
             circle.Id,
             circle.Name,
             [.. members.Select(member => new CircleMemberView(member.PeerId, GetProfile(circle, member).DisplayName, member.IsAdmin))],
-            folders.Remove("") && members.Count > 0,
+            (folders.Remove("") || state.ImplicitDefault == circle.Id) && members.Count > 0,
             circle.SharesResults,
             folders
         )
@@ -80,7 +80,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory)
         var active = list.Circles.Where(circle => circle.Members.Count > 0).ToList();
 
         // A folder whose circle is gone must not fall back to the default circle.
-        var privateFolders = _state.Defaults.Where(setting => !active.Exists(circle => circle.Id == setting.Value.CircleId)).Select(setting => setting.Key);
-        directory.Update(new DirectoryCopy(list with { Circles = active }, [.. privateFolders]));
+        var bindings = _state.Defaults.Values.Select(b => active.Exists(c => c.Id == b.Audience.CircleId) ? b : b with { Audience = Audience.Private });
+        directory.Update(new DirectoryCopy(list with { Circles = active }, [.. bindings]));
     }
 }

@@ -7,10 +7,10 @@ namespace Hyperspace.Actors.Circles.Membership;
 
 /// <summary>The content of a <see cref="PeerDirectory"/>, in a form that can be sent to the peer's other processes. It contains no keys.</summary>
 /// <param name="Circles">The circles of which this peer is a member, and the trusted and blocked peers.</param>
-/// <param name="PrivateFolders">The project folders in which text stays private by default.</param>
-internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<string> PrivateFolders)
+/// <param name="Bindings">The audiences that the user chose. The empty folder holds the choice for the whole peer.</param>
+internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<ProjectBinding> Bindings)
 {
-    /// <summary>Rebuilds the content in a cluster member, which does not need the private folders.</summary>
+    /// <summary>Rebuilds the content in a cluster member, which does not need the bindings.</summary>
     public static DirectoryCopy From(IReadOnlyList<object> values)
     {
         var peers = values.OfType<ListedPeer>().ToLookup(peer => peer.IsBlocked, peer => peer.Id);
@@ -57,35 +57,16 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     public string? GetDisplayName(string peerId) => peerId == self ? displayName : _current.Names.GetValueOrDefault(peerId);
 
     /// <inheritdoc/>
-    public Audience GetDefaultAudience(string? folder = null) => FindFolderSetting(folder) ?? _current.Defaults.GetValueOrDefault("", Audience.Private);
+    public Audience DefaultAudience => Projects.Resolve(null).Audience;
 
     /// <inheritdoc/>
-    public bool IsDefaultWorker(string peerId, string? folder) =>
-        this.IsInAudience(peerId, GetDefaultAudience(folder)) || (_current.Copy.Circles.Trusted.Contains(peerId) && !IsPrivateFolder(folder));
-
-    /// <inheritdoc/>
-    public bool IsPrivateFolder(string? folder) => FindFolderSetting(folder) is { IsPrivate: true };
+    public ProjectBindings Projects => _current.Projects;
 
     /// <summary>Replaces the content. Calls must not overlap.</summary>
     public void Update(DirectoryCopy copy)
     {
         _current = new Snapshot(copy, _current.Version + 1);
         Changed?.Invoke();
-    }
-
-    private Audience? FindFolderSetting(string? folder)
-    {
-        var defaults = _current.Defaults;
-        var path = folder is null || defaults.Keys.All(key => key.Length == 0) ? null : ProjectFolders.Normalize(folder);
-        for (; path is not null; path = Path.GetDirectoryName(path))
-        {
-            if (defaults.TryGetValue(path, out var audience))
-            {
-                return audience;
-            }
-        }
-
-        return null;
     }
 
     private sealed class Snapshot
@@ -114,15 +95,18 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
                     // The first circle wins, so that the admin of a later circle cannot rename a known peer.
                     Names.TryAdd(member.PeerId, member.DisplayName);
                 }
-
-                foreach (var folder in circle.IsDefault ? circle.Folders.Append("") : circle.Folders)
-                {
-                    Defaults[folder] = Audience.ForCircle(circle.Id);
-                }
             }
 
             blocked.ToList().ForEach(peer => Relations[peer] = PeerRelation.Blocked);
-            copy.PrivateFolders.ToList().ForEach(folder => Defaults[folder] = Audience.Private);
+            var fallback = circles.FirstOrDefault(circle => circle.IsDefault) is { } chosen
+                ? new ProjectScope(Audience.ForCircle(chosen.Id), ScopeKind.Default)
+                : new ProjectScope(
+                    Audience.Private,
+                    circles.Count == 0 ? ScopeKind.Default
+                        : copy.Bindings.Any(b => b.Folder.Length == 0) ? ScopeKind.Bound
+                        : ScopeKind.Unbound
+                );
+            Projects = new ProjectBindings([.. copy.Bindings.Where(binding => binding.Folder.Length > 0)], fallback);
         }
 
         public DirectoryCopy Copy { get; }
@@ -135,6 +119,6 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
 
         public Dictionary<string, string> Names { get; } = [];
 
-        public Dictionary<string, Audience> Defaults { get; } = [];
+        public ProjectBindings Projects { get; }
     }
 }

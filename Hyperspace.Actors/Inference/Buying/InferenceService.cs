@@ -5,6 +5,7 @@ using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tokens;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 
@@ -15,7 +16,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
 {
     private readonly ModelRouter _router = new(trust.GetReputation, time);
 
-    public async Task<IReadOnlyList<ModelListing>> ListAsync(CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken)
     {
         var tools = await runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
         var directory = new ModelDirectory(tools);
@@ -23,7 +24,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         return
         [
             .. directory
-                .GetKnown()
+                .GetKnown(scope)
                 .Where(seller => SellerFilter.IsAllowed(seller, tools.Services.Peer.Options.Models))
                 .Select(s => new ModelListing(s.Offer.Name, s.Id, s.Relation, s.Offer.Price, s.Offer.Features, s.Offer.ContextTokens))
                 .OrderBy(listing => listing.Model, StringComparer.Ordinal)
@@ -89,7 +90,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         return Select();
 
         (List<ModelSeller> Sellers, ModelError? Error) Select() =>
-            SellerFilter.Select([.. directory.GetKnown().Where(IsInAudience)], job, options.Seller, settings);
+            SellerFilter.Select([.. directory.GetKnown(options.Scope).Where(IsInAudience)], job, options.Seller, settings);
 
         bool IsInAudience(ModelSeller seller) =>
             seller.Relation == SellerRelation.Own || tools.Services.Peer.Directory.IsInAudience(seller.Id, options.Audience);

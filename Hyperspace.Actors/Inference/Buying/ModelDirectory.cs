@@ -19,10 +19,10 @@ internal sealed record ModelSeller(string Id, SellerRelation Relation, ModelOffe
 /// <summary>Finds the sellers of models in this peer's registry and in other peers' capability records.</summary>
 internal sealed class ModelDirectory(ToolComponents tools)
 {
-    /// <summary>Returns the offers that are known without a search, except those of blocked peers.</summary>
-    public IEnumerable<ModelSeller> GetKnown()
+    /// <summary>Returns a scope's offers that are known without a search, except those of blocked peers.</summary>
+    public IEnumerable<ModelSeller> GetKnown(ProjectScope scope)
     {
-        var (services, directory) = (tools.Services, tools.Services.Peer.Directory);
+        var (services, directory) = (tools.Services, tools.Services.Peer.Directory.In(scope));
         var own = services.Catalog.State.Models.Values.Select(model => new ModelSeller(
             services.Catalog.Self.ToString(),
             SellerRelation.Own,
@@ -39,7 +39,7 @@ internal sealed class ModelDirectory(ToolComponents tools)
             where directory.GetRelation(id) is not (PeerRelation.Blocked or PeerRelation.Self)
             where offer.Price.IsZero || record is { Payment: not null, Binding: not null }
             select new ModelSeller(id, directory.IsTrusted(id) ? SellerRelation.Circle : SellerRelation.Stranger, offer, record);
-        return own.Concat(others).DistinctBy(seller => seller.Key);
+        return own.Concat(others).Where(seller => scope.CanCall(seller.Offer.Audience)).DistinctBy(seller => seller.Key);
     }
 
     /// <summary>Waits for the missing records of trusted peers, and searches the index if strangers are allowed.</summary>

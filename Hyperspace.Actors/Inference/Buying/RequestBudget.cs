@@ -67,7 +67,7 @@ internal sealed class RequestBudget(ToolComponents tools, ScopedTokens tokens, I
             }
 
             var input = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(job.GetText())));
-            var reserve = new SessionCommands.Reserve(session, RequestId, MaxCost, Operation, channel?.ToString(), input);
+            var reserve = new SessionCommands.Reserve(session, RequestId, MaxCost, Operation, channel?.ToString(), input) { Scope = options.Scope };
             refusal = (await Services.AskSessionAsync<Reserved>(reserve).ConfigureAwait(false)).Refusal;
         }
 

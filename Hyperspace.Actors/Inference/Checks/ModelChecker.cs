@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Reputation;
 
@@ -19,7 +20,7 @@ public sealed class ModelChecker(IInference inference, Action<ReputationCommands
     /// <param name="cancellationToken">A token that cancels the checks.</param>
     public async Task<Reply<CheckResult[]>> CheckAsync(string model, string? seller, string? reference, CancellationToken cancellationToken)
     {
-        var all = await inference.ListAsync(cancellationToken).ConfigureAwait(false);
+        var all = await inference.ListAsync(ProjectScope.Unrestricted, cancellationToken).ConfigureAwait(false);
         var listings = all.Where(listing => WithoutTag(listing.Model) == WithoutTag(model) && listing.Features.HasFlag(ModelFeatures.Chat)).ToList();
         var trusted = listings
             .Where(listing => listing.Relation != SellerRelation.Stranger && (reference ?? listing.Seller) == listing.Seller)

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Microsoft.Extensions.Logging;
 
@@ -27,7 +28,7 @@ internal sealed partial class SpotCheckedInference(
     private DateTimeOffset _nextCheck;
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<ModelListing>> ListAsync(CancellationToken cancellationToken) => inner.ListAsync(cancellationToken);
+    public Task<IReadOnlyList<ModelListing>> ListAsync(ProjectScope scope, CancellationToken cancellationToken) => inner.ListAsync(scope, cancellationToken);
 
     /// <inheritdoc/>
     public Task<EmbeddingResult> EmbedAsync(EmbeddingRequest request, InferenceOptions options, CancellationToken cancellationToken) =>

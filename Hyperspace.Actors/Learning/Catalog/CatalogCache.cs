@@ -16,7 +16,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
     public const string FileName = "lessons.db";
 
     // Increase this number when the same records produce different entries. Rows of other formats are rebuilt.
-    private const int Format = 2;
+    private const int Format = 3;
 
     private const string Schema = """
         PRAGMA secure_delete=ON;
@@ -148,6 +148,15 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
             Status = (int)lesson.Status,
             Confirmations = lesson.Confirmations,
             Ratings = { lesson.Ratings.Select(ToRow) },
+            Origins =
+            {
+                lesson.Origins.Select(o => new CachedLessonOrigin
+                {
+                    Audience = o.Audience.Value,
+                    Author = o.Author,
+                    Project = o.Project ?? "",
+                }),
+            },
             Aliases = { entry.Aliases },
             Sources = { lesson.Sources },
         };
@@ -198,6 +207,7 @@ internal sealed class CatalogCache(string dataDirectory) : IDisposable
                 Audience = new Audience(row.Audience),
                 Project = row.HasProject ? row.Project : null,
                 Tools = row.Tools.Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)).ToArray(),
+                Origins = row.Origins.Select(o => new LessonOrigin(new Audience(o.Audience), o.Author, o.Project.Length > 0 ? o.Project : null)).ToArray(),
                 Confirmations = row.Confirmations,
                 IsGenerated = row.IsGenerated,
                 Status = (LessonStatus)row.Status,

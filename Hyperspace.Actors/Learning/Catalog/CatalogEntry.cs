@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -10,7 +11,19 @@ namespace Hyperspace.Actors.Learning.Catalog;
 /// <param name="Author">The author's peer ID.</param>
 /// <param name="Audience">The peers that may see the entry.</param>
 /// <param name="CreatedAt">The time at which the entry was signed, by the author's clock.</param>
-public abstract record CatalogEntry(string Id, string TaskType, string Text, string Author, Audience Audience, DateTimeOffset CreatedAt);
+public abstract record CatalogEntry(string Id, string TaskType, string Text, string Author, Audience Audience, DateTimeOffset CreatedAt)
+{
+    /// <summary>Returns the entry as a scope may see it, or null if the entry is outside the scope or its author is a stranger there.</summary>
+    public CatalogEntry? In(ProjectScope scope, IPeerDirectory directory)
+    {
+        var entry = this switch
+        {
+            LessonEntry { Lesson.Origins.Count: > 0 } shared => shared.Lesson.In(scope) is { } view ? new LessonEntry(TaskType, view) : null,
+            _ => scope.Includes(Audience, (this as LessonEntry)?.Lesson.Project) ? this : null,
+        };
+        return entry is not null && directory.In(scope).IsTrusted(entry.Author, entry.Audience) ? entry : null;
+    }
+}
 
 /// <summary>A lesson in the <see cref="LessonCatalog"/>. A generated lesson has no sources here, because they change with every run.</summary>
 public sealed record LessonEntry(string TaskType, BulletView Lesson)
@@ -23,10 +36,17 @@ public sealed record LessonEntry(string TaskType, BulletView Lesson)
     public bool Equals(LessonEntry? other) =>
         other is not null
         && TaskType == other.TaskType
-        && Lesson with { Sources = other.Lesson.Sources, Tools = other.Lesson.Tools, Ratings = other.Lesson.Ratings } == other.Lesson
+        && Lesson with
+        {
+            Sources = other.Lesson.Sources,
+            Tools = other.Lesson.Tools,
+            Ratings = other.Lesson.Ratings,
+            Origins = other.Lesson.Origins,
+        } == other.Lesson
         && Lesson.Sources.SequenceEqual(other.Lesson.Sources)
         && Lesson.Tools.SequenceEqual(other.Lesson.Tools)
         && Lesson.Ratings.SequenceEqual(other.Lesson.Ratings)
+        && Lesson.Origins.SequenceEqual(other.Lesson.Origins)
         && Aliases.SequenceEqual(other.Aliases);
 
     /// <inheritdoc/>

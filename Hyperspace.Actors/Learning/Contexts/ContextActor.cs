@@ -11,6 +11,7 @@ using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Contexts;
@@ -73,13 +74,13 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         {
             _pendingPlaybookRequests++;
             _playbook
-                .Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(taskType), PlaybookTimeout)
+                .Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(taskType) { Scope = request.Scope }, PlaybookTimeout)
                 .PipeTo(Self, Sender, view => new PlaybookFetched(request, view), _ => new PlaybookFetched(request, null));
         });
         Command<PlaybookFetched>(OnPlaybookFetched);
         Command<TrajectoryCommands.Record>(OnRecord);
         Command<TrajectoryCommands.Curriculum>(ask =>
-            Sender.Tell(new CurriculumView(taskType, Curriculum.SelectGoals(Access.SelectTrusted(_rankedRuns), _ => 1, ask.Limit)))
+            Sender.Tell(new CurriculumView(taskType, Curriculum.SelectGoals(Access.SelectTrusted(_rankedRuns, ask.Scope), _ => 1, ask.Limit)))
         );
         Command<TrajectoryMessages.LocalRunRecorded>(OnLocalRunRecorded);
         Command<TrajectoryMessages.LocalRunReflected>(reflected =>
@@ -144,7 +145,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         var (request, versions) = (fetched.Request, _state.Versions);
         var stable = versions.UsesStable(_state.IssuedCount);
         var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, Playbook.MaxBullets);
-        var exemplars = RankExemplars(_rankedRuns, request.Input, run => versions.Allows(run.Id, stable));
+        var exemplars = RankExemplars(_rankedRuns, request.Scope, request.Input, run => versions.Allows(run.Id, stable));
         var bullets = _services.Ranker.Order(fetched.Playbook.Bullets, request.Input);
         var fitted = ContextTokenBudget.Fit(bullets, exemplars, maxBullets, request.TokenBudget, TokenCounter.Count);
         var strangers = fetched.Playbook.PublicBullets;
@@ -183,10 +184,15 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         });
     }
 
-    private IReadOnlyList<Exemplar> RankExemplars(IReadOnlyList<StoredTrajectory> runs, string? input, Func<StoredTrajectory, bool> isAllowed)
+    private IReadOnlyList<Exemplar> RankExemplars(
+        IReadOnlyList<StoredTrajectory> runs,
+        ProjectScope scope,
+        string? input,
+        Func<StoredTrajectory, bool> isAllowed
+    )
     {
         // A former member's circle runs stay trusted.
-        var trusted = Access.SelectTrusted(runs);
+        var trusted = Access.SelectTrusted(runs, scope);
         var authors = trusted.Select(run => run.Author).ToHashSet(StringComparer.Ordinal);
         var scorer = new ExemplarScorer(
             _self,
@@ -287,7 +293,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     {
         IReadOnlyList<StoredTrajectory> runs =
             newest is null || _rankedRuns.Any(run => run.Id == newest.Id) ? _rankedRuns : [.. _rankedRuns.Append(newest).Order(StoredTrajectory.BestFirst)];
-        return RankExemplars(runs, null, _ => true).Select(exemplar => exemplar.Run.Id);
+        return RankExemplars(runs, ProjectScope.Unrestricted, null, _ => true).Select(exemplar => exemplar.Run.Id);
     }
 
     private void ScheduleSigning()

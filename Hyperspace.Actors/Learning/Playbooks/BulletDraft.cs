@@ -88,9 +88,17 @@ internal sealed class BulletDraft(string id, string section, AuthorWeights weigh
     /// <summary>The author and audience of the earliest record that proposed the lesson.</summary>
     public (string Author, Audience Audience) Origin { get; private set; } = ("", Audience.Private);
 
-    /// <summary>Adds a record that proposed the lesson. The result does not depend on the order of the calls.</summary>
-    public void AddOrigin(HybridTime time, string author, Audience audience)
+    /// <summary>The first report of the lesson in each audience.</summary>
+    public List<LessonOrigin> Origins { get; } = [];
+
+    /// <summary>Adds a record that proposed the lesson. <see cref="Origin"/> does not depend on the order of the calls.</summary>
+    public void AddOrigin(HybridTime time, string author, Audience audience, string project = "")
     {
+        if (!Origins.Exists(origin => origin.Audience == audience))
+        {
+            Origins.Add(new LessonOrigin(audience, author, project.Length > 0 ? project : null));
+        }
+
         if (
             _originTime is not { } known
             || (time.CompareTo(known) is var order && (order < 0 || (order == 0 && string.CompareOrdinal(author, Origin.Author) < 0)))

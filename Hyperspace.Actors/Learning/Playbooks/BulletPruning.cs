@@ -212,6 +212,8 @@ internal static class BulletPruning
             // An author can send a lesson to several audiences. The widest is shown, even if the lesson awaits review there.
             Audience = sent.Select(record => record.Envelope.Audience).MaxBy(audience => (audience.IsPublic, !audience.IsPrivate)) ?? lesson.Origin.Audience,
             Project = reports.Select(record => record.Count.Project).FirstOrDefault(project => project.Length > 0),
+            Origins =
+                lesson.Origins.Count > 1 || sent.Skip(1).Any() ? [.. lesson.Origins.OrderBy(origin => origin.Audience.Value, StringComparer.Ordinal)] : [],
             Tools = lesson.GetTools(),
             IsGenerated = lesson.Proposals.Count == 0,
             Status = lesson.Review.PendingIn is null ? LessonStatus.Active : LessonStatus.Pending,

@@ -22,7 +22,8 @@ internal sealed record LessonEdit(string Id, IReadOnlyList<(PlaybookDelta Delta,
 /// <param name="state">The stored records.</param>
 /// <param name="playbook">The playbook of the trusted records in <paramref name="state"/>.</param>
 /// <param name="access">The peer's audiences.</param>
-internal sealed class LessonEditor(string taskType, PlaybookState state, Playbook playbook, LearningAccess access)
+/// <param name="scope">The caller's scope. The copies of a lesson in other scopes stay unchanged.</param>
+internal sealed class LessonEditor(string taskType, PlaybookState state, Playbook playbook, LearningAccess access, ProjectScope scope)
 {
     /// <summary>Returns the records for a command, or a refusal.</summary>
     public Reply<LessonEdit> Decide(ILessonCommand command) =>
@@ -64,7 +65,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
             .SelectMany(old => Withdraw(old.Id, old.Audience));
 
     private Reply<LessonEdit> With(string id, Func<EvaluatedBullet, Reply<LessonEdit>> decide) =>
-        playbook.FindGroup(id) is { IsHidden: false } lesson
+        playbook.FindGroup(id) is { IsHidden: false } lesson && lesson.View.In(scope) is not null
             ? decide(lesson)
             : new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
 
@@ -77,10 +78,12 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         }
 
         // A correction has a different id than its text alone, so a repeated report has to be matched by text.
-        var audience = add.Audience ?? access.GetDefaultAudience(add.Folder);
+        var audience = add.Audience ?? access.GetDefaultAudience(scope);
         var text = Redactor.Apply(lesson.Value.Text, audience);
         var same = playbook.Corrections.FirstOrDefault(known =>
-            known.Text == text && playbook.FindGroup(known.Id) is { IsHidden: false, View.Status: LessonStatus.Active }
+            known.Text == text
+            && known.Evaluated.View.In(scope) is not null
+            && playbook.FindGroup(known.Id) is { IsHidden: false, View.Status: LessonStatus.Active }
         );
         lesson.Value.Replaces.AddRange(same?.Replaces ?? []);
         return Report(lesson.Value, [audience], [], add.TrajectoryId);
@@ -108,11 +111,12 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         }
 
         List<Audience> audiences =
-            add.Audience is { IsPublic: false } ? [add.Audience]
+            scope.IsUnrestricted && old.View.Audience.IsPrivate ? [old.View.Audience]
+            : add.Audience is { IsPublic: false } ? [add.Audience]
             : add.Audience is not null ? [.. circles, add.Audience]
-            : isPublic && access.GetDefaultAudience(add.Folder) is var fallback && (fallback.IsPublic || circles.Count == 0) ? [.. circles, fallback]
+            : isPublic && access.GetDefaultAudience(scope) is var fallback && (fallback.IsPublic || circles.Count == 0) ? [.. circles, fallback]
             : circles.Count > 0 ? circles
-            : [Audience.Private];
+            : [scope.Private];
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
         var inherited = draft.Replaces.Where(id => playbook.FindDraft(id) is not { IsDerived: false } known || GetAudiences(known).Exists(a => !a.IsPrivate));
@@ -157,7 +161,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         !audience.IsPrivate && state.FindLocalRecord(id, audience) is { IsProposal: true } own
             ?
             [
-                .. Report(new BulletCount(own.Count) { CreatedMs = own.CreatedAt.WallMs }, Audience.Private),
+                .. Report(new BulletCount(own.Count) { CreatedMs = own.CreatedAt.WallMs }, Audience.PrivateTo(audience.Owner)),
                 .. state.Retract(taskType, id).Where(change => change.Audience == audience),
             ]
             : [];
@@ -182,11 +186,15 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         }
 
         var remaining = ids.Where(id =>
-            playbook.FindDraft(id) is var draft && (draft!.IsDerived || draft.Records.Any(r => r.IsProposal && r.Author != state.Self))
+            playbook.FindDraft(id) is var draft
+            && (draft!.IsDerived || draft.Records.Any(r => r.IsProposal && r.Author != state.Self && scope.Includes(r.Envelope.Audience)))
         );
         return new LessonEdit(
             lesson.View.Id,
-            [.. ids.Where(IsOwn).SelectMany(id => state.Retract(taskType, id)), .. remaining.Select(id => (Mark(id, BulletMark.Hidden), Audience.Private))]
+            [
+                .. ids.Where(IsOwn).SelectMany(id => state.Retract(taskType, id, scope)),
+                .. remaining.Select(id => (Mark(id, BulletMark.Hidden), Audience.Private)),
+            ]
         );
     }
 
@@ -239,7 +247,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
                 .Select(record => record.Envelope.Audience)
                 .DefaultIfEmpty(lesson.Origin.Audience)
                 .Distinct()
-                .Where(audience => audience.CircleId is null || access.Directory.FindCircle(audience) is not null),
+                .Where(audience => audience.CircleId is null || access.Directory.In(scope).FindCircle(audience) is not null),
         ];
 
     private bool IsOwn(string id) => playbook.FindDraft(id)?.Records.Any(record => record.IsProposal && record.Author == state.Self) == true;

@@ -17,7 +17,7 @@ internal static class NearDuplicates
     /// <param name="drafts">The bullets to group, which must be distinct.</param>
     /// <remarks>
     /// Only lessons that trusted authors have rated are compared. This prevents an untrusted author from replacing the text of an established lesson. A
-    /// correction is never grouped, because it may differ from the old lesson in a single word.
+    /// correction is never grouped, because it may differ from the old lesson in a single word. Neither are the lessons of different scopes.
     /// </remarks>
     public static IEnumerable<List<BulletDraft>> Group(IEnumerable<BulletDraft> drafts)
     {
@@ -34,7 +34,7 @@ internal static class NearDuplicates
         foreach (var draft in comparable.OrderBy(draft => draft.Id, StringComparer.Ordinal))
         {
             var text = draft.Features;
-            var bucket = draft.Section + '\n' + text.Key;
+            var bucket = string.Join('\n', [draft.Section, text.Key, .. draft.Origins.Select(origin => origin.Audience.Owner).Distinct().Order()]);
             var candidates = groups.TryGetValue(bucket, out var known) ? known : groups[bucket] = [];
             var members = candidates.Find(group => group.Text.IsNearDuplicateOf(text)).Members;
             if (members is null)

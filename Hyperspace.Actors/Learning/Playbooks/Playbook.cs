@@ -98,7 +98,28 @@ internal sealed class Playbook
         {
             if (drafts.GetValueOrDefault(id)?.Evaluated is { } bullet)
             {
-                related[id] = bullet with { View = bullet.View with { Status = LessonStatus.Replaced, ReplacedBy = replacement } };
+                // The lesson stays active in the circles that the correction does not reach.
+                var reached = drafts
+                    .Values.Where(draft => draft.Replaces.Contains(id))
+                    .SelectMany(draft => draft.Origins)
+                    .Select(origin => origin.Audience.Owner);
+                var unaffected = bullet.View.Origins.Where(origin =>
+                    origin.Audience.CircleId is { } circle && !reached.Any(owner => owner == circle || owner == "")
+                );
+                var view = unaffected.ToList() is [var first, ..] origins
+                    ? bullet.View with
+                    {
+                        Audience = first.Audience,
+                        Author = first.Author,
+                        Project = first.Project,
+                        Origins = origins,
+                    }
+                    : bullet.View with
+                    {
+                        Status = LessonStatus.Replaced,
+                        ReplacedBy = replacement,
+                    };
+                related[id] = bullet with { View = view };
             }
         }
 
@@ -170,7 +191,9 @@ internal sealed class Playbook
         {
             draft.MarkDerived(bullet.Text);
             var runs = bullet.Helpful.Concat(bullet.Harmful).Concat(bullet.Context).ToList();
-            var audience = runs.Select(run => run.Audience).Distinct().ToList() is [var common] ? common : Audience.Private;
+            var audience = runs.Select(run => run.Audience).Distinct().ToList() is [var common]
+                ? common
+                : Audience.PrivateTo(runs.FirstOrDefault()?.Audience.Owner ?? "");
             foreach (var run in bullet.Helpful)
             {
                 draft.AddEvidence(run.Author, new BulletEvidence(1, 0, 0));
@@ -195,7 +218,7 @@ internal sealed class Playbook
             && !proposals.Exists(proposal => proposal.Record.Author == weights.Self);
         foreach (var record in draft.Proposals)
         {
-            draft.AddOrigin(record.CreatedAt, record.Author, record.Envelope.Audience);
+            draft.AddOrigin(record.CreatedAt, record.Author, record.Envelope.Audience, record.Count.Project);
             draft.UpdateFirstSeen(record.CreatedAt);
         }
 

@@ -28,7 +28,10 @@ internal sealed partial class PlaybookCuratorActor
             {
                 Aliases = bullet.Members.Where(id => id != bullet.View.Id).ToArray(),
             });
-        var examples = _state.Runs.Where(run => run is { IsExemplar: true, HasInput: true }).DistinctBy(run => run.Goal).Take(CatalogLimits.MaxRunsPerTaskType);
+        var examples = _state
+            .Runs.Where(run => run is { IsExemplar: true, HasInput: true })
+            .DistinctBy(run => (run.Goal, run.Audience.Owner))
+            .Take(CatalogLimits.MaxRunsPerTaskType);
 
         // Strangers' runs are left out, so that they cannot make the list grow. The checksum of the runs changes when such an author becomes trusted.
         var runs = (_runs ?? []).Where(run => !run.Audience.IsPublic || Access.IsTrusted(run)).ToList();

@@ -60,7 +60,12 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         Recover<RecoveryCompleted>(_ => OnStateChanged());
 
         Command<TrajectoryCommands.Reflect>(OnReflect);
-        Command<TrajectoryCommands.GetPlaybook>(_ => Sender.Tell(new PlaybookView(taskType, GetPlaybook().Visible) { PublicBullets = GetPublicBullets() }));
+        Command<TrajectoryCommands.GetPlaybook>(get =>
+        {
+            var lessons = GetPlaybook().Visible.Select(lesson => lesson.In(get.Scope)).OfType<BulletView>();
+            var trusted = lessons.ToLookup(lesson => Access.Directory.In(get.Scope).IsTrusted(lesson.Author) || !lesson.Audience.IsPublic);
+            Sender.Tell(new PlaybookView(taskType, [.. trusted[true]]) { PublicBullets = [.. trusted[false], .. GetPublicBullets()] });
+        });
         Command<TrajectoryCommands.Retract>(OnRetract);
         Command<ILessonCommand>(OnLessonCommand);
         Command<TrajectoryMessages.WorkingSetChanged>(changed =>
@@ -85,7 +90,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private LearningAccess Access => _services.Trajectories.Access;
 
-    private LessonEditor Editor => new(_state.TaskType, _state.Playbook, GetPlaybook(), Access);
+    private LessonEditor GetEditor(ProjectScope scope) => new(_state.TaskType, _state.Playbook, GetPlaybook(), Access, scope);
 
     protected override bool RetainsEvents => false;
 
@@ -139,7 +144,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
 
     private void OnReflect(TrajectoryCommands.Reflect command)
     {
-        var audience = command.Audience ?? Access.GetDefaultAudience(command.Folder);
+        var audience = command.Audience ?? Access.GetDefaultAudience(command.Scope);
         var redactor = new Redactor(audience);
         var insights = (command.Insights ?? [])
             .Select(insight => insight is { Length: <= PlaybookRules.MaxTextBytes } ? PlaybookRules.NormalizeSpaces(insight) : "")
@@ -185,14 +190,14 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         }
 
         Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(audience.IsPublic));
-        PublishDeltas([.. lessons.SelectMany(lesson => Editor.Report(lesson, audience, runId))], () =>
+        PublishDeltas([.. lessons.SelectMany(lesson => GetEditor(command.Scope).Report(lesson, audience, runId))], () =>
             Sender.Tell(new BulletsReflected(FindInsightBullets(insights), audience, redactor.Report))
         );
     }
 
     private void OnLessonCommand(ILessonCommand command)
     {
-        var edit = Editor.Decide(command);
+        var edit = GetEditor(command.Scope).Decide(command);
         if (edit.IsRefused)
         {
             Sender.Tell(edit.Refusal);
@@ -245,7 +250,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             return;
         }
 
-        var changes = _state.Playbook.Retract(_state.TaskType, command.Id);
+        var changes = _state.Playbook.Retract(_state.TaskType, command.Id, command.Scope);
         PublishDeltas(changes, () => Sender.Tell(new Retracted([.. changes.Select(change => change.Audience)])));
     }
 
@@ -259,7 +264,11 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
             )
         );
         PublishDeltas(
-            [.. tombstones, .. state.FindOrphanedVotes(playbook).SelectMany(id => state.Retract(_state.TaskType, id)), .. Editor.RetractCorrected()],
+            [
+                .. tombstones,
+                .. state.FindOrphanedVotes(playbook).SelectMany(id => state.Retract(_state.TaskType, id)),
+                .. GetEditor(ProjectScope.Unrestricted).RetractCorrected(),
+            ],
             () => { }
         );
     }

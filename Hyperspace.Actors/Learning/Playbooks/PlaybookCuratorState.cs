@@ -103,8 +103,11 @@ internal sealed class PlaybookCuratorState
         _derived = (all, exempt);
         return Playbooks.Playbook.Build(TaskType, all.Bullets, records ?? Playbook.Select(), weights, review, exempt.Bullets, previous);
 
+        // A generated lesson quotes its runs, so it must not combine the runs of several scopes.
         Derivation Derive(IReadOnlyList<StoredTrajectory> runs, Derivation? cached) =>
-            cached is not null && cached.Runs.SequenceEqual(runs) ? cached : new Derivation(runs, _reflector.Reflect(runs));
+            cached is not null && cached.Runs.SequenceEqual(runs)
+                ? cached
+                : new Derivation(runs, [.. runs.GroupBy(run => run.Audience.Owner).SelectMany(owned => _reflector.Reflect([.. owned]))]);
     }
 
     /// <summary>Converts the analysis of a run (a reflection) into playbook changes. See <see cref="PlaybookState.Reflect"/>.</summary>

@@ -160,7 +160,7 @@ public static partial class PlaybookRules
         && bullet.Sources.Count <= MaxSources
         && bullet.Sources.All(TrajectoryRules.IsTrajectoryId)
         && (bullet.Mark == BulletMark.None || bullet.RetractedId.Length > 0)
-        && (bullet.Project.Length == 0 || (bullet.Project.Length <= ProjectNames.MaxLength && IsValidText(bullet.Project)))
+        && (bullet.Project.Length == 0 || (bullet.Project.Length <= GitRepository.MaxNameLength && IsValidText(bullet.Project)))
         && bullet.Replaces.Count <= MaxReplaced
         && bullet.Replaces.All(IsBulletId)
         && bullet.Tools.Count <= MaxTools

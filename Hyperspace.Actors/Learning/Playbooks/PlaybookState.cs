@@ -103,11 +103,13 @@ internal sealed class PlaybookState
             ? new(Records, Tombstones)
             : new([.. Records.Where(record => isIncluded(record.Envelope))], [.. Tombstones.Where(tombstone => isIncluded(tombstone.Envelope))]);
 
-    /// <summary>Returns the changes that retract this peer's records of a lesson, one for each audience.</summary>
-    public IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> Retract(string taskType, string bulletId) =>
+    /// <summary>Returns the changes that retract this peer's records of a lesson, one for each audience of a scope (default: all).</summary>
+    public IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> Retract(string taskType, string bulletId, ProjectScope? scope = null) =>
         [
             .. _local
-                .Records.Where(record => record.BulletId == bulletId && record.HasText)
+                .Records.Where(record =>
+                    record.BulletId == bulletId && record.HasText && scope?.Includes(record.Envelope.Audience, record.Count.Project) != false
+                )
                 .Select(record =>
                     (
                         // With equal counters, the later record wins.

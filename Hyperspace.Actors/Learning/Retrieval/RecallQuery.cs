@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Search;
+using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
@@ -49,7 +50,7 @@ public sealed class RecallQuery
 /// <summary>The preferences of a search.</summary>
 /// <param name="TaskType">The normalized tag whose items are preferred, or null if there is none.</param>
 /// <param name="Project">The agent's repository, or null if it is unknown.</param>
-public sealed record RecallOptions(string? TaskType = null, string? Project = null)
+public sealed record RecallOptions(string? TaskType = null, string? Project = null) : ScopedCommand
 {
     /// <summary>The tools whose lessons are returned even if they do not match.</summary>
     public IReadOnlyList<string> Tools { get; init; } = [];

@@ -63,8 +63,8 @@ public sealed class RecallSearch : IDisposable
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             ApplyChanges();
             var frequencies = notes.DocumentFrequencies.ToDictionary(term => term.Term, term => term.Count);
-            var lessons = _lessons.Search(query, entry => options.IncludesLessons && IsVisible(entry), RecallLimits.MaxLessons, frequencies);
-            var runs = _runs.Search(query, IsVisible, RecallLimits.MaxCandidates, frequencies);
+            var lessons = _lessons.Search(query, entry => options.IncludesLessons && IsVisible(entry, options), RecallLimits.MaxLessons, frequencies);
+            var runs = _runs.Search(query, entry => IsVisible(entry, options), RecallLimits.MaxCandidates, frequencies);
 
             // The scorer loads a large vocabulary, which a query without candidates does not need.
             var scorer = new Lazy<RelevanceScorer>(() => new(query, _tokenizer, _lessons.Count + _runs.Count + notes.Count, frequencies));
@@ -76,6 +76,7 @@ public sealed class RecallSearch : IDisposable
                 .. options.IncludesRuns ? runHits : [],
                 .. ScoreNotes(scorer, notes),
             ];
+            hits = hits.Select(hit => hit with { Entry = hit.Entry?.In(options.Scope, _directory) }).Where(hit => hit is not { Entry: null, Note: null });
             var ranked = RecallRanking.Rank(hits, options.Project, _time.GetUtcNow(), _tokenizer);
             var runCount = 0;
             return ranked.FindAll(hit => hit.Entry is not RunEntry || ++runCount <= RecallLimits.MaxRuns);
@@ -149,14 +150,15 @@ public sealed class RecallSearch : IDisposable
         var aboutTools = options.Tools.SelectMany(GetLinked).OrderByDescending(hit => hit.CreatedAt).Take(RecallLimits.MaxLessons);
         return matching.Concat(learned).Concat(aboutTools).OrderByDescending(hit => hit.Score).DistinctBy(hit => hit.Id);
 
-        IEnumerable<RecallHit> GetLinked(string link) => _lessons.GetLinked(link).Where(IsVisible).Select(entry => new RecallHit(entry, null, entry.Text));
+        IEnumerable<RecallHit> GetLinked(string link) =>
+            _lessons.GetLinked(link).Where(entry => IsVisible(entry, options)).Select(entry => new RecallHit(entry, null, entry.Text));
     }
 
     // A review protects the other members. The author's agents need the lesson immediately.
     private bool IsOwnPending([NotNullWhen(true)] CatalogEntry? entry) =>
         entry is LessonEntry { Lesson: { Status: LessonStatus.Pending, IsGenerated: false } } && _directory.GetRelation(entry.Author) == PeerRelation.Self;
 
-    private bool IsVisible(CatalogEntry entry) => _directory.IsTrusted(entry.Author, entry.Audience);
+    private bool IsVisible(CatalogEntry entry, RecallOptions options) => entry.In(options.Scope, _directory) is not null;
 
     // Runs under the catalog's lock, so it only records the change.
     private void OnChange(CatalogChange change)

@@ -22,7 +22,7 @@ internal sealed record RunSharing(Audience Audience, bool HasOutline, bool Revea
 internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords Circles, PublicTools Tools, ShareMode Share)
 {
     /// <summary>Returns the audience for a run or lesson when the caller did not specify one.</summary>
-    public Audience GetDefaultAudience(string? folder) => Share == ShareMode.Public ? Audience.Public : Directory.GetDefaultAudience(folder);
+    public Audience GetDefaultAudience(ProjectScope scope) => Directory.GetSharingAudience(scope, Share);
 
     /// <summary>
     /// Returns the audience for feedback that this peer generates automatically about a record. Feedback has the record's audience, except that feedback on
@@ -33,17 +33,18 @@ internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords C
     /// <summary>Returns the recipients of a local run.</summary>
     public RunSharing GetSharing(TrajectoryCommands.Record run)
     {
-        var audience = run.Audience ?? GetDefaultAudience(run.Folder);
-        var hasOutline = Share != ShareMode.None && !audience.IsPublic && run.Audience is not { IsPrivate: true };
+        var audience = run.Audience ?? GetDefaultAudience(run.Scope);
+        var hasOutline = Share != ShareMode.None && !audience.IsPublic && run.Audience is not { IsPrivate: true } && !run.Scope.IsPrivateProject;
         return new RunSharing(audience, hasOutline, audience.IsPublic || (hasOutline && run.IsTaskTypePublic));
     }
 
     /// <summary>Returns the audience of a run's lessons, or a refusal if the requested audience is outside the run's audience.</summary>
     /// <param name="requested">The requested audience, or null for the default.</param>
-    /// <param name="folder">The agent's working directory, or null if it is unknown.</param>
+    /// <param name="scope">The caller's scope.</param>
     /// <param name="source">The audience of the run, or null if the request refers to no stored run.</param>
-    public Reply<Audience> GetLessonAudience(Audience? requested, string? folder, Audience? source) =>
-        source is null or { IsPublic: true } ? requested ?? GetDefaultAudience(folder)
+    public Reply<Audience> GetLessonAudience(Audience? requested, ProjectScope scope, Audience? source) =>
+        source is null or { IsPublic: true } ? requested ?? GetDefaultAudience(scope)
+        : requested != source && !scope.Includes(source) ? ProjectScope.Outside(ErrorCodes.NotFound, "The run")
         : requested is null || requested == source || requested.IsPrivate ? requested ?? source
         : new Refusal(
             ErrorCodes.InvalidParams,
@@ -65,6 +66,10 @@ internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords C
 
     /// <summary>Returns the runs that an agent may read, with the results of strangers' tools removed.</summary>
     public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs) => [.. runs.Where(IsTrusted).Select(RemoveUntrustedResults)];
+
+    /// <summary>Returns the runs that an agent may read in a scope.</summary>
+    public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs, ProjectScope scope) =>
+        (this with { Directory = Directory.In(scope) }).SelectTrusted(runs.Where(run => scope.Includes(run.Audience)));
 
     /// <summary>Returns the runs and outlines of strangers that are not blocked.</summary>
     public IReadOnlyList<StoredTrajectory> SelectFromStrangers(IEnumerable<StoredTrajectory> runs) =>

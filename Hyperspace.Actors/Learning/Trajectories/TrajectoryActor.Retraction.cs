@@ -2,6 +2,7 @@ using Akka.Actor;
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 
@@ -15,7 +16,7 @@ internal sealed partial class TrajectoryActor
         Receive<TrajectoryCommands.Retract>(command =>
         {
             _inFlightCount++;
-            RetractAsync(command.Id)
+            RetractAsync(command.Id, command.Scope)
                 .PipeTo(Self, Sender, failure: e => new RetractionFailed(new Refusal(ErrorCodes.JournalFailed, $"Failed to read the run: {e.Message}")));
         });
         Receive<RetractionStored>(stored =>
@@ -36,11 +37,16 @@ internal sealed partial class TrajectoryActor
         }
     }
 
-    private async Task<RetractionResult> RetractAsync(string id)
+    private async Task<RetractionResult> RetractAsync(string id, ProjectScope scope)
     {
         var idBytes = Convert.FromHexString(id);
         var run = await _services.Store.FindAsync(_taskType, id).ConfigureAwait(false);
-        if (run is null || run.Author != _services.Identity.PeerId || StoredTrajectory.Read(run, _taskType, out _) is not { Retracts: null })
+        if (
+            run is null
+            || !scope.Includes(run.Audience)
+            || run.Author != _services.Identity.PeerId
+            || StoredTrajectory.Read(run, _taskType, out _) is not { Retracts: null }
+        )
         {
             return new RetractionFailed(
                 new Refusal(

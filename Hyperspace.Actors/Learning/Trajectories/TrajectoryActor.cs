@@ -103,7 +103,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             RankNewRuns();
             var limit = Math.Clamp(query.Limit, 1, MaxMatches);
             var matches = TrajectoryRetrieval
-                .Query([.. _state.BestFirst.Where(_services.Access.IsTrusted)], query.Input, limit)
+                .Query([.. _state.BestFirst.Where(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience))], query.Input, limit)
                 .Concat(TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(_state.BestFirst), query.Input, limit));
             Sender.Tell(new TrajectoryMatches(TrajectoryMapper.ToViews(matches.Take(limit))));
         });

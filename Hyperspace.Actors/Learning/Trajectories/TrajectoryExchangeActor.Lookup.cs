@@ -18,7 +18,7 @@ internal sealed partial class TrajectoryExchangeActor
         }
 
         var found = await _services.Store.FindAsync(_taskType, get.TrajectoryId).ConfigureAwait(false);
-        if (found is null || StoredTrajectory.Read(found, _taskType, out _) is not { Retracts: null } record)
+        if (found is null || !get.Scope.Includes(found.Audience) || StoredTrajectory.Read(found, _taskType, out _) is not { Retracts: null } record)
         {
             return new Refusal(
                 ErrorCodes.NotFound,

@@ -53,7 +53,11 @@ internal sealed class EmbedderActor : HandlerActor, IWithTimers
 
         _inFlightQueries++;
         _model
-            .EmbedAsync([ModelEmbedder.Truncate(Guard.Redactor.Apply(command.Query, Audience.Public))], QueryTimeout)
+            .EmbedAsync(
+                [ModelEmbedder.Truncate(Guard.Redactor.Apply(command.Query, Audience.Public))],
+                QueryTimeout,
+                scope: (command.Request as ScopedCommand)?.Scope
+            )
             .PipeTo(
                 Self,
                 success: vectors => new QueryEnded(command, vectors[0], null),

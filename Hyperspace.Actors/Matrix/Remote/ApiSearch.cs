@@ -13,10 +13,10 @@ namespace Hyperspace.Actors.Matrix.Remote;
 /// <summary>Runs capability searches at the JSON-RPC endpoint of <see cref="MatrixOptions.ApiUrl"/>, such as another peer's API.</summary>
 public sealed partial class ApiSearch(PeerOptions options, IPeerDirectory directory, IHttpTrafficLog traffic, TimeProvider time, ILogger<ApiSearch> logger)
 {
-    /// <summary>Sends a valid search to the API. Returns no hits if there is no API, the folder is private, or the request fails.</summary>
-    public async Task<IReadOnlyList<MatrixHit>> SearchAsync(MatrixCommands.Search search, string? folder, CancellationToken cancellationToken)
+    /// <summary>Sends a valid search to the API. Returns no hits if there is no API, the project is private, or the request fails.</summary>
+    public async Task<IReadOnlyList<MatrixHit>> SearchAsync(MatrixCommands.Search search, CancellationToken cancellationToken)
     {
-        if (options.Matrix.ApiUrl is not { } url || directory.IsPrivateFolder(folder))
+        if (options.Matrix.ApiUrl is not { } url || search.Scope.IsPrivateProject)
         {
             return [];
         }
@@ -29,7 +29,7 @@ public sealed partial class ApiSearch(PeerOptions options, IPeerDirectory direct
                 await PostAsync(url, RemoteHits.ToRequest(search, Audience.Public), linked.Token).ConfigureAwait(false),
                 search,
                 MatrixSource.Api,
-                directory
+                directory.In(search.Scope)
             );
         }
         catch (Exception e)

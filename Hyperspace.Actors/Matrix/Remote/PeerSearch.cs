@@ -18,10 +18,10 @@ namespace Hyperspace.Actors.Matrix.Remote;
 /// </summary>
 public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory directory, ILogger<PeerSearch> logger)
 {
-    /// <summary>Sends a validated search to the lowest-latency connected members of a folder's default circle. Returns no hits if no member responds.</summary>
-    public async Task<IReadOnlyList<MatrixHit>> SearchAsync(MatrixCommands.Search search, string? folder, CancellationToken cancellationToken)
+    /// <summary>Sends a validated search to the lowest-latency connected members of its scope's circle. Returns no hits if no member responds.</summary>
+    public async Task<IReadOnlyList<MatrixHit>> SearchAsync(MatrixCommands.Search search, CancellationToken cancellationToken)
     {
-        var audience = directory.GetDefaultAudience(folder);
+        var audience = directory.In(search.Scope).DefaultAudience;
         var request = RemoteHits.ToRequest(search, audience).ToByteArray();
         var members = network
             .ConnectedPeers.Union(network.LimitedPeers)
@@ -29,7 +29,7 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
             .OrderBy(peer => network.GetRoundTripTime(peer) ?? TimeSpan.MaxValue)
             .Take(RemoteSearchLimits.MaxPeers);
         var replies = await Task.WhenAll(members.Select(peer => CallAsync(peer, request, cancellationToken))).ConfigureAwait(false);
-        return RemoteHits.Read(replies.SelectMany(hits => hits), search, MatrixSource.Peers, directory);
+        return RemoteHits.Read(replies.SelectMany(hits => hits), search, MatrixSource.Peers, directory.In(search.Scope));
     }
 
     /// <summary>Registers the handler that runs members' searches on the matrix actor.</summary>
@@ -55,7 +55,10 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
         CancellationToken cancellationToken
     )
     {
-        var search = new MatrixCommands.Search(request.Query, request.Types_, (int)Math.Min(request.Limit, RemoteSearchLimits.MaxHits));
+        var search = new MatrixCommands.Search(request.Query, request.Types_, (int)Math.Min(request.Limit, RemoteSearchLimits.MaxHits))
+        {
+            Scope = request.Circle.Length > 0 ? new(Audience.ForCircle(request.Circle)) : ProjectScope.Unrestricted,
+        };
         if (MatrixValidation.Validate(search) is { } refusal)
         {
             throw new RpcException(RpcStatus.InvalidArgument, refusal.Message);

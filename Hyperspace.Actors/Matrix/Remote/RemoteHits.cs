@@ -16,6 +16,7 @@ internal static class RemoteHits
         new()
         {
             Query = Redactor.Apply(search.Query, audience),
+            Circle = audience.CircleId ?? "",
             Types_ = { search.Types },
             Limit = (uint)Math.Min(search.Limit, RemoteSearchLimits.MaxHits),
         };

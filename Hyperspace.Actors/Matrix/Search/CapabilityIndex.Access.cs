@@ -30,7 +30,8 @@ internal sealed partial class CapabilityIndex
     public Audience GetAudience(string id) => Contains(id) ? _audiences.GetValueOrDefault(id, Audience.Public) : Audience.Private;
 
     /// <summary>Returns the relation of a capability's provider to this peer.</summary>
-    public PeerRelation GetRelation(string id) => _directory?.GetRelation(CapabilityIndexEviction.GetProvider(id)) ?? PeerRelation.Trusted;
+    public PeerRelation GetRelation(string id, ProjectScope? scope = null) =>
+        _directory?.In(scope ?? ProjectScope.Unrestricted).GetRelation(CapabilityIndexEviction.GetProvider(id)) ?? PeerRelation.Trusted;
 
     /// <summary>Returns whether a capability's provider is a stranger or is blocked.</summary>
     public bool IsFromStranger(string id) => GetRelation(id) is PeerRelation.Stranger or PeerRelation.Blocked;

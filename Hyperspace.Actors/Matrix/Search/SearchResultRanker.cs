@@ -134,8 +134,23 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     /// Returns the capabilities that best match a query, including their texts. Capabilities that merely share a few character sequences with the query by
     /// coincidence are excluded. Good matches from trusted providers come before all capabilities of strangers, regardless of score.
     /// </summary>
-    public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, Mixture mixture, IReadOnlyList<Scored> embedded) =>
-        ToHits(GetCandidates(query, embedded), query, types, limit, mixture, embedded);
+    public IReadOnlyList<MatrixHit> Search(
+        string query,
+        IReadOnlyList<string> types,
+        int limit,
+        Mixture mixture,
+        IReadOnlyList<Scored> embedded,
+        ProjectScope? scope = null
+    ) =>
+        ToHits(
+            [.. GetCandidates(query, embedded).Where(c => scope?.CanCall(index.GetAudience(c.Capability)) != false)],
+            query,
+            types,
+            limit,
+            mixture,
+            embedded,
+            scope
+        );
 
     /// <summary>
     /// Returns the capabilities that match another peer's query well. Past outcomes are ignored, because their effect on the ranking would reveal the words
@@ -157,7 +172,8 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         IReadOnlyList<string> types,
         int limit,
         Mixture mixture,
-        IReadOnlyList<Scored> embedded
+        IReadOnlyList<Scored> embedded,
+        ProjectScope? scope = null
     )
     {
         var ordered = Order(candidates, mixture);
@@ -169,7 +185,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         // Strangers' votes can make a score negative, which must not hide a trusted capability.
         foreach (var scores in ordered.Concat(candidates.Where(c => c.Lexical > 0 && c.Combine(mixture) <= 0)).TakeWhile(_ => first.Count < limit))
         {
-            var (relation, score) = (index.GetRelation(scores.Capability), scores.Combine(mixture));
+            var (relation, score) = (index.GetRelation(scores.Capability, scope), scores.Combine(mixture));
             var isStranger = relation == PeerRelation.Stranger;
             if (
                 relation == PeerRelation.Blocked

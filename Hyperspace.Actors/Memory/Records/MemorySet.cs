@@ -293,6 +293,9 @@ internal sealed record NoteInfo
     /// <summary>The peers that can read the note.</summary>
     public Audience Audience { get; init; } = Audience.Private;
 
+    /// <summary>The name of the repository that the note is about, or null if the note is unreadable.</summary>
+    public string? Project { get; init; }
+
     /// <summary>Whether the note may be served to strangers.</summary>
     public bool IsPublished { get; init; }
 
@@ -317,7 +320,8 @@ internal sealed record NoteInfo
             WallMs = record.Envelope.Time.WallMs,
             ExpiresMs = record.Item.ExpiresMs,
             Bytes = record.Envelope.Bytes.Length,
-            Audience = record.Audience,
+            Audience = record.Audience.IsPrivate ? Audience.PrivateTo(content?.Owner ?? "") : record.Audience,
+            Project = content?.Project,
             IsPublished = record.Route == RecordRoute.Ring,
             IsReadable = content is not null,
             Session = NoteFilter.HashName(content?.SessionId ?? ""),
@@ -330,6 +334,7 @@ internal sealed record NoteInfo
         && (filter.SinceMs <= WallMs)
         && (filter.UntilMs == 0 || WallMs < filter.UntilMs)
         && (ExpiresMs == 0 || nowMs < ExpiresMs)
+        && filter.Scope.Includes(Audience, Project)
         && filter.Tags.All(Tags.Contains);
 }
 
@@ -340,6 +345,9 @@ internal sealed record NoteInfo
 /// <param name="UntilMs">The exclusive end time, in Unix milliseconds, or 0 for no limit.</param>
 internal sealed record NoteFilter(ulong Session, IReadOnlyList<ulong> Tags, ulong SinceMs, ulong UntilMs)
 {
+    /// <summary>The caller's scope. It is not sent to other peers.</summary>
+    public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
+
     /// <summary>The filter that matches all notes.</summary>
     public static NoteFilter All { get; } = new(0, [], 0, 0);
 

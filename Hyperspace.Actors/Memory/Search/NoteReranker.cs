@@ -38,9 +38,10 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
     /// <summary>Reranks notes by keyword score and semantic similarity.</summary>
     /// <param name="query">The query text.</param>
     /// <param name="notes">The notes with their keyword scores. A score of 0 means that the note contains no query word.</param>
-    public async Task<IReadOnlyList<MemoryNote>> RerankAsync(string query, IReadOnlyList<MemoryNote> notes)
+    /// <param name="scope">The caller's scope, which limits the sellers of a mesh model.</param>
+    public async Task<IReadOnlyList<MemoryNote>> RerankAsync(string query, IReadOnlyList<MemoryNote> notes, ProjectScope scope)
     {
-        var queryEmbedding = EmbedQueryAsync(ModelEmbedder.Truncate(Redactor.Apply(query, Audience.Public)));
+        var queryEmbedding = EmbedQueryAsync(ModelEmbedder.Truncate(Redactor.Apply(query, Audience.Public)), scope);
         var noteEmbeddings = notes.Select(GetEmbeddingsAsync).ToList();
         try
         {
@@ -62,11 +63,11 @@ internal sealed class NoteReranker(TextEmbedder model, TimeProvider time, Action
         );
     }
 
-    private async Task<float[]?> EmbedQueryAsync(string query)
+    private async Task<float[]?> EmbedQueryAsync(string query, ProjectScope scope)
     {
         try
         {
-            return (await model.EmbedAsync([query], RerankTimeout).ConfigureAwait(false))[0];
+            return (await model.EmbedAsync([query], RerankTimeout, scope: scope).ConfigureAwait(false))[0];
         }
         catch (Exception e)
         {

@@ -51,12 +51,13 @@ internal sealed class TextEmbedder : IDisposable
     /// <param name="texts">At most <see cref="ModelEmbedder.MaxBatchSize"/> texts, each truncated with <see cref="ModelEmbedder.Truncate"/>.</param>
     /// <param name="timeout">The maximum time to wait for the model.</param>
     /// <param name="audience">The audience of the texts, which limits the sellers of a mesh model, or null if the texts have none.</param>
+    /// <param name="scope">The scope of the request that the texts come from, or null if there is none.</param>
     /// <exception cref="Exception">The model request failed. <see cref="ModelHttp.DescribeFailure"/> returns the reason.</exception>
-    public async Task<IReadOnlyList<float[]?>> EmbedAsync(IReadOnlyList<string> texts, TimeSpan timeout, Audience? audience = null)
+    public async Task<IReadOnlyList<float[]?>> EmbedAsync(IReadOnlyList<string> texts, TimeSpan timeout, Audience? audience = null, ProjectScope? scope = null)
     {
         var generator = _generator ?? throw new ModelResponseException(UnavailableReason);
         using var timeoutSource = new CancellationTokenSource(timeout);
-        var options = new AudienceEmbeddingOptions(audience ?? Audience.Public);
+        var options = new AudienceEmbeddingOptions(audience ?? Audience.Public) { Scope = scope ?? ProjectScope.Unrestricted };
         var embeddings = await generator.GenerateAsync(texts, options, timeoutSource.Token).ConfigureAwait(false);
         return embeddings.Count == texts.Count ? [.. embeddings.Select(m => Normalize(m.Vector.Span))] : [.. texts.Select(_ => (float[]?)null)];
     }

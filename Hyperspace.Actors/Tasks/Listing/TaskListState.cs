@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
@@ -23,7 +24,7 @@ internal interface ITaskListEvent;
 internal static class TaskListEvents
 {
     /// <summary>A task was added to the list before it began.</summary>
-    public sealed record Listed(TaskId Id, string? TaskType, SessionId? SessionId, DateTimeOffset At) : ITaskListEvent;
+    public sealed record Listed(TaskId Id, string? TaskType, SessionId? SessionId, DateTimeOffset At, Audience? Owner = null) : ITaskListEvent;
 
     /// <summary>A task ended and its budget was settled.</summary>
     public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At, IReadOnlyList<WorkerOutcome> Outcomes) : ITaskListEvent;
@@ -68,7 +69,7 @@ internal sealed record TaskListState
         [
             .. Tasks
                 .Reverse()
-                .Where(t => t.Key < before && (list.SessionId is null || t.Value.SessionId == list.SessionId))
+                .Where(t => t.Key < before && list.Scope.Includes(t.Value.Owner) && (list.SessionId is null || t.Value.SessionId == list.SessionId))
                 .Take(list.Limit)
                 .Select(t => t.Value),
         ];
@@ -81,7 +82,10 @@ internal sealed record TaskListState
     private TaskListState Add(TaskListEvents.Listed listed)
     {
         var position = Tasks.IsEmpty ? 1 : Tasks.Keys.Last() + 1;
-        var entry = new TaskEntry(listed.Id, WorkStatus.Working, listed.TaskType, listed.SessionId, listed.At, null);
+        var entry = new TaskEntry(listed.Id, WorkStatus.Working, listed.TaskType, listed.SessionId, listed.At, null)
+        {
+            Owner = listed.Owner ?? Audience.Private,
+        };
         var (tasks, positions) = (Tasks.Add(position, entry), Positions.Add(listed.Id, position));
         if (tasks.Count > TaskLimits.MaxListedTasks && tasks.FirstOrDefault(t => t.Value.EndedAt is not null) is { Value: { } oldest, Key: var at })
         {

@@ -37,9 +37,10 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
     /// <summary>Plans a task. Returns a <see cref="TaskPlanned"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="input">The task's input as JSON text.</param>
     /// <param name="audience">The task's audience, which limits the sellers of a mesh model.</param>
-    public async Task<Reply<TaskPlanned>> PlanAsync(string input, Audience audience)
+    /// <param name="scope">The scope whose workers the plan may use.</param>
+    public async Task<Reply<TaskPlanned>> PlanAsync(string input, Audience audience, ProjectScope scope)
     {
-        var discover = new ToolCommands.Discover(null, [WorkerTags.Agent], null, null, MaxWorkers, SearchTimeout) { MinScore = 0 };
+        var discover = new ToolCommands.Discover(null, [WorkerTags.Agent], null, null, MaxWorkers, SearchTimeout) { MinScore = 0, Scope = scope };
         var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout * 3).ConfigureAwait(false);
         if (found.IsRefused)
         {
@@ -47,7 +48,7 @@ internal sealed class ModelPlanner(IChatClient model, TaskServices services) : I
         }
 
         // A stranger's description could instruct the model.
-        var trusted = found.Value.Tools.Where(worker => services.Directory.IsTrusted(worker.PeerId)).ToList();
+        var trusted = found.Value.Tools.Where(worker => worker.IsTrusted).ToList();
         if (model is MeshModelClient)
         {
             // Any seller in the audience may read the prompt, so it must not describe the workers of another audience.

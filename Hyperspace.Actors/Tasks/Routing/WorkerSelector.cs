@@ -47,7 +47,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
     /// <param name="input">The step's input as JSON text.</param>
     /// <param name="limit">The maximum price.</param>
     /// <param name="declined">The workers that recently declined the step.</param>
-    /// <param name="request">The task, whose audience or folder determines the peers that may receive the step.</param>
+    /// <param name="request">The task, whose audience or scope determines the peers that may receive the step.</param>
     public async Task<Reply<DiscoveredTool>> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined, TaskRequest request)
     {
         var (work, isTool, audience) = (step.Step.Work, step.Step.Kind == StepKind.Tool, request.Audience);
@@ -56,7 +56,7 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             : work.Length > 0 ? [GetToolName(work)]
             : [AgentTag];
 
-        var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0 };
+        var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0, Scope = request.Scope };
         var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
         if (found.IsRefused)
         {
@@ -92,23 +92,13 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             free = [.. affordable.Where(t => !declined.Contains(t.Id))];
         }
 
-        if (capable.Count == 0 && audience is null && matching.Exists(t => services.Directory.IsTrusted(t.PeerId)))
-        {
-            return new Refusal(
-                ErrorCodes.NotFound,
-                $"The workers for {DescribeTarget(step)} are outside the default audience, "
-                    + $"'{services.Directory.GetAudienceName(services.Directory.GetDefaultAudience(request.Sharing.Folder))}'. "
-                    + "Nothing was sent or paid for this step. Name a worker by its full ID, or set 'audience' in recursive.run."
-            );
-        }
-
         if (free.Count == 0)
         {
-            var strangers = audience is null ? matching.Count(t => services.Directory.GetRelation(t.PeerId) == PeerRelation.Stranger) : 0;
+            var strangers = audience is null ? matching.Count(t => !IsAllowed(t)) : 0;
             return CreateNoWorkerRefusal(step, capable, affordable, limit, strangers);
         }
 
-        if (free.FindAll(t => services.Directory.IsTrusted(t.PeerId)) is { Count: > 0 } trusted)
+        if (free.FindAll(t => services.Directory.In(request.Scope).IsTrusted(t.PeerId)) is { Count: > 0 } trusted)
         {
             free = trusted;
         }
@@ -130,7 +120,8 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
         return WorkerRanking.Rank(free, known.Value?.Records ?? new Dictionary<ToolId, WorkerStats>())[0];
 
         bool IsAllowed(DiscoveredTool tool) =>
-            audience is null ? services.Directory.IsDefaultWorker(tool.PeerId, request.Sharing.Folder) : services.Directory.IsInAudience(tool.PeerId, audience);
+            services.Directory.IsInAudience(tool.PeerId, audience ?? request.Owner)
+            || (audience is null && tool.Relation == PeerRelation.Trusted && !request.Scope.IsPrivateProject);
 
         bool IsAffordable(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(limit));
 
@@ -169,7 +160,8 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
             )
         : new Refusal(
             ErrorCodes.NotFound,
-            $"No worker was found for {DescribeTarget(step)}. Start a worker with recursive.serve, or specify another task type, a tool or a plan."
+            $"No worker was found for {DescribeTarget(step)}. Start a worker with recursive.serve, or specify another task type, a tool or a plan. "
+                + "The workers of another circle are used only if 'audience' names that circle."
         );
 
     private static string DescribeTarget(StepState step) =>

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -33,7 +34,7 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
     }
 
     /// <summary>Looks up an agent's card. Returns an <see cref="AgentCardFound"/> or a <see cref="Refusal"/>.</summary>
-    public async Task<Reply<AgentCardFound>> FindAsync(ToolId id)
+    public async Task<Reply<AgentCardFound>> FindAsync(ToolId id, ProjectScope scope)
     {
         if (ToolDefinitionValidation.ParseId(id) is not var (provider, name))
         {
@@ -51,6 +52,11 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
                         ?? await fetcher.GetAsync(provider, limit.Token).ConfigureAwait(false)
                         ?? store.GetAndTouch(provider)?.Record
                     )?.Find(name);
+            if (tool is not null && !scope.CanCall(tool.Audience))
+            {
+                return ProjectScope.Outside(ErrorCodes.ToolNotFound, "The agent");
+            }
+
             if (tool?.Card is not { } card)
             {
                 return tool is null

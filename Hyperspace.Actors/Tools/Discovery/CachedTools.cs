@@ -18,18 +18,18 @@ public sealed class CachedTools
     private volatile Source? _source;
 
     /// <summary>Returns the tools of this peer, circle members and trusted peers.</summary>
-    public IReadOnlyList<DiscoveredTool> ListTrusted() =>
-        _source is { } source ? [.. source.List(peer => source.Peer.Directory.IsTrusted(peer.ToString()))] : [];
+    public IReadOnlyList<DiscoveredTool> ListTrusted(ProjectScope scope) =>
+        _source is { } source ? [.. source.List(scope, peer => source.Peer.Directory.In(scope).IsTrusted(peer.ToString()))] : [];
 
     /// <summary>Returns the tool with an ID, or null if it is unknown or its provider is blocked.</summary>
-    public DiscoveredTool? Find(string toolId) =>
+    public DiscoveredTool? Find(string toolId, ProjectScope scope) =>
         ToolDefinitionValidation.ParseId(new ToolId(toolId)) is var (provider, _)
-            ? _source?.List(peer => peer == provider).FirstOrDefault(tool => tool.Id.Value == toolId && tool.Relation != PeerRelation.Blocked)
+            ? _source?.List(scope, peer => peer == provider).FirstOrDefault(tool => tool.Id.Value == toolId && tool.Relation != PeerRelation.Blocked)
             : null;
 
     /// <summary>Returns the tools of <see cref="ListTrusted"/> that match a query, best first.</summary>
-    public IReadOnlyList<DiscoveredTool> SearchTrusted(string query, double minScore) =>
-        new DiscoveredToolRanker(query, []).Rank(ListTrusted(), null, minScore);
+    public IReadOnlyList<DiscoveredTool> SearchTrusted(string query, double minScore, ProjectScope scope) =>
+        new DiscoveredToolRanker(query, []).Rank(ListTrusted(scope), null, minScore);
 
     /// <summary>Records that a tool's price is shown to an agent. A call without a maximum price may then pay up to that price.</summary>
     public void Quote(DiscoveredTool tool) => _source?.Prices.Put((tool.Id, ToolPrice.From(tool.Definition)));
@@ -39,7 +39,7 @@ public sealed class CachedTools
 
     private sealed record Source(PeerServices Peer, ToolCatalog Catalog, CapabilityStore Store, IPriceQuotes Prices)
     {
-        public IEnumerable<DiscoveredTool> List(Func<PeerId, bool> includes)
+        public IEnumerable<DiscoveredTool> List(ProjectScope scope, Func<PeerId, bool> includes)
         {
             var own = Catalog.State.Tools.Values.Concat(Catalog.Local).Select(tool => tool.Definition);
             return Describe(DiscoveryTiers.Registry, Catalog.Self, own)
@@ -55,11 +55,13 @@ public sealed class CachedTools
                 }
 
                 var id = provider.ToString();
-                var (reputation, relation) = (Peer.Trust.GetReputation(id), Peer.Directory.GetRelation(id));
-                return tools.Select(tool => new DiscoveredTool(ToolDefinitionValidation.CreateId(provider, tool.Name), tool, id, reputation, 0, tier)
-                {
-                    Relation = relation,
-                });
+                var (reputation, relation) = (Peer.Trust.GetReputation(id), Peer.Directory.In(scope).GetRelation(id));
+                return tools
+                    .Where(tool => scope.CanCall(tool.Audience))
+                    .Select(tool => new DiscoveredTool(ToolDefinitionValidation.CreateId(provider, tool.Name), tool, id, reputation, 0, tier)
+                    {
+                        Relation = relation,
+                    });
             }
         }
     }

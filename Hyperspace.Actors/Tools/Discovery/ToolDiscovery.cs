@@ -6,6 +6,7 @@ using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
 
@@ -50,7 +51,7 @@ internal sealed class ToolDiscovery(
 
         var nextChange = store.NextChange;
         AddRecords(DiscoveryTiers.Gossip, store.LiveRecords);
-        var matches = await GetMatrixScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
+        var matches = await GetMatrixScoresAsync(plan.Query, command.Scope, cancellationToken).ConfigureAwait(false);
         var (best, terms) = (plan.GetBestMatches(matches), plan.GetTerms());
         EndTier(DiscoveryTiers.Gossip);
 
@@ -68,7 +69,7 @@ internal sealed class ToolDiscovery(
             await WaitForToolsAsync(responses).ConfigureAwait(false);
             if (plan.FoundCount > foundBefore)
             {
-                matches = await GetMatrixScoresAsync(plan.Query, cancellationToken).ConfigureAwait(false);
+                matches = await GetMatrixScoresAsync(plan.Query, command.Scope, cancellationToken).ConfigureAwait(false);
                 best = plan.GetBestMatches(matches);
             }
 
@@ -115,7 +116,12 @@ internal sealed class ToolDiscovery(
         }
 
         void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools) =>
-            plan.Add(tier, provider, tools, peer.Directory.GetRelation(provider.ToString()));
+            plan.Add(
+                tier,
+                provider,
+                tools.Where(tool => command.Scope.CanCall(tool.Audience)),
+                peer.Directory.In(command.Scope).GetRelation(provider.ToString())
+            );
 
         void EndTier(string tier)
         {
@@ -183,7 +189,11 @@ internal sealed class ToolDiscovery(
         );
 
     // A busy matrix must not delay discovery. On timeout, rank by words only.
-    private async Task<IReadOnlyDictionary<string, MatrixMessages.Match>?> GetMatrixScoresAsync(string? query, CancellationToken cancellationToken)
+    private async Task<IReadOnlyDictionary<string, MatrixMessages.Match>?> GetMatrixScoresAsync(
+        string? query,
+        ProjectScope scope,
+        CancellationToken cancellationToken
+    )
     {
         if (matrix is null || query is null)
         {
@@ -192,7 +202,11 @@ internal sealed class ToolDiscovery(
 
         try
         {
-            return (await matrix.Ask<MatrixMessages.Scores>(new MatrixMessages.Score(query), RankingTimeout, cancellationToken).ConfigureAwait(false)).ById;
+            return (
+                await matrix
+                    .Ask<MatrixMessages.Scores>(new MatrixMessages.Score(query) { Scope = scope }, RankingTimeout, cancellationToken)
+                    .ConfigureAwait(false)
+            ).ById;
         }
         catch (AskTimeoutException)
         {

@@ -11,6 +11,7 @@ using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.State;
@@ -62,8 +63,8 @@ internal sealed class InvocationServices(
         PriceLimits.Validate(price, maxPrice, maxPrice is null ? prices.Find(ToolDefinitionValidation.CreateId(provider, tool)) : null);
 
     /// <summary>Returns a refusal if a call would send a recognized secret to a stranger, or null if the parameters may be sent.</summary>
-    public Refusal? ValidateDisclosure(PeerId provider, string parameters) =>
-        !peer.Directory.IsTrusted(provider.ToString()) && Redactor.FindCredential(parameters) is { } kind
+    public Refusal? ValidateDisclosure(PeerId provider, string parameters, ProjectScope scope) =>
+        !peer.Directory.In(scope).IsTrusted(provider.ToString()) && Redactor.FindCredential(parameters) is { } kind
             ? new Refusal(
                 ErrorCodes.OperationDenied,
                 $"The parameters contain a secret ({kind}), and the provider {provider} is a stranger. Nothing was sent or paid. "
@@ -117,13 +118,13 @@ internal sealed class InvocationServices(
 
     /// <summary>
     /// Returns the record that lists a provider's tools. The record is fetched again if the cached copy is old or does not list the requested tool. The
-    /// provider of a public tool is then followed. Returns null if no record is available before the deadline.
+    /// provider of a public tool is then followed. Returns null if no record is available in the scope before the deadline.
     /// </summary>
-    public async Task<PeerCapabilities?> GetCapabilityRecordAsync(PeerId provider, string tool, CancellationToken deadline)
+    public async Task<PeerCapabilities?> GetCapabilityRecordAsync(PeerId provider, string tool, ProjectScope scope, CancellationToken deadline)
     {
         if (store.FindInCircles(provider, tool) is { } circleRecord)
         {
-            return circleRecord;
+            return scope.CanCall(circleRecord.Find(tool)!.Audience) ? circleRecord : null;
         }
 
         var record = store.GetAndTouch(provider)?.Record;
@@ -139,8 +140,13 @@ internal sealed class InvocationServices(
             }
         }
 
-        if (record?.Find(tool) is not null)
+        if (record?.Find(tool) is { } found)
         {
+            if (!scope.CanCall(found.Audience))
+            {
+                return null;
+            }
+
             follower.OnUsed(record);
         }
 

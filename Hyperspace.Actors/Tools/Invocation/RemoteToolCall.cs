@@ -29,13 +29,13 @@ internal sealed partial class RemoteToolCall(InvocationServices services, ToolCo
 
     protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
-        if (Services.ValidateDisclosure(provider, Command.Params) is { } denied)
+        if (Services.ValidateDisclosure(provider, Command.Params, Command.Scope) is { } denied)
         {
             respond(await TraceAndRefuseAsync(denied).ConfigureAwait(false));
             return;
         }
 
-        var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
+        var record = await Services.GetCapabilityRecordAsync(provider, name, Command.Scope, deadline).ConfigureAwait(false);
         var definition = record?.Find(name);
         if (definition is not null && Services.Catalog.Schemas.Validate(definition.InputSchema, Command.Params) is { } invalid)
         {
@@ -317,7 +317,7 @@ internal sealed partial class RemoteToolCall(InvocationServices services, ToolCo
         }
 
         _hasRefreshedTerms = true;
-        var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
+        var record = await Services.GetCapabilityRecordAsync(provider, name, Command.Scope, deadline).ConfigureAwait(false);
         return
             record?.Find(name) is { Streams: false, Price: { IsZero: false } currentPrice }
             && (allowSamePrice || currentPrice != price)

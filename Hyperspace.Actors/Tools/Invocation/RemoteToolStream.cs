@@ -38,13 +38,13 @@ internal sealed class RemoteToolStream(
 
     protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
-        if (Services.ValidateDisclosure(provider, Command.Params) is { } denied)
+        if (Services.ValidateDisclosure(provider, Command.Params, Command.Scope) is { } denied)
         {
             respond(await TraceAndRefuseAsync(denied).ConfigureAwait(false));
             return;
         }
 
-        var record = await Services.GetCapabilityRecordAsync(provider, name, deadline).ConfigureAwait(false);
+        var record = await Services.GetCapabilityRecordAsync(provider, name, Command.Scope, deadline).ConfigureAwait(false);
         if (record?.Find(name) is not { } tool)
         {
             respond(

@@ -89,7 +89,10 @@ internal abstract partial class ToolCall
         {
             switch (
                 await services
-                    .RecallAsync(new SessionCommands.LookUpIdempotencyKey(command.SessionId, key, command.ToolId.Value, Fingerprint), RemainingTime)
+                    .RecallAsync(
+                        new SessionCommands.LookUpIdempotencyKey(command.SessionId, key, command.ToolId.Value, Fingerprint) { Scope = command.Scope },
+                        RemainingTime
+                    )
                     .ConfigureAwait(false)
             )
             {

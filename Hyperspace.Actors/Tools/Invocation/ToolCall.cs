@@ -4,6 +4,7 @@ using Hyperspace.Actors.Telemetry;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -62,16 +63,17 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
 
     /// <summary>Creates a local or remote call for a command, or returns a refusal if the command is invalid.</summary>
     public static (ToolCall? Call, Refusal? Refusal) Create(InvocationServices services, ToolCommands.Invoke command, string requestId) =>
-        Create(services, command.ToolId, command.Timeout, (provider, name) =>
+        Create(services, command.ToolId, command.Scope, command.Timeout, (provider, name) =>
             provider == services.Catalog.Self
                 ? new LocalToolCall(services, command, requestId, name)
                 : new RemoteToolCall(services, command, requestId, provider, name)
         );
 
-    /// <summary>Validates the tool id and timeout, then creates the call. Returns a refusal if either value is invalid.</summary>
+    /// <summary>Creates a call. Returns a refusal if the tool id or timeout is invalid, or if the tool is outside the scope.</summary>
     protected static (ToolCall? Call, Refusal? Refusal) Create(
         InvocationServices services,
         ToolId toolId,
+        ProjectScope scope,
         TimeSpan timeout,
         Func<PeerId, string, ToolCall> createCall
     )
@@ -79,6 +81,13 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         if (ToolDefinitionValidation.ParseId(toolId) is not var (provider, name))
         {
             return (null, new Refusal(ErrorCodes.ToolNotFound, "Invalid toolId: expected {peerId}/{name}, as returned by tool.discover."));
+        }
+
+        var known =
+            provider == services.Catalog.Self ? services.Catalog.FindForLocalCall(name)?.Definition : services.Store.FindInCircles(provider, name)?.Find(name);
+        if (known is not null && !scope.CanCall(known.Audience))
+        {
+            return (null, ProjectScope.Outside(ErrorCodes.ToolNotFound, "The tool"));
         }
 
         return timeout <= TimeSpan.Zero || timeout > TimeSpan.FromMinutes(10)
@@ -151,6 +160,7 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
                 new SessionCommands.Reserve(command.SessionId, RequestId, amount, command.ToolId.Value, channelKey, Fingerprint)
                 {
                     IdempotencyKey = command.IdempotencyKey,
+                    Scope = command.Scope,
                 }
             )
             .ConfigureAwait(false);

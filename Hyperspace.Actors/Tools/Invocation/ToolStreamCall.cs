@@ -15,6 +15,7 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
         new ToolCommands.Invoke(command.ToolId, command.Params, command.SessionId, command.Timeout)
         {
             MaxPrice = command.MaxPrice,
+            Scope = command.Scope,
             Traceparent = command.Traceparent,
         },
         requestId
@@ -48,7 +49,7 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
             );
         }
 
-        return Create(services, command.ToolId, command.Timeout, (provider, name) =>
+        return Create(services, command.ToolId, command.Scope, command.Timeout, (provider, name) =>
             provider == services.Catalog.Self
                 ? new LocalToolStream(services, command, requestId, name, replyTo)
                 : new RemoteToolStream(services, command, requestId, provider, name, replyTo)

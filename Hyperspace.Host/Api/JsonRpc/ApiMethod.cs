@@ -63,6 +63,13 @@ internal sealed class ApiMethod
             JsonSerializer.SerializeToUtf8Bytes(await handler((TRequest)request, client, cancellationToken), ApiJson.Options)
         );
 
+    /// <summary>Returns a method that first runs a check, which throws <see cref="JsonRpcException"/> to reject the call.</summary>
+    public ApiMethod After(Action check) => new(_request, Result, (request, client, cancellationToken) =>
+        {
+            check();
+            return _handler(request, client, cancellationToken);
+        });
+
     /// <summary>Handles a call and returns its result as UTF-8 JSON.</summary>
     /// <param name="parameters">The parameters as a JSON object, or an undefined element if there are none.</param>
     /// <param name="client">The client to notify, or null for a plain HTTP call.</param>

@@ -19,6 +19,7 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
 {
     private const int MaxDepth = 64;
     private const int MaxEchoedNameLength = 128;
+    private static readonly byte[] UnboundNotice = [.. ",\"notice\":"u8, .. JsonSerializer.SerializeToUtf8Bytes(RequestScope.UnboundNotice, JsonText.Plain)];
     private static readonly JsonDocumentOptions ReadOptions = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
 
     private readonly Dictionary<string, ApiMethod> _methods = methods.ToDictionary(m => m.Name, StringComparer.Ordinal);
@@ -101,8 +102,9 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             var (method, parameters) = ParseCall(call);
             SetSpanName(TraceActivity.Current, method.Name);
             using var trace = ContinueTrace(parameters, method.Name);
+            RequestScope.Begin(method, parameters);
             var result = await method.CallAsync(parameters, client, cancellationToken);
-            return isNotification ? null : Reply("result"u8, result, id);
+            return isNotification ? null : Reply("result"u8, RequestScope.IsUnbound ? [.. result, .. UnboundNotice] : result, id);
         }
         catch (JsonRpcException e)
         {

@@ -1,22 +1,45 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 
 namespace Hyperspace.Host.Api.JsonRpc;
 
 /// <summary>
 /// Sends requests to the peer's actors on behalf of the local API. If an actor replies with a <see cref="Refusal"/>, the API call fails with the matching
-/// JSON-RPC error.
+/// JSON-RPC error. Every request is limited to the caller's scope here.
 /// </summary>
-internal sealed class PeerActors(IReadOnlyActorRegistry registry)
+internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Sends a message to the actor that is registered under a key, and returns its typed reply.</summary>
-    public async Task<TReply> AskAsync<TKey, TReply>(object message, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+    /// <summary>The scope of the current request.</summary>
+    public ProjectScope Scope => directory.GetRequestScope();
+
+    /// <summary>Sends a message to the actor that is registered under a key, and returns its typed reply. The default scope is the request's.</summary>
+    public async Task<TReply> AskAsync<TKey, TReply>(
+        object message,
+        TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default,
+        ProjectScope? scope = null
+    )
     {
+        if (message is ITaskMessage task and not (TaskCommands.Run or TaskCommands.Get))
+        {
+            // The reply shows whether the task is in the scope, before the command changes it.
+            await AskAsync<TKey, TaskView>(new TaskCommands.Get(task.TaskId), cancellationToken: cancellationToken);
+        }
+
+        message = message switch
+        {
+            ScopedCommand command => command with { Scope = scope ?? Scope },
+            TaskCommands.Run { Request.ResumedFrom: null } run => run with { Request = run.Request with { Owner = Scope.Audience } },
+            _ => message,
+        };
         var actor = await registry.GetAsync<TKey>(cancellationToken);
         object reply;
         try
@@ -32,6 +55,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry)
 
         return reply switch
         {
+            TaskView view when !Scope.Includes(view.Request.Owner) => throw JsonRpcException.FromRefusal(ProjectScope.Outside(ErrorCodes.NotFound, "The task")),
             TReply expected => expected,
             Refusal refusal => throw JsonRpcException.FromRefusal(refusal),
             _ => throw new InvalidOperationException(

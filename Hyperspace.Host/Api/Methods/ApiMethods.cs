@@ -7,7 +7,6 @@ using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.DependencyInjection;
 using Dto = Hyperspace.Client.Api;
 
@@ -16,6 +15,9 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Collects all methods of the local API. One of them is <c>rpc.discover</c>, which lists the available methods.</summary>
 internal static class ApiMethods
 {
+    // These lists mix the activity of all circles.
+    private static readonly string[] PeerWide = ["shared.list", "node.watch", "tool.calls", "ledger.lines", "ledger.statement", "ledger.income"];
+
     public static IReadOnlyList<ApiMethod> All(IServiceProvider services)
     {
         var actors = services.GetRequiredService<PeerActors>();
@@ -31,7 +33,12 @@ internal static class ApiMethods
             .. new CircleMethods(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<ISwitch>()).All(),
             .. new SharedMethods(services.GetRequiredService<SharedLog>(), services.GetRequiredService<IPeerDirectory>()).All(),
             .. ActivatorUtilities.CreateInstance<TokenMethods>(services).All(),
-            .. StateMethods.All(actors, services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ActorSystem>()),
+            .. StateMethods.All(
+                actors,
+                services.GetRequiredService<IPeerDirectory>(),
+                services.GetRequiredService<PeerOptions>(),
+                services.GetRequiredService<ActorSystem>()
+            ),
             .. ToolMethods.All(
                 actors,
                 services.GetRequiredService<ActorSystem>(),
@@ -44,7 +51,7 @@ internal static class ApiMethods
             .. ActivatorUtilities.CreateInstance<WalletMethods>(services).All(),
             .. WalletTransferMethods.All(actors),
             .. FetchMethods.All(actors),
-            .. new LearningMethods(actors, services.GetRequiredService<IPubSub>(), services.GetRequiredService<IPeerDirectory>()).All(),
+            .. ActivatorUtilities.CreateInstance<LearningMethods>(services).All(),
             .. LessonResults.Create(services).All(),
             .. new LessonMethods(
                 actors,
@@ -72,6 +79,9 @@ internal static class ApiMethods
             .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];
+        methods = methods.ConvertAll(method =>
+            PeerWide.Contains(method.Name) ? method.After(services.GetRequiredService<IPeerDirectory>().RequireAllCircles) : method
+        );
         var description = new Lazy<JsonElement>(() => JsonSerializer.SerializeToElement(OpenRpc.Describe(methods)));
         methods.Add(ApiMethod.Create((Dto.RpcDiscover _, CancellationToken _) => Task.FromResult(description.Value)));
         return methods;

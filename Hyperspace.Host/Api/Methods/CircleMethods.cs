@@ -39,16 +39,14 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                     await AskForCircleAsync(new CircleCommands.Remove(r.Name, await FindPeerAsync(r.PeerId, r.Name, ct)), ct)
             ),
             ApiMethod.Create((Dto.CircleLeave r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.Leave(r.Name), ct)),
-            ApiMethod.Create(
-                (Dto.CircleSetDefault r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.SetDefault(r.Name, NormalizeFolder(r.Folder)), ct)
-            ),
+            ApiMethod.Create((Dto.CircleSetDefault r, CancellationToken ct) => AskForCirclesAsync(ToCommand(r), ct)),
             ApiMethod.Create(
                 (Dto.CircleConfigure r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Configure(r.Name, r.ShareResults, r.ReviewLessons), ct)
             ),
             ApiMethod.Create(
-                (Dto.CircleGetDefault r, CancellationToken _) =>
+                (Dto.CircleGetDefault _, CancellationToken _) =>
                 {
-                    var audience = directory.GetDefaultAudience(r.Folder);
+                    var audience = actors.Scope.Audience;
                     return Task.FromResult(
                         new Dto.DefaultAudience(directory.GetAudienceName(audience), directory.FindCircle(audience)?.SharesResults ?? false)
                     );
@@ -63,11 +61,6 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
             ),
             ApiMethod.Create((Dto.TrustList _, CancellationToken ct) => AskForTrustAsync(new CircleCommands.List(), ct)),
         ];
-
-    /// <summary>Resolves the <c>audience</c> parameter of a request. A null name selects the default audience.</summary>
-    /// <exception cref="JsonRpcException">The name is not <c>private</c>, <c>public</c> or one of this peer's circles.</exception>
-    public static Audience ResolveAudience(IPeerDirectory directory, string? name, string? folder = null) =>
-        directory.ResolveAudience(name, folder) is var audience && audience.IsRefused ? throw JsonRpcException.FromRefusal(audience.Refusal) : audience.Value;
 
     private Task<T> AskAsync<T>(object command, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Circles, T>(command, Timeout, cancellationToken);
@@ -84,8 +77,18 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         return [.. list.Trusted.Select(peer => new Dto.TrustSetting(peer, "trusted")), .. list.Blocked.Select(peer => new Dto.TrustSetting(peer, "blocked"))];
     }
 
-    private static string? NormalizeFolder(string? folder) =>
-        folder is null ? null : ProjectFolders.Normalize(folder) ?? throw JsonRpcException.BadParams("Invalid 'folder': expected an absolute path.");
+    private static CircleCommands.SetDefault ToCommand(Dto.CircleSetDefault request)
+    {
+        if (request.Folder is null)
+        {
+            return new(request.Name, null, []);
+        }
+
+        // A choice in a linked worktree replaces the choice for its repository, and outlives the worktree.
+        var folder = ProjectFolders.Normalize(request.Folder) ?? throw JsonRpcException.BadParams("Invalid 'folder': expected an absolute path.");
+        folder = GitRepository.Find(folder) is { } repository ? repository.Map(folder, repository.MainRoot) : folder;
+        return new(request.Name, folder, ProjectBindings.Scan(folder));
+    }
 
     // Members choose their names per circle, so a name from another circle must not select a member of this one.
     private async Task<string> FindPeerAsync(string idOrName, string? circleName, CancellationToken cancellationToken)

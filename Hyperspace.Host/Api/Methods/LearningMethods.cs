@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -12,11 +13,8 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory)
+internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonCatalog catalog)
 {
-    private const string NoCircleHint =
-        "This peer has no default circle, so the text stays private. To share text, call circle.create or circle.join, or pass the audience 'public'.";
-
     // Allows five seconds each for the author and three neighbors, plus overhead.
     private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
 
@@ -122,10 +120,21 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         var trusted = await actors.AskAsync<ActorKeys.Learning, TrustedTaskTypes>(new TrajectoryCommands.ListTaskTypes(), cancellationToken: cancellationToken);
         var localTopics = gossip.Topics.Where(t => t.StartsWith(Topics.TrajectoriesPrefix, StringComparison.Ordinal)).ToHashSet(StringComparer.Ordinal);
         var remoteTopics = gossip.GetRemoteTopics(Topics.TrajectoriesPrefix);
+        await catalog.WaitUntilCurrentAsync(cancellationToken);
+
+        // An agent chooses a task type's name, so the name is as confidential as the lessons under it.
+        bool IsInScope(string name) =>
+            localTopics.Contains(Topics.Trajectories(name))
+            || (
+                catalog.GetAll(name) is { Count: > 0 } entries
+                    ? entries.Any(entry => entry.In(actors.Scope, directory) is not null)
+                    : !directory.HasOtherScopes()
+            );
         return
         [
             .. trusted
-                .Names.Select(Topics.Trajectories)
+                .Names.Where(IsInScope)
+                .Select(Topics.Trajectories)
                 .Union(request.TrustedOnly ? [] : localTopics.Concat(remoteTopics.Keys))
                 .Select(topic => (Name: topic[Topics.TrajectoriesPrefix.Length..], Topic: topic))
                 .Select(t => new Dto.KnownTaskType(
@@ -174,15 +183,14 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         var command = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Insights)
         {
             Audience = ResolveAudience(request.Audience),
-            Folder = request.Folder,
-            Project = ProjectNames.Find(request.Folder),
+            Project = actors.Scope.Project,
             IsPreview = request.Preview,
         };
         var reflected = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(command, cancellationToken: cancellationToken);
         var audience = directory.GetAudienceName(reflected.Audience);
 
         // Lessons are also private if their run is, even though a circle exists.
-        var hint = directory.GetDefaultAudience(request.Folder).IsPrivate ? GetHint(request.Audience, audience) : null;
+        var hint = actors.Scope.Audience.IsPrivate ? GetHint(request.Audience, audience) : null;
         return new Dto.RecordedLessons(ApiResults.MapAll(reflected.Bullets, ToApi), audience, hint, reflected.Redacted);
     }
 
@@ -193,15 +201,15 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         return new Dto.Retraction(ApiResults.MapAll(retracted.Audiences, directory.GetAudienceName));
     }
 
-    private static string? GetHint(string? requested, string audience) =>
-        requested is null && audience == PeerDirectoryExtensions.PrivateName ? NoCircleHint : null;
+    private string? GetHint(string? requested, string audience) =>
+        requested is null && audience == PeerDirectoryExtensions.PrivateName ? RequestScope.ExplainPrivate(actors.Scope) : null;
 
     // The default is left to the actor, because it depends on the peer's sharing mode.
-    private Audience? ResolveAudience(string? name) => name is null ? null : CircleMethods.ResolveAudience(directory, name);
+    private Audience? ResolveAudience(string? name) => name is null ? null : directory.ResolveAudience(name);
 
-    private Dto.Run ToApi(TrajectoryView run) => ApiResults.From(run, directory);
+    private Dto.Run ToApi(TrajectoryView run) => ApiResults.From(run, run.Audience.IsPublic ? directory.In(actors.Scope) : directory);
 
-    private Dto.Bullet ToApi(BulletView bullet) => ApiResults.From(bullet, directory);
+    private Dto.Bullet ToApi(BulletView bullet) => ApiResults.From(bullet.In(actors.Scope) ?? bullet, directory);
 
     private static Dto.PublicBullet ToPublicBullet(BulletView bullet) => new(bullet.Id, bullet.Author, UntrustedText.Quote(bullet.Text));
 
@@ -211,7 +219,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
             ContextId = request.ContextId,
             Repairs = request.Repairs,
             Audience = ResolveAudience(request.Audience),
-            Folder = request.Folder,
+            Scope = actors.Scope,
             IsTaskTypePublic = !request.PrivateTaskType,
         };
 

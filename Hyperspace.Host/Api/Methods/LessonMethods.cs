@@ -34,7 +34,7 @@ internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IP
                 async (Dto.LessonsPublish request, CancellationToken ct) =>
                 {
                     var lesson = await lessons.ResolveAsync(request.Id, ct);
-                    var audience = CircleMethods.ResolveAudience(directory, request.Audience);
+                    var audience = directory.ResolveAudience(request.Audience);
                     return await AskForLessonAsync(new LessonCommands.Publish(lesson.TaskType, lesson.Id, audience), ct);
                 }
             ),
@@ -58,16 +58,22 @@ internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IP
         {
             Replaces = old?.Id,
             Tools = [.. toolIds.Select(id => new LessonTool(id, tools.GetCurrent(id)))],
-            Audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience),
-            Folder = request.Folder,
+            Audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience),
             TrajectoryId = request.TrajectoryId,
-            Project = old?.Lesson.Project ?? ProjectNames.Find(request.Folder),
+            Project = old?.Lesson.Project ?? actors.Scope.Project,
         };
         return await AskForLessonAsync(add, cancellationToken);
     }
 
     private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, CancellationToken cancellationToken) =>
-        lessons.ToApi(new LessonEntry(command.TaskType, await AskAsync<BulletView>(command, cancellationToken)));
+        lessons.ToApi(
+            new LessonEntry(
+                command.TaskType,
+                await AskAsync<BulletView>(command, cancellationToken) is var lesson && command is LessonCommands.Publish
+                    ? lesson
+                    : lesson.In(actors.Scope) ?? lesson
+            )
+        );
 
     private Task<T> AskAsync<T>(ILessonCommand command, CancellationToken cancellationToken) =>
         actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken);

@@ -36,7 +36,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
         }
 
         await catalog.WaitUntilCurrentAsync(cancellationToken);
-        return catalog.Find(prefix).OfType<LessonEntry>().ToList() switch
+        return catalog.Find(prefix).Select(InScope).OfType<LessonEntry>().ToList() switch
         {
             [var lesson] => lesson,
             [] => throw JsonRpcException.FromRefusal(
@@ -69,6 +69,12 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             entry.Lesson.Redacted
         );
 
+    // "shop" selects both team/shop and shop@0b5bf91.
+    private static bool IsProject(string? project, string name) =>
+        name.Equals(project, StringComparison.OrdinalIgnoreCase) || name.Equals(project?.Split('/')[^1].Split('@')[0], StringComparison.OrdinalIgnoreCase);
+
+    private CatalogEntry? InScope(CatalogEntry entry) => entry.In(directory.GetRequestScope(), directory);
+
     private static string ToApi(LessonStatus status) =>
         status switch
         {
@@ -82,8 +88,9 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
         await catalog.WaitUntilCurrentAsync(cancellationToken);
         var matches = catalog
             .GetAll(request.TaskType)
+            .Select(InScope)
             .OfType<LessonEntry>()
-            .Where(entry => request.Project is null || string.Equals(entry.Lesson.Project, request.Project, StringComparison.OrdinalIgnoreCase))
+            .Where(entry => request.Project is null || IsProject(entry.Lesson.Project, request.Project))
             .Where(entry => request.Status is null || ToApi(entry.Lesson.Status) == request.Status)
             .ToList();
         var page = matches

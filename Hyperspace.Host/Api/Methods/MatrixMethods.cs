@@ -2,7 +2,6 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Matrix.Remote;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
@@ -19,7 +18,7 @@ internal static class MatrixMethods
             ApiMethod.Create(
                 async (Dto.MatrixSearch request, CancellationToken ct) =>
                 {
-                    var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit);
+                    var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit) { Scope = actors.Scope };
                     var found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
                     var load = new ToolCommands.LoadProviders(request.Query, [.. found.Hits.Select(hit => hit.Capability)]);
                     if ((await actors.AskAsync<ActorKeys.Tools, ProvidersLoaded>(load, cancellationToken: ct)).HasChanged)
@@ -28,8 +27,8 @@ internal static class MatrixMethods
                     }
 
                     var mode = request.LocalOnly || found.Hits.Any(hit => hit.Fits) ? MatrixSource.Local : options.Matrix.Mode;
-                    var remote = mode >= MatrixSource.Peers ? await peers.SearchAsync(search, request.Folder, ct) : [];
-                    remote = remote.Count == 0 && mode == MatrixSource.Api ? await api.SearchAsync(search, request.Folder, ct) : remote;
+                    var remote = mode >= MatrixSource.Peers ? await peers.SearchAsync(search, ct) : [];
+                    remote = remote.Count == 0 && mode == MatrixSource.Api ? await api.SearchAsync(search, ct) : remote;
                     return ApiResults.MapAll(remote.Count > 0 ? remote : found.Hits, hit => ToApi(hit, request.Query));
                 }
             ),
@@ -79,9 +78,7 @@ internal static class MatrixMethods
     /// <summary>Determines how a vote is shared, based on the request and the peer's <c>--share</c> option.</summary>
     internal static OutcomeSharing GetSharing(Dto.MatrixFeedback request, IPeerDirectory directory, ShareMode share) =>
         new(
-            request.Audience is not null ? CircleMethods.ResolveAudience(directory, request.Audience)
-                : share == ShareMode.Public ? Audience.Public
-                : directory.GetDefaultAudience(request.Folder),
+            request.Audience is not null ? directory.ResolveAudience(request.Audience) : directory.GetSharingAudience(directory.GetRequestScope(), share),
             PublishesCounts: share != ShareMode.None && request.Audience != PeerDirectoryExtensions.PrivateName
         );
 

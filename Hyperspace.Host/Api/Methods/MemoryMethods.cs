@@ -11,10 +11,6 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>memory.*</c> API methods.</summary>
 internal static class MemoryMethods
 {
-    private const string NoCircleNotice =
-        "The note is private, because no default circle is set. To share notes, create a circle with circle.create or join one with circle.join, "
-        + "or pass an audience.";
-
     private const string DuplicateNotice = "The note already exists, so nothing was stored.";
 
     // Each unresponsive replica adds a wait of a few seconds.
@@ -108,11 +104,13 @@ internal static class MemoryMethods
 
     private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
     {
-        var audience =
-            request.Shared || request.Audience is not null ? CircleMethods.ResolveAudience(directory, request.Audience, request.Folder) : Audience.Private;
-        var (name, notice) = (directory.GetAudienceName(audience), request.Shared && request.Audience is null && audience.IsPrivate ? NoCircleNotice : null);
+        var audience = request.Shared || request.Audience is not null ? directory.ResolveAudience(request.Audience) : actors.Scope.Private;
+        var (name, notice) = (
+            directory.GetAudienceName(audience),
+            request.Shared && request.Audience is null && audience.IsPrivate ? $"The note is private. {RequestScope.ExplainPrivate(actors.Scope)}" : null
+        );
         var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
-        var project = audience.IsPublic ? null : ProjectNames.Find(request.Folder);
+        var project = audience.IsPublic ? null : actors.Scope.Project;
         var command = new MemoryCommands.Store(
             request.SessionId ?? "",
             content,
@@ -125,7 +123,7 @@ internal static class MemoryMethods
         );
         if (request.Preview)
         {
-            var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command), Timeout, ct);
+            var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command with { Scope = actors.Scope }), Timeout, ct);
             var preview = new Dto.NotePreview(note.Content, request.SessionId, note.Tags, DescribeRecipients(directory, audience), project);
             return new Dto.StoredMemory("", 0, 0, name, Notice: notice, Preview: preview);
         }

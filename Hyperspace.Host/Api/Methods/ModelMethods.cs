@@ -22,14 +22,19 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
                 async (Dto.ModelsList _, CancellationToken ct) =>
                     new Dto.ModelCatalog(
                         await AskAsync(new ModelCommands.List(), null, ct),
-                        ApiResults.MapAll(await services.GetRequiredService<IInference>().ListAsync(ct), ToApi)
+                        ApiResults.MapAll(await services.GetRequiredService<IInference>().ListAsync(actors.Scope, ct), ToApi)
                     )
             ),
             ApiMethod.Create(async (Dto.ModelsRemove r, CancellationToken ct) => (await AskAsync(new ModelCommands.Remove(r.Name), null, ct))[0]),
         ];
 
     private async Task<IReadOnlyList<Dto.OfferedModel>> AskAsync(object command, TimeSpan? timeout, CancellationToken cancellationToken) =>
-        ApiResults.MapAll((await actors.AskAsync<ActorKeys.Models, SoldModels>(command, timeout, cancellationToken)).Models, ToApi);
+        ApiResults.MapAll(
+            (await actors.AskAsync<ActorKeys.Models, SoldModels>(command, timeout, cancellationToken)).Models.Where(model =>
+                command is not ModelCommands.List || actors.Scope.CanCall(model.Offer.Audience)
+            ),
+            ToApi
+        );
 
     private ModelCommands.Sell ToCommand(Dto.ModelsSell r) =>
         new(ParseBackend(r.Backend), r.Models ?? [], ParsePrice(r), Offers.ResolveAudience(directory, r.Audience))

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc;
 
 namespace Hyperspace.Host.Api.Methods;
 
@@ -11,7 +12,7 @@ internal static class Offers
     /// <summary>Resolves the <c>audience</c> parameter of an offer.</summary>
     public static OfferAudience ResolveAudience(IPeerDirectory directory, string? name)
     {
-        var audience = CircleMethods.ResolveAudience(directory, name);
+        var audience = directory.ResolveAudience(name);
         return name is null ? new OfferAudience(null, audience) : new OfferAudience(audience);
     }
 

@@ -38,8 +38,9 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             throw JsonRpcException.BadParams($"Unknown kind '{unknown}'. Use one of: {string.Join(", ", AllKinds)}.");
         }
 
-        var options = new RecallOptions(request.TaskType is { } tag ? TaskTypes.Normalize(tag) : null, ProjectNames.Find(request.Folder))
+        var options = new RecallOptions(request.TaskType is { } tag ? TaskTypes.Normalize(tag) : null, actors.Scope.Project)
         {
+            Scope = actors.Scope,
             Tools = request.Tools ?? [],
             IncludesLessons = kinds.Contains(LessonKind),
             IncludesRuns = kinds.Contains(RunKind),
@@ -95,7 +96,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
     // The result of a stranger's tool is the stranger's text. Trust may have changed since the run was recorded.
     private TrajectoryStepView Shorten(TrajectoryStepView step)
     {
-        var isTrusted = step.Name.Split('/') is not [var provider, _, ..] || directory.IsTrusted(provider);
+        var isTrusted = step.Name.Split('/') is not [var provider, _, ..] || directory.In(actors.Scope).IsTrusted(provider);
         return step with
         {
             Thought = Shorten(step.Thought),

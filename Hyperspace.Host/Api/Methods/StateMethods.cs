@@ -1,9 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.State;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 using Hyperspace.Host.Api.JsonRpc;
 using Dto = Hyperspace.Client.Api;
@@ -13,14 +15,16 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>state.*</c> and <c>guard.*</c> API methods.</summary>
 internal static class StateMethods
 {
-    public static IEnumerable<ApiMethod> All(PeerActors actors, PeerOptions options, ActorSystem system) =>
+    private const int MaxScanned = 200;
+
+    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory, PeerOptions options, ActorSystem system) =>
         [
             ApiMethod.Create(
                 async (Dto.StateBegin request, CancellationToken ct) =>
                 {
                     var max = request.Budget.ToLimit(null);
                     var begin = new SessionCommands.Begin(
-                        request.IdempotencyKey is { } key ? new SessionId(DeriveSessionId(key)) : system.NewSessionId(),
+                        request.IdempotencyKey is { } key ? new SessionId(DeriveSessionId(actors.Scope.Partition + key)) : system.NewSessionId(),
                         request.AgentId,
                         max,
                         request.Context.ToText()
@@ -32,9 +36,14 @@ internal static class StateMethods
             ApiMethod.Create(
                 async (Dto.StateList request, CancellationToken ct) =>
                 {
-                    var sessions = await Task.Run(() => SessionList.GetNewest(options, request.Limit), ct);
-                    return (IReadOnlyList<Dto.ListedSession>)
-                        await Task.WhenAll(sessions.Select(async id => ToListedSession(await actors.GetSessionAsync(id.Value, ct))));
+                    // The journal does not index sessions by scope, so more are read if some may be left out.
+                    var isShared = directory.HasOtherScopes();
+                    var ids = await Task.Run(() => SessionList.GetNewest(options, isShared ? Math.Max(request.Limit, MaxScanned) : request.Limit), ct);
+                    var replies = await Task.WhenAll(
+                        ids.Select(id => actors.AskAsync<ActorKeys.Sessions, SessionView>(new SessionCommands.Get(id), null, ct, ProjectScope.Unrestricted))
+                    );
+                    var visible = replies.Where(session => session.Owner is { } owner ? actors.Scope.Includes(owner) : !isShared);
+                    return ApiResults.MapAll(visible.Take(request.Limit), ToListedSession);
                 }
             ),
             ApiMethod.Create(

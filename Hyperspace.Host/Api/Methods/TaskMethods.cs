@@ -34,7 +34,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ApiMethod.Create(
                 async (Dto.RecursivePlan request, CancellationToken ct) =>
                 {
-                    var plan = new TaskCommands.Plan(request.Task.GetRawText(), CircleMethods.ResolveAudience(directory, request.Audience, request.Folder));
+                    var plan = new TaskCommands.Plan(request.Task.GetRawText(), directory.ResolveAudience(request.Audience));
                     var planned = await actors.AskAsync<ActorKeys.Tasks, TaskPlanned>(plan, PlanTimeout, ct);
                     return JsonSerializer.Deserialize<Dto.TaskPlan>(planned.Plan, ApiJson.Options)!;
                 }
@@ -117,7 +117,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                 step.Blocks.All(task.Blocks.Contains) ? [] : ParseBlocks(step.Blocks),
                 ApiResults.MapAll(step.Attempts, a => new Dto.TaskAttempt(a.Worker?.Value, a.StartedAt, a.EndedAt, a.Cost.ToDecimal(), a.Error))
             )),
-            task.IsRecorded ? directory.GetAudienceName(task.Request.Sharing.Audience ?? GetDefaultAudience(task.Request.Sharing.Folder)) : null,
+            task.IsRecorded ? directory.GetAudienceName(task.Request.Sharing.Audience ?? task.Request.Owner) : null,
             task.IsRecorded && task.Request.Sharing.IncludesResults,
             ApiResults.MapAll(task.Questions, q => new Dto.OpenQuestion(q.StepId, q.Text, ParseJson(q.Data), q.IsApproval, q.Round)),
             task.Text,
@@ -126,23 +126,21 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             Redacted: task.Redacted
         );
 
-    private Audience GetDefaultAudience(string? folder) => shareMode == ShareMode.Public ? Audience.Public : directory.GetDefaultAudience(folder);
-
     // Hiring a stranger is no request to publish the run. The run's audience stays null without a circle, so that the outline is still published.
     private TaskSharing GetSharing(Dto.RecursiveRun request, Audience? workers)
     {
         var audience =
             workers is { IsPublic: false } ? workers
-            : GetDefaultAudience(request.Folder) is { IsPrivate: false } shared ? shared
+            : directory.GetSharingAudience(actors.Scope, shareMode) is { IsPrivate: false } shared ? shared
             : null;
         var includesResults = audience is not null && (audience.IsPrivate || directory.FindCircle(audience) is { SharesResults: true });
-        return new TaskSharing(audience, request.Folder, includesResults, request.Reward);
+        return new TaskSharing(audience, includesResults, request.Reward);
     }
 
     private async Task<Dto.TaskResult> RunAsync(Dto.RecursiveRun request, INotificationSink? client, CancellationToken cancellationToken)
     {
         var currency = request.SessionId is { } id ? (await actors.GetSessionAsync(id, cancellationToken)).Budget.Max.Currency.Code : null;
-        var audience = request.Audience is null ? null : CircleMethods.ResolveAudience(directory, request.Audience);
+        var audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience);
         var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
         var taskRequest = new TaskRequest(
             request.Task.GetRawText(),

@@ -66,8 +66,11 @@ internal static class ToolMethods
             ),
             ApiMethod.Create(
                 async (Dto.ToolList _, CancellationToken ct) =>
-                    ApiResults.MapAll((await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools, tool =>
-                        ApiResults.From(tool, directory)
+                    ApiResults.MapAll(
+                        (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools.Where(tool =>
+                            actors.Scope.CanCall(tool.Definition.Audience)
+                        ),
+                        tool => ApiResults.From(tool, directory)
                     )
             ),
             ApiMethod.Create(

@@ -29,7 +29,10 @@ internal static class ToolStreams
         CancellationToken cancellationToken
     )
     {
-        var stream = CreateCommand(request, (await actors.GetSessionAsync(request.SessionId, cancellationToken)).Budget.Max.Currency);
+        var stream = CreateCommand(request, (await actors.GetSessionAsync(request.SessionId, cancellationToken)).Budget.Max.Currency) with
+        {
+            Scope = actors.Scope,
+        };
         var (text, total) = (new StringBuilder(), 0L);
         var ended = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
         var tools = await actors.GetAsync<ActorKeys.Tools>(cancellationToken);

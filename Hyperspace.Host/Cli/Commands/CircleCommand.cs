@@ -135,19 +135,19 @@ internal static class CircleCommand
         var name = new Argument<string>("NAME") { Description = "The circle's name, or 'private' to share no text." };
         var folder = new Option<string?>("--folder")
         {
-            Description = "Apply the setting only to this project folder and its subfolders (default: everywhere).",
+            Description = "Bind only this project, with its subfolders, worktrees and clones (default: every unbound project).",
         };
-        return new Command("use", "Set the circle that receives runs, lessons and shared notes.") { name, folder }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "circle.setDefault",
-                    new JsonObject
-                    {
-                        ["name"] = parsed.GetValue(name),
-                        ["folder"] = parsed.GetValue(folder) is { Length: > 0 } path ? Path.GetFullPath(path) : null,
-                    },
-                    ct
-                ),
+        return new Command("use", "Choose the circle whose lessons and tools agents use, and that receives their text.") { name, folder }.WithApiCall(
+            async (parsed, client, ct) =>
+            {
+                var path = parsed.GetValue(folder) is { Length: > 0 } given ? Path.GetFullPath(given) : null;
+                var circles = await client.CallAsync("circle.setDefault", new JsonObject { ["name"] = parsed.GetValue(name), ["folder"] = path }, ct);
+                return
+                    path is null
+                    || (string?)(await client.CallAsync("circle.getDefault", new() { ["folder"] = path }, ct))!["audience"] == parsed.GetValue(name)
+                    ? circles
+                    : throw new CommandException("The project stays private, because another clone of it is private. Run this command in that clone too.");
+            },
             (parsed, _) =>
                 Print.Lines(
                     $"The default audience is now '{parsed.GetValue(name)}'"
@@ -226,7 +226,8 @@ internal static class CircleCommand
     private static string DescribeDefault(JsonNode circle) =>
         IsDefault(circle)
             ? "New runs, lessons and shared notes go to its members."
-            : $"To make it the default audience, run 'hyperspace circle use {circle["name"]}'.";
+            : $"To use it in a project, run 'hyperspace circle use {circle["name"]} --folder .' there. With several circles, every other project "
+                + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.";
 
     public static long ParseSeconds(string text)
     {

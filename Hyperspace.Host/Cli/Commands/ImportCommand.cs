@@ -189,7 +189,7 @@ internal static class ImportCommand
             }
 
             var lessons = RunLessons.Extract([.. preview["run"]!["steps"]!.AsArray().Select(step => step!)]);
-            return new PreviewedRun(run.Id, parameters, preview, lessons, ProjectNames.Find((string?)parameters["folder"]));
+            return new PreviewedRun(run.Id, parameters, preview, lessons, GitRepository.Find((string?)parameters["folder"])?.Name);
         }
         catch (CommandException e) when (e.Code is not null)
         {

@@ -16,9 +16,14 @@ internal static class TokenCommand
         var name = new Argument<string>("NAME") { Description = ApiHelp.For<TokenCreate>(nameof(TokenCreate.Name)) };
         var scope = new Option<string?>("--scope") { Description = "The token's purpose: agent, models, metrics or search (default: agent)." };
         var expires = new Option<string?>("--expires") { Description = "The token's lifetime, such as 30m, 12h or 7d (default: 90d)." };
-        var circle = new Option<string?>("--circle") { Description = "The only circle that the token may use, or private (default: not bound)." };
         var limit = ModelsCommand.CreateAmountOption("--limit", "The total amount that a models token can spend, in USDC (default: 1).");
-        return new Command("create", "Create a token, and print its secret once.") { name, scope, expires, circle, limit }.WithApiCall(
+        return new Command("create", "Create a token, and print its secret once. With --circle, the token can use only that circle.")
+        {
+            name,
+            scope,
+            expires,
+            limit,
+        }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "token.create",
@@ -27,7 +32,7 @@ internal static class TokenCommand
                         ["name"] = parsed.GetValue(name),
                         ["scope"] = parsed.GetValue(scope),
                         ["expiresInSeconds"] = parsed.GetValue(expires) is { } text ? CircleCommand.ParseSeconds(text) : null,
-                        ["audience"] = parsed.GetValue(circle),
+                        ["audience"] = parsed.GetValue(CommonOptions.Circle),
                         ["limit"] = parsed.GetValue(limit),
                     },
                     ct

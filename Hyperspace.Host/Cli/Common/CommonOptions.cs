@@ -23,6 +23,9 @@ internal static class CommonOptions
             Recursive = true,
         };
 
+    public static Option<string?> Circle { get; } =
+        new("--circle") { Description = "Use a circle, 'private' or 'all' (default: the current project's circle).", Recursive = true };
+
     public static Option<bool> Json { get; } = new("--json") { Description = "Print JSON instead of human-readable text.", Recursive = true };
 
     /// <summary>Sets a command's handler. A <see cref="CommandException"/> from the handler is printed as an error message and sets the exit code.</summary>

@@ -7,6 +7,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
@@ -190,9 +191,14 @@ internal sealed class McpForwarder(
             yield return (McpEndpoint.BudgetHeader, maxSpend.ToString(CultureInfo.InvariantCulture));
         }
 
+        foreach (var header in ApiClient.ScopeHeaders)
+        {
+            yield return header;
+        }
+
         if (LocalToolsOption.WorkingFolder is { } folder)
         {
-            yield return (McpEndpoint.FolderHeader, Uri.EscapeDataString(folder));
+            yield return (RequestScope.FolderHeader, Uri.EscapeDataString(folder));
         }
 
         if (pins.Count > 0)

@@ -130,6 +130,11 @@ internal static class McpInstallCommand
     /// <summary>Returns the server command. Precedence for the data directory: the command line, the client's current entry, the environment.</summary>
     private static ServerCommand GetServerCommand(ParseResult parsed, McpClientConfiguration? client)
     {
+        if (parsed.GetValue(CommonOptions.Circle) is { } circle)
+        {
+            throw CommandException.Usage($"A client works in many projects. To bind one, run 'hyperspace circle use {circle} --folder DIR'.");
+        }
+
         var program = ServerCommand.FindProgram();
         var server = client is null ? new ServerCommand(program, []) : ServerEntryFeature.ReadCommand(client, program);
 

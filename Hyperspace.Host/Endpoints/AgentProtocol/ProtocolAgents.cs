@@ -72,7 +72,7 @@ internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory
         var found = isTool
             ? await FindAsync(id.Split('/', 2)[1], [], cancellationToken)
             : await FindAsync(null, [WorkerTags.TypePrefix + id], cancellationToken);
-        return found.FirstOrDefault(tool => isTool ? tool.Id.Value == id : directory.IsTrusted(tool.PeerId)) is { } agent
+        return found.FirstOrDefault(tool => isTool ? tool.Id.Value == id : directory.In(actors.Scope).IsTrusted(tool.PeerId)) is { } agent
             ? ToJson(agent)
             : throw AgentProtocolException.NotFound(
                 $"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.DefaultAgentId}' to select the best match automatically."
@@ -105,7 +105,7 @@ internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory
     private JsonObject ToJson(DiscoveredTool tool)
     {
         var type =
-            directory.IsTrusted(tool.PeerId) && tool.Definition.Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal)
+            directory.In(actors.Scope).IsTrusted(tool.PeerId) && tool.Definition.Name.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal)
                 ? tool.Definition.Name[WorkerTags.TypePrefix.Length..]
                 : null;
         var metadata = new JsonObject { ["price"] = tool.Definition.Price.ToDecimal(), ["currency"] = tool.Definition.Price.Currency.Code };

@@ -2,8 +2,10 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Host.Api.JsonRpc;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Host.Endpoints.AgentProtocol;
@@ -30,6 +32,9 @@ internal sealed record StoredThread(
     IReadOnlyList<ThreadAnswer>? Answers = null
 )
 {
+    /// <summary>The audience of the scope in which the thread was created. Only that scope can see the thread.</summary>
+    public string Owner { get; init; } = PeerDirectoryExtensions.PrivateName;
+
     /// <summary>The thread's messages and data as a client last wrote them.</summary>
     [JsonIgnore]
     public ThreadState State => new([.. Messages], ThreadState.Empty.Values.AddRange(Values), Answers ?? []);
@@ -42,6 +47,7 @@ internal sealed partial class ThreadStore
     private const string Extension = ".json";
     private const string DeletedRunsFile = FolderName + "/deleted-runs";
     private readonly Lock _gate = new();
+    private readonly IPeerDirectory _directory;
     private readonly TimeProvider _time;
     private readonly ILogger<ThreadStore> _log;
     private readonly SmallFiles _files;
@@ -49,9 +55,9 @@ internal sealed partial class ThreadStore
     private readonly List<string> _deletedRuns;
 
     /// <summary>Loads the stored threads.</summary>
-    public ThreadStore(PeerOptions options, TimeProvider time, ILogger<ThreadStore> log)
+    public ThreadStore(PeerOptions options, IPeerDirectory directory, TimeProvider time, ILogger<ThreadStore> log)
     {
-        (_time, _log) = (time, log);
+        (_directory, _time, _log) = (directory, time, log);
         _files = new SmallFiles(options.DataDirectory, options.Database);
         _threads = _files
             .List(FolderName)
@@ -65,14 +71,14 @@ internal sealed partial class ThreadStore
     /// <summary>Lists the threads folder as part of the data directory.</summary>
     public static StoreManifest Manifest => new(new DataFile(FolderName, DataFileUses.Backup | DataFileUses.Failover, DataFileKind.Folder));
 
-    /// <summary>All threads, most recently updated first.</summary>
+    /// <summary>The threads of the request's scope, most recently updated first.</summary>
     public IReadOnlyList<StoredThread> All
     {
         get
         {
             lock (_gate)
             {
-                return [.. _threads.Values.OrderByDescending(t => t.UpdatedAt)];
+                return [.. _threads.Values.Where(IsInScope).OrderByDescending(t => t.UpdatedAt)];
             }
         }
     }
@@ -82,7 +88,7 @@ internal sealed partial class ThreadStore
     {
         lock (_gate)
         {
-            return _threads.GetValueOrDefault(id);
+            return _threads.TryGetValue(id, out var thread) && IsInScope(thread) ? thread : null;
         }
     }
 
@@ -104,7 +110,7 @@ internal sealed partial class ThreadStore
             id = (id ?? Guid.CreateVersion7().ToString()).ToLowerInvariant();
             return _threads.ContainsKey(id)
                 ? throw AgentProtocolException.Conflict($"Thread '{id}' already exists. Pass \"if_exists\":\"do_nothing\" to get the existing thread.")
-                : Save(new StoredThread(id, now, now, metadata, now, state.Messages, state.Values));
+                : Save(new StoredThread(id, now, now, metadata, now, state.Messages, state.Values) { Owner = _directory.GetRequestScope().Audience.Value });
         }
     }
 
@@ -115,7 +121,7 @@ internal sealed partial class ThreadStore
         lock (_gate)
         {
             var now = _time.GetUtcNow();
-            return _threads.TryGetValue(id, out var thread) ? Save(change(thread, now) with { UpdatedAt = now }) : throw CreateNotFoundError(id);
+            return Find(id) is { } thread ? Save(change(thread, now) with { UpdatedAt = now }) : throw CreateNotFoundError(id);
         }
     }
 
@@ -124,7 +130,7 @@ internal sealed partial class ThreadStore
     {
         lock (_gate)
         {
-            if (_threads.ContainsKey(id))
+            if (Find(id) is not null)
             {
                 _files.Delete(GetFilePath(id));
                 _threads.Remove(id);
@@ -155,6 +161,8 @@ internal sealed partial class ThreadStore
     /// <summary>Creates the error for a thread that does not exist.</summary>
     public static AgentProtocolException CreateNotFoundError(string id) =>
         AgentProtocolException.NotFound($"Thread '{id}' not found. Create it with POST /threads, or pass \"if_not_exists\":\"create\" with the run.");
+
+    private bool IsInScope(StoredThread thread) => _directory.GetRequestScope().Includes(new(thread.Owner));
 
     private StoredThread? Read(string file)
     {

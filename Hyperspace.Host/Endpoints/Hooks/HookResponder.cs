@@ -1,5 +1,6 @@
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Mcp;
 using Microsoft.Extensions.Caching.Memory;
 
@@ -21,11 +22,12 @@ internal sealed class HookResponder(IHyperspaceApi api) : IDisposable
     /// <summary>Returns the text to add for an event, or an empty string if there is nothing to add.</summary>
     public async Task<string> RespondAsync(HookInput input, CancellationToken cancellationToken)
     {
+        RequestScope.Begin(input.Folder);
         var decision = Update(input.Session, session => session.Observe(input.Event));
         var found = new List<RecalledItem>();
         foreach (var query in decision.Queries)
         {
-            var recall = new LearningRecall(query, Folder: input.Folder, TokenBudget: HookLimits.TokenBudget, Kinds: ["lesson"]);
+            var recall = new LearningRecall(query, TokenBudget: HookLimits.TokenBudget, Kinds: ["lesson"]);
             found.AddRange(await api.CallAsync(recall, cancellationToken));
         }
 
@@ -34,6 +36,7 @@ internal sealed class HookResponder(IHyperspaceApi api) : IDisposable
         var lessons = Update(input.Session, session => session.Show(found));
         string?[] parts =
         [
+            RequestScope.IsUnbound && Update(input.Session, session => session.ShowNotice()) ? $"Hyperspace: {RequestScope.UnboundNotice}" : null,
             lessons.Count == 0 ? null : $"{LessonsHeading}\n{LessonText.FormatList(lessons)}",
             decision.Fixed is null
                 ? null

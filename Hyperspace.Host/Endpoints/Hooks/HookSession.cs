@@ -29,6 +29,11 @@ internal sealed partial record HookSession
     // The query for a failure whose hook could not return lessons.
     private string? DeferredQuery { get; init; }
 
+    private bool HasShownNotice { get; init; }
+
+    /// <summary>Returns whether to show the notice about an unbound project, which each session gets once.</summary>
+    public (HookSession Session, bool IsDue) ShowNotice() => (this with { HasShownNotice = true }, !HasShownNotice);
+
     /// <summary>Returns the state after an event, and the actions to take.</summary>
     public (HookSession Session, HookDecision Decision) Observe(HookEvent observed)
     {

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Access;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -10,7 +11,7 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>Serves OpenAI's and Anthropic's model APIs under <c>/v1</c> on the local API. The caller has already authorized the request.</summary>
-internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, IHostApplicationLifetime lifetime)
+internal sealed class ModelApiEndpoint(IInference inference, IPeerDirectory directory, TimeProvider time, IHostApplicationLifetime lifetime)
 {
     /// <summary>The path below which the APIs are served.</summary>
     public const string BasePath = "/v1";
@@ -51,11 +52,12 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
 
     private static string CreateId() => RandomNumberGenerator.GetHexString(32, lowercase: true);
 
-    private static InferenceOptions GetOptions(HttpContext context)
+    private InferenceOptions GetOptions(HttpContext context)
     {
         string? GetHeader(string name) => context.Request.Headers[name].ToString() is { Length: > 0 } value ? value : null;
         return new InferenceOptions
         {
+            Scope = directory.GetRequestScope(),
             SessionId = GetHeader(SessionHeader),
             Seller = GetHeader(ChatResponder.SellerHeader),
             TokenId = ApiCaller.Current.TokenId,
@@ -67,7 +69,7 @@ internal sealed class ModelApiEndpoint(IInference inference, TimeProvider time, 
         var (method, path) = (context.Request.Method, context.Request.Path.Value!.TrimEnd('/'));
         if (method == HttpMethods.Get && $"{path}/".StartsWith(ModelPath, StringComparison.Ordinal))
         {
-            await SendAsync(context, Describe(await inference.ListAsync(cancellationToken), path));
+            await SendAsync(context, Describe(await inference.ListAsync(directory.GetRequestScope(), cancellationToken), path));
             return;
         }
 

@@ -42,7 +42,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         var next = toolIds;
         do
         {
-            Add(await caller.Lessons.FindAsync(next, caller.Folder, cancellationToken));
+            Add(await caller.Lessons.FindAsync(next, cancellationToken));
             var reliable = _lessons.FindAll(lesson => !lesson.IsDisputed);
             var named = reliable
                 .SelectMany(lesson => lesson.Mentions.Substitutes)
@@ -72,7 +72,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     /// </summary>
     public Tool? Quote(string toolId)
     {
-        if (caller.Tools.Find(toolId) is not { } found)
+        if (caller.Tools.Find(toolId, caller.Scope) is not { } found)
         {
             return null;
         }
@@ -167,6 +167,6 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     }
 
     private bool IsAffordable(string toolId) =>
-        caller.Tools.Find(toolId)?.Definition.Price is { } price
+        caller.Tools.Find(toolId, caller.Scope)?.Definition.Price is { } price
         && (maxPrice is null || price.IsZero || (price.Currency == Currency.Usdc && price.ToDecimal() <= maxPrice));
 }

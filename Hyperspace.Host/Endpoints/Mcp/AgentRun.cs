@@ -37,6 +37,9 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     private int _sessionNumber;
     private long _sessionCheckedAt;
 
+    /// <inheritdoc cref="Contracts.Circles.ProjectScope.Partition"/>
+    public string Partition { get; init; } = "";
+
     /// <summary>The run ID.</summary>
     public string Id => id;
 
@@ -209,7 +212,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     {
         try
         {
-            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(GetIdempotencyKey(number))), cancellationToken);
+            return await api.CallAsync(new StateGet(StateMethods.DeriveSessionId(Partition + GetIdempotencyKey(number))), cancellationToken);
         }
         catch (HyperspaceException e) when (e.Code == ErrorCodes.SessionNotFound)
         {

@@ -30,14 +30,15 @@ internal sealed class AgentRunCache(IHyperspaceApi api) : IDisposable
     /// <summary>Returns the run with the specified ID, creating it on first use.</summary>
     /// <param name="id">The run ID.</param>
     /// <param name="budget">The total budget of the run, in USDC.</param>
-    public AgentRun GetOrCreate(string id, decimal budget)
+    /// <param name="partition">The partition of the caller's scope. The same ID names a different run in each partition.</param>
+    public AgentRun GetOrCreate(string id, decimal budget, string partition = "")
     {
         lock (_gate)
         {
-            return _runs.GetOrCreate((id, budget), entry =>
+            return _runs.GetOrCreate((id, budget, partition), entry =>
             {
                 entry.SetSize(1).SetSlidingExpiration(IdleRetention);
-                return new AgentRun(id, budget, api);
+                return new AgentRun(id, budget, api) { Partition = partition };
             })!;
         }
     }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -68,10 +69,17 @@ internal abstract class AgentTool : McpServerTool
                 ? runArgument.GetString()
                 : Caller.RunId;
         var parameters = JsonSerializer.SerializeToElement(arguments, JsonText.Plain);
-        var (requests, signature) = (request.Services!.GetRequiredService<CanceledRequests>(), $"{runId} {ProtocolTool.Name} {parameters.GetRawText()}");
+        var (requests, signature) = (
+            request.Services!.GetRequiredService<CanceledRequests>(),
+            $"{Caller.Scope.Partition}{runId} {ProtocolTool.Name} {parameters.GetRawText()}"
+        );
         var canceled = tracksCancellation ? requests.Take(Caller.Client, signature) : null;
         var run = canceled?.Run
-            ?? Caller.Runs.GetOrCreate(runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId(), Caller.Budget);
+            ?? Caller.Runs.GetOrCreate(
+                runId is { Length: > 0 and <= AgentRunCache.MaxIdCharacters } ? runId : AgentRunCache.NewId(),
+                Caller.Budget,
+                Caller.Scope.Partition
+            );
         CallToolResult result;
         try
         {
@@ -99,6 +107,11 @@ internal abstract class AgentTool : McpServerTool
             // Last-resort handler: log the full exception, but do not expose its details to the client.
             request.Services!.GetRequiredService<ILogger<AgentTool>>().LogError(e, "Unhandled exception in an MCP tool.");
             result = ErrorResult("The call failed with an internal error. See the peer's log for details.");
+        }
+
+        if (RequestScope.IsUnbound && ProtocolTool.Annotations?.ReadOnlyHint == true)
+        {
+            result.Content.Add(new TextContentBlock { Text = RequestScope.UnboundNotice });
         }
 
         if (runId is null)

@@ -43,14 +43,17 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
     {
         var search = run.GetSearch(toolId);
         var writer = new AdviceWriter(caller, run, search?.MaxPrice);
-        var matches = await caller.Lessons.SearchAsync(error, caller.Folder, cancellationToken);
+        var matches = await caller.Lessons.SearchAsync(error, cancellationToken);
         await writer.LoadAsync([toolId], matches, cancellationToken);
         var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
 
         // The agent's own search is left out: it may cover several tasks, and would then suggest a tool for another task.
-        var query = Truncation.ToBytes($"{ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId)?.Definition.Description}", MaxQueryLength);
-        var similar = caller.Tools.SearchTrusted(query, MinAlternativeScore).Select(tool => tool.Id.Value);
+        var query = Truncation.ToBytes(
+            $"{ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId, caller.Scope)?.Definition.Description}",
+            MaxQueryLength
+        );
+        var similar = caller.Tools.SearchTrusted(query, MinAlternativeScore, caller.Scope).Select(tool => tool.Id.Value);
         foreach (var id in writer.GetSubstitutes(toolId).ToList().Concat(similar).Where(id => id != toolId && writer.MaySuggest(id)).Take(MaxCandidates))
         {
             await writer.LoadAsync([id], [], cancellationToken);

@@ -121,8 +121,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
             session,
             args.MaxCost ?? Math.Min(DefaultMaxCost, (await run.Api.CallAsync(new StateGet(session), cancellationToken)).Budget.Remaining),
             Wait: false,
-            IdempotencyKey: Caller.CallId ?? Guid.CreateVersion7().ToString("N"),
-            Folder: Caller.Folder
+            IdempotencyKey: Caller.CallId ?? Guid.CreateVersion7().ToString("N")
         );
         try
         {

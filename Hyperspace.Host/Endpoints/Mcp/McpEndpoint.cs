@@ -36,9 +36,6 @@ internal static class McpEndpoint
     /// </summary>
     public const string PinHeader = "Hyperspace-Pin";
 
-    /// <summary>The HTTP header that carries the agent's working directory, URL-encoded. File-reading tools use this directory.</summary>
-    public const string FolderHeader = "Hyperspace-Folder";
-
     private const int MaxPinCharacters = 8192;
 
     public static IServiceCollection AddMcpEndpoint(this IServiceCollection services)
@@ -88,9 +85,11 @@ internal static class McpEndpoint
     private static async Task Configure(HttpContext context, McpServerOptions options, CancellationToken cancellationToken)
     {
         var services = context.RequestServices;
+        var directory = services.GetRequiredService<IPeerDirectory>();
+        var scope = directory.GetRequestScope();
         var caller = new AgentCaller(
             services.GetRequiredService<AgentRunCache>(),
-            services.GetRequiredService<IPeerDirectory>(),
+            directory.In(scope),
             services.GetRequiredService<CachedTools>(),
             services.GetRequiredService<ToolLessons>(),
             GetHeader(context, RunHeader),
@@ -98,9 +97,10 @@ internal static class McpEndpoint
                 ? budget
                 : AgentRunCache.DefaultBudget,
             GetHeader(context, CallHeader),
-            GetHeader(context, FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
+            GetHeader(context, RequestScope.FolderHeader, MaxPinCharacters) is { } folder ? Uri.UnescapeDataString(folder) : null
         )
         {
+            Scope = scope,
             Client = IdentifyClient(context),
         };
         var pinned = await services
@@ -130,7 +130,7 @@ internal static class McpEndpoint
     // A stateless server has no session ID, so the headers that a client sends with every request identify it.
     private static string IdentifyClient(HttpContext context) =>
         $"{GetHeader(context, RunHeader) ?? context.Request.Headers.UserAgent.ToString()}\n{GetHeader(context, BudgetHeader)}\n"
-        + GetHeader(context, FolderHeader, MaxPinCharacters);
+        + GetHeader(context, RequestScope.FolderHeader, MaxPinCharacters);
 
     private static string? GetHeader(HttpContext context, string name, int maxLength = AgentRunCache.MaxIdCharacters) =>
         context.Request.Headers[name].ToString() is { Length: > 0 } value && value.Length <= maxLength ? value : null;

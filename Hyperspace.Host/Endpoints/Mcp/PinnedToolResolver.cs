@@ -29,7 +29,7 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api) : IDisposable
                 .Select(async pin =>
                 {
                     var (id, approved) = pin.Split('#', 2) is [var name, var fingerprint] ? (name, fingerprint) : (pin, null);
-                    return await ResolveAsync(id, cancellationToken) is { } tool ? new PinnedTool(tool, approved, caller) : null;
+                    return await ResolveAsync(id, caller.Scope.Partition, cancellationToken) is { } tool ? new PinnedTool(tool, approved, caller) : null;
                 })
         );
         return [.. found.OfType<PinnedTool>()];
@@ -38,9 +38,9 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api) : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _cache.Dispose();
 
-    private async Task<Tool?> ResolveAsync(string id, CancellationToken cancellationToken)
+    private async Task<Tool?> ResolveAsync(string id, string partition, CancellationToken cancellationToken)
     {
-        if (_cache.TryGetValue(id, out Tool? cached))
+        if (_cache.TryGetValue((id, partition), out Tool? cached))
         {
             return cached;
         }
@@ -52,7 +52,7 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api) : IDisposable
             return null;
         }
 
-        _cache.Set(id, tool, new MemoryCacheEntryOptions { Size = 1, AbsoluteExpirationRelativeToNow = CacheDuration });
+        _cache.Set((id, partition), tool, new MemoryCacheEntryOptions { Size = 1, AbsoluteExpirationRelativeToNow = CacheDuration });
         return tool;
     }
 }

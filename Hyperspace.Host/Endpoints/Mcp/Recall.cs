@@ -39,7 +39,7 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
             MaxQueryBytes
         );
         run.OnRecall(query);
-        var items = await run.Api.CallAsync(new LearningRecall(query, NullIfBlank(args.TaskType), Caller.Folder, TokenBudget), cancellationToken);
+        var items = await run.Api.CallAsync(new LearningRecall(query, NullIfBlank(args.TaskType), TokenBudget: TokenBudget), cancellationToken);
         var writer = new AdviceWriter(Caller, run);
         if (items.Count == 0)
         {

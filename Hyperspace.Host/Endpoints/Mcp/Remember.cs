@@ -5,6 +5,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
 
@@ -46,21 +47,18 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
 
     private async Task<string> StoreAsync(AgentRun run, string text, bool isShared, KeptMemory? replaced, CancellationToken cancellationToken)
     {
-        var audience = isShared ? Caller.Directory.GetDefaultAudience(Caller.Folder) : Audience.Private;
+        var audience = isShared ? Caller.Directory.DefaultAudience : Audience.Private;
         var note = new MemoryStore(
             JsonSerializer.SerializeToElement(text),
             run.Id,
             Replaces: replaced?.Id,
-            Audience: Caller.Directory.GetAudienceName(audience),
-            Folder: Caller.Folder
+            Audience: Caller.Directory.GetAudienceName(audience)
         );
         var stored = await run.Api.CallAsync(note, cancellationToken);
         var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
         var result =
             !audience.IsPrivate ? (stored.Refusal ?? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.")
-            : isShared
-                ? $"Stored a private note on {peers}. It was not shared, because no default circle is set. "
-                    + "The user can create one with 'hyperspace circle create NAME'."
+            : isShared ? $"Stored a private note on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}"
             : $"Stored a private note for this user's agents on {peers}.";
         return $"{result}{stored.Redacted?.Insert(0, " ")} Its ID is {LessonText.Shorten(stored.Id)}."
             + (replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.");
@@ -76,7 +74,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         }
 
         ValidateAudience($"Lesson {id}", old.Audience, "Call report_outcome with this ID in 'wrong' and the correction in 'lessons'");
-        var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: old.Audience, Folder: Caller.Folder);
+        var add = new LessonsAdd(text, Replaces: old.Id, Tools: Caller.Lessons.FindNamedTools(text, old.Tools), Audience: old.Audience);
         var lesson = await run.Api.CallAsync(add, cancellationToken);
         run.MarkShown([lesson.Id]);
         return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}.{lesson.Redacted?.Insert(0, " ")} "
@@ -100,7 +98,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
     // A replacement goes to the audience of the original, which must not take a model's text further than a new note could go.
     private void ValidateAudience(string subject, string audience, string remedy)
     {
-        if (audience != PeerDirectoryExtensions.PrivateName && audience != Caller.Directory.GetAudienceName(Caller.Directory.GetDefaultAudience(Caller.Folder)))
+        if (audience != PeerDirectoryExtensions.PrivateName && audience != Caller.Directory.GetAudienceName(Caller.Directory.DefaultAudience))
         {
             throw new HyperspaceException(
                 $"{subject} has the audience '{audience}', and an agent can share text only with its folder's default circle. Nothing was changed. {remedy}.",

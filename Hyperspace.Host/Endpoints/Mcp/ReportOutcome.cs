@@ -6,6 +6,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using ModelContextProtocol.Protocol;
 using StepKinds = Hyperspace.Contracts.State.StepKinds;
@@ -72,7 +73,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
                 ) + (result.Outline ? " The public received an outline without text: the score and the public tools used." : "");
         }
 
-        var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), Folder: Caller.Folder, TrajectoryId: trajectoryId);
+        var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), TrajectoryId: trajectoryId);
         if (await AddLessonsAsync(run, texts, template, steps, notes, cancellationToken) is [var first, ..] lessons)
         {
             audience = first.Audience;
@@ -94,8 +95,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         var recipients = audience switch
         {
             null => "",
-            PeerDirectoryExtensions.PrivateName =>
-                " Kept private, because there is no default circle. To share, the user can run 'hyperspace circle create NAME'.",
+            PeerDirectoryExtensions.PrivateName => $" Kept private. {RequestScope.ExplainPrivate(Caller.Scope)}",
             PeerDirectoryExtensions.PublicName => " Shared with the public.",
             _ => $" Shared with the circle '{audience}'.",
         };
@@ -179,7 +179,6 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             score,
             (NullIfBlank(outcome.Task) ?? run.Task) is { } task ? JsonSerializer.SerializeToElement(task, JsonText.Plain) : null,
             SessionId: session,
-            Folder: Caller.Folder,
             PrivateTaskType: true
         );
         var audience = (await run.Api.CallAsync(record with { Preview = true }, cancellationToken)).Audience;

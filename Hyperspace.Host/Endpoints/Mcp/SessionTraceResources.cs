@@ -23,7 +23,7 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
             return new ListResourcesResult { Resources = [] };
         }
 
-        var session = await caller.Runs.GetOrCreate(id, caller.Budget).GetSessionIdAsync(cancellationToken);
+        var session = await caller.Runs.GetOrCreate(id, caller.Budget, caller.Scope.Partition).GetSessionIdAsync(cancellationToken);
         return new ListResourcesResult
         {
             Resources =

@@ -2,16 +2,16 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+#pragma warning disable MCPEXP002
+// The SDK's extension points are experimental and may change in its next version.
 using Hyperspace.Actors.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
-
-// The SDK's extension points are experimental and may change in its next version.
-#pragma warning disable MCPEXP002
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -119,10 +119,10 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
     private McpTask ToMcpTask(TaskResult task, bool supportsElicitation) =>
         task.Status switch
         {
-            "working" => new McpTask(task, "working") { StatusMessage = TaskReport.GetProgress(task, directory.Value) },
+            "working" => new McpTask(task, "working") { StatusMessage = TaskReport.GetProgress(task, directory.Value.In(directory.Value.GetRequestScope())) },
             "input-required" when supportsElicitation => new McpTask(task, "input_required")
             {
-                InputRequests = TaskElicitation.CreateRequests(task, directory.Value),
+                InputRequests = TaskElicitation.CreateRequests(task, directory.Value.In(directory.Value.GetRequestScope())),
             },
             "canceled" => new McpTask(task, "cancelled"),
             _ => new McpTask(task, "completed") { Result = SerializeResult(task) },
@@ -131,7 +131,7 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
     // A failed task is also reported as "completed", with an error result. The status "failed" is reserved for JSON-RPC errors.
     private JsonElement SerializeResult(TaskResult task)
     {
-        var result = TaskReport.ToToolResult(task, directory.Value);
+        var result = TaskReport.ToToolResult(task, directory.Value.In(directory.Value.GetRequestScope()));
         result.ResultType = "complete";
         return JsonSerializer.SerializeToElement(result, McpJsonUtilities.DefaultOptions);
     }

@@ -6,6 +6,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Host.Api.JsonRpc;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -35,12 +36,13 @@ internal sealed class ToolLessons
     private readonly IHyperspaceApi _api;
     private readonly LessonCatalog _catalog;
     private readonly CachedTools _tools;
+    private readonly IPeerDirectory _directory;
     private long _version;
 
     /// <summary>Creates the service.</summary>
-    public ToolLessons(IHyperspaceApi api, LessonCatalog catalog, CachedTools tools)
+    public ToolLessons(IHyperspaceApi api, LessonCatalog catalog, CachedTools tools, IPeerDirectory directory)
     {
-        (_api, _catalog, _tools) = (api, catalog, tools);
+        (_api, _catalog, _tools, _directory) = (api, catalog, tools, directory);
         catalog.Observe(change => Interlocked.Add(ref _version, change.Upserted.Any(entry => entry is LessonEntry) ? 1 : 0));
     }
 
@@ -66,25 +68,31 @@ internal sealed class ToolLessons
     }
 
     /// <summary>Returns the few lessons that best match a task or an error message.</summary>
-    public async Task<IReadOnlyList<ToolLesson>> SearchAsync(string query, string? folder, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<ToolLesson>> SearchAsync(string query, CancellationToken cancellationToken)
     {
-        var request = new LearningRecall(Truncation.ToBytes(query, MaxQueryLength), Folder: folder, TokenBudget: TokenBudget, Kinds: ["lesson"]);
+        var request = new LearningRecall(Truncation.ToBytes(query, MaxQueryLength), TokenBudget: TokenBudget, Kinds: ["lesson"]);
         return Analyze(await _api.CallAsync(request, cancellationToken));
     }
 
     /// <summary>Returns the active lessons about tools. The lessons about each tool are ordered by evidence, then newest first.</summary>
-    public async Task<IReadOnlyList<ToolLesson>> FindAsync(IEnumerable<string> toolIds, string? folder, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<ToolLesson>> FindAsync(IEnumerable<string> toolIds, CancellationToken cancellationToken)
     {
         await _catalog.WaitUntilCurrentAsync(cancellationToken);
         var parser = new Lazy<ToolMentionParser>(CreateParser);
-        var active = _catalog.GetAll().OfType<LessonEntry>().Select(entry => entry.Lesson).Where(lesson => lesson.Status == LessonStatus.Active).ToList();
-        var project = new Lazy<string?>(() => ProjectNames.Find(folder));
+        var scope = _directory.GetRequestScope();
+        var active = _catalog
+            .GetAll()
+            .Select(entry => entry.In(scope, _directory))
+            .OfType<LessonEntry>()
+            .Select(entry => entry.Lesson)
+            .Where(lesson => lesson.Status == LessonStatus.Active)
+            .ToList();
         var found = new List<ToolLesson>();
         foreach (var (id, mentions) in toolIds.SelectMany(toolId => Select(active, toolId, parser)).DistinctBy(match => match.Id))
         {
             if (await GetAsync(id, cancellationToken) is { } lesson)
             {
-                found.Add(new ToolLesson(LessonText.ToItem(lesson, project.Value), mentions));
+                found.Add(new ToolLesson(LessonText.ToItem(lesson, scope.Project), mentions));
             }
         }
 
@@ -128,5 +136,5 @@ internal sealed class ToolLessons
         return named with { Tools = [.. named.Tools.Union(attachedIds)] };
     }
 
-    private ToolMentionParser CreateParser() => new([.. _tools.ListTrusted().Select(tool => tool.Id.Value)]);
+    private ToolMentionParser CreateParser() => new([.. _tools.ListTrusted(_directory.GetRequestScope()).Select(tool => tool.Id.Value)]);
 }

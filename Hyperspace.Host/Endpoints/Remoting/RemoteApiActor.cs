@@ -87,6 +87,7 @@ internal sealed partial class RemoteApiActor : HandlerActor
         try
         {
             var parameters = JsonSerializer.SerializeToElement(RemoteMessages.ToJson(request));
+            RequestScope.Begin(method, parameters);
             return RemoteMessages.FromJson(response, StrictJson.ParseNode(await method.CallAsync(parameters, null, cancellationToken))!);
         }
         catch (JsonException e)

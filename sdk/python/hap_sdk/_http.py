@@ -9,7 +9,7 @@ import secrets
 from dataclasses import dataclass, field
 from http.client import HTTPException, HTTPResponse
 from typing import Any, Optional, Tuple
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 from .errors import HAPError
 
@@ -22,6 +22,8 @@ class Address:
     port: int
     token: str = field(repr=False)
     socket_path: Optional[str] = None
+    project: str = ""
+    """The caller's project folder, which selects the circle of every call."""
 
     @classmethod
     def of(cls, url: str, token: str, socket_path: Optional[str] = None) -> Address:
@@ -91,6 +93,7 @@ def _request(address: Address, body: bytes, version: str, accept: str) -> bytes:
         f"POST /rpc HTTP/{version}",
         f"Host: {host}:{address.port}",
         f"Authorization: Bearer {address.token}",
+        f"Hyperspace-Project: {quote(address.project, errors='replace')}",
         f"Accept: {accept}",
         "Content-Type: application/json",
         f"Content-Length: {len(body)}",

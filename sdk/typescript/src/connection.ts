@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { type IncomingMessage, request } from 'node:http'
+import { resolve as resolvePath } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type CallOptions, type Method, errorCodes, methods } from './api.js'
@@ -36,8 +37,10 @@ export class Connection {
   // Close idle connections before the peer does, because a server-side close looks like a lost response.
   readonly #agent = new PeerAgent({ keepAlive: true, timeout: 30_000 })
   readonly #peer: LocalPeer
+  readonly #project: string
 
   constructor(options: PeerOptions) {
+    this.#project = encodeURIComponent(resolvePath(options.folder ?? '.'))
     this.#peer = new LocalPeer(options, endpoint => this.#isAlive(endpoint))
   }
 
@@ -117,7 +120,13 @@ export class Connection {
 
   async #post(endpoint: Endpoint, call: Call, accept: string, { signal }: CallOptions): Promise<IncomingMessage> {
     const url = new URL(endpoint.url.replace(/\/?(rpc)?$/, '/rpc'))
-    const headers = { authorization: `Bearer ${endpoint.token}`, accept, 'content-type': 'application/json', 'content-length': call.body.length }
+    const headers = {
+      authorization: `Bearer ${endpoint.token}`,
+      'hyperspace-project': this.#project,
+      accept,
+      'content-type': 'application/json',
+      'content-length': call.body.length,
+    }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = { method: 'POST', agent: this.#agent, endpoint, headers, ...(signal ? { signal } : {}) }
       const sending = request(url, options, resolve)

@@ -17,7 +17,7 @@ export interface PeerOptions {
   token?: string
   /**
    * The folder that the peer's own tools may read when a call specifies none. Default: the working directory, unless it is the home directory or one
-   * of its ancestors, or `url` is set.
+   * of its ancestors, or `url` is set. This folder, or else the working directory, also selects the circle of every call.
    */
   folder?: string
   /** Whether to start a peer if none is running. Pass an array to add options to `hyperspace start`, such as `['--mdns']`. */

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from typing import Any, Mapping, Optional, Sequence, Union
 
 from .._http import Address
@@ -57,7 +58,8 @@ class SyncHAPClient(Api):
         command = [command] if isinstance(command, str) else command
         self._program = None if autostart is False else PeerProcess(directory, command, options)
         default_folder = (lambda: os.fspath(folder)) if folder is not None else working_folder if address is None else lambda: None
-        super().__init__(Caller(lambda: address or directory.address(), self._program, retries, timeout, default_folder, budget))
+        project = os.path.abspath(folder or ".")
+        super().__init__(Caller(lambda: replace(address or directory.address(), project=project), self._program, retries, timeout, default_folder, budget))
 
     def call(self, method: str, params: Optional[Mapping[str, Any]] = None) -> Any:
         """Call a method by its API name, with the API's camelCase parameter names. Results can be passed back as parameters unchanged."""

@@ -1,0 +1,170 @@
+using System.Collections.Concurrent;
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Access;
+
+/// <summary>A working tree of a Git repository. It is read from the repository's files, because starting <c>git</c> would delay every hook.</summary>
+public sealed partial class GitRepository
+{
+    /// <summary>The maximum length of <see cref="Name"/>.</summary>
+    public const int MaxNameLength = 64;
+
+    private const int MaxLines = 10_000;
+    private const int MaxCachedCommits = 1_024;
+    private static readonly TimeSpan GitTimeout = TimeSpan.FromSeconds(10);
+    private static readonly ConcurrentDictionary<(string Folder, DateTime Changed), string> RootCommits = new();
+
+    private readonly string _gitFolder;
+    private readonly Dictionary<string, string> _remotes = [];
+
+    private GitRepository(string root, string gitFolder, bool isWorktree)
+    {
+        (Root, _gitFolder) = (root, gitFolder);
+        MainRoot =
+            !isWorktree ? root
+            : Path.GetFileName(gitFolder).StartsWith('.') ? Path.GetDirectoryName(gitFolder)!
+            : gitFolder;
+        var remote = "";
+        foreach (var line in ReadLines(Path.Combine(gitFolder, "config")).Select(line => line.Trim()))
+        {
+            remote = line.StartsWith('[') ? RemoteSection().Match(line).Groups[1].Value : remote;
+            if (remote.Length > 0 && line.Split('=', 2, StringSplitOptions.TrimEntries) is ["url", { Length: > 0 } url])
+            {
+                _remotes.TryAdd(remote, NormalizeRemote(url.Trim('"').Replace(@"\\", @"\", StringComparison.Ordinal)));
+            }
+        }
+    }
+
+    /// <summary>The canonical path of this working tree.</summary>
+    public string Root { get; }
+
+    /// <summary>The canonical path of the main working tree. It differs from <see cref="Root"/> in a linked worktree.</summary>
+    public string MainRoot { get; }
+
+    /// <summary>All remotes, each as <c>host/path</c> in lowercase, or as a canonical local path.</summary>
+    public IReadOnlyCollection<string> Remotes => _remotes.Values;
+
+    /// <summary>The remote <c>origin</c>, or else the first remote, or else an empty string.</summary>
+    public string Remote => _remotes.GetValueOrDefault("origin") ?? Remotes.FirstOrDefault("");
+
+    /// <inheritdoc cref="RepositoryIdentity.RootCommit"/>
+    public string RootCommit => field ??= ReadRootCommit();
+
+    /// <summary>
+    /// The name under which teammates know the project, such as <c>team/shop</c>. A fork takes the name of its <c>upstream</c> remote. A repository without
+    /// a hosted remote is named after its folder and its first commit, such as <c>shop@0b5bf91</c>.
+    /// </summary>
+    public string? Name
+    {
+        get
+        {
+            var remote = _remotes.GetValueOrDefault("upstream") ?? Remote;
+            var name =
+                remote.Length > 0 && !Path.IsPathRooted(remote)
+                    ? remote[(remote.IndexOf('/', StringComparison.Ordinal) + 1)..]
+                    : TrimGitSuffix(Path.GetFileName(remote.Length > 0 ? remote : MainRoot)) + (RootCommit.Length > 0 ? "@" + RootCommit[..7] : "");
+            name = string.Concat(name.ToLowerInvariant().Where(c => char.IsLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or '@').TakeLast(MaxNameLength));
+            return name.Any(char.IsLetterOrDigit) ? name : null;
+        }
+    }
+
+    /// <summary>Returns the innermost working tree that contains a folder, or null if there is none.</summary>
+    public static GitRepository? Find(string? folder)
+    {
+        for (var root = folder is null ? null : ProjectFolders.Normalize(folder); root is not null; root = Path.GetDirectoryName(root))
+        {
+            // In a worktree or a submodule, .git is a file that names the real folder.
+            var git = Path.Combine(root, ".git");
+            var linked = ReadLines(git).FirstOrDefault()?.Split("gitdir:", 2) is [_, var target] ? Resolve(target, root) : null;
+            if (linked is not null || Directory.Exists(git))
+            {
+                var common = linked is not null && ReadLines(Path.Combine(linked, "commondir")) is [var path, ..] ? Resolve(path, linked) : null;
+                return new GitRepository(root, common ?? linked ?? git, isWorktree: common is not null);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the path in another working tree that corresponds to a path in this one.</summary>
+    public string Map(string path, string otherRoot) => Path.GetFullPath(Path.GetRelativePath(Root, path), otherRoot);
+
+    private static string? Resolve(string path, string folder) => ProjectFolders.Normalize(Path.Combine(folder, path.Trim()));
+
+    private static string TrimGitSuffix(string name) => name.EndsWith(".git", StringComparison.Ordinal) ? name[..^4] : name;
+
+    private static List<string> ReadLines(string path)
+    {
+        try
+        {
+            return new FileInfo(path) is { Exists: true, Length: > 0 } ? [.. File.ReadLines(path).Take(MaxLines)] : [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // An unreadable repository is still identified by its path.
+            return [];
+        }
+    }
+
+    private string NormalizeRemote(string url)
+    {
+        if (!url.StartsWith("file://", StringComparison.Ordinal) && HostedUrl().Match(url) is { Success: true } hosted)
+        {
+            return TrimGitSuffix($"{hosted.Groups["host"]}/{hosted.Groups["path"].Value.Trim('/')}".ToLowerInvariant());
+        }
+
+        var path = Resolve(url.Replace("file://", "", StringComparison.Ordinal), MainRoot) ?? "";
+        return Path.GetFileName(path) == ".git" ? Path.GetDirectoryName(path)! : path;
+    }
+
+    private string ReadRootCommit()
+    {
+        // The oldest commit of a shallow clone is not the repository's first.
+        var key = (_gitFolder, File.GetLastWriteTimeUtc(Path.Combine(_gitFolder, "config")));
+        if (RootCommits.TryGetValue(key, out var known) || File.Exists(Path.Combine(_gitFolder, "shallow")))
+        {
+            return known ?? "";
+        }
+
+        try
+        {
+            // The empty protocol list keeps a partial clone from fetching, which could run a command from the repository's configuration.
+            using var git = Process.Start(
+                new ProcessStartInfo("git", ["--git-dir", _gitFolder, "rev-list", "--first-parent", "--max-parents=0", "HEAD"])
+                {
+                    RedirectStandardOutput = true,
+                    RedirectStandardError = true,
+                    Environment = { ["GIT_ALLOW_PROTOCOL"] = "" },
+                }
+            )!;
+            if (RootCommits.Count >= MaxCachedCommits)
+            {
+                RootCommits.Clear();
+            }
+
+            if (!git.WaitForExit(GitTimeout))
+            {
+                git.Kill();
+                return RootCommits[key] = "";
+            }
+
+            // A repository without commits is read again next time.
+            return git.ExitCode == 0 ? RootCommits[key] = git.StandardOutput.ReadLine() ?? "" : "";
+        }
+        catch (Win32Exception)
+        {
+            // Without Git, the remote and the path identify the repository.
+            return "";
+        }
+    }
+
+    [GeneratedRegex("""^\[remote\s+"(.+)"\]""", RegexOptions.IgnoreCase)]
+    private static partial Regex RemoteSection();
+
+    // A URL, or the scp form user@host:path. A single letter before the colon is a Windows drive.
+    [GeneratedRegex(@"^(?:[\w+]+://(?:.*@)?(?<host>\[[^\]]+\]|[^/:]+)(?::\d*)?/|(?:[^/\\]*@)?(?<host>[^/\\:]{2,}):)(?<path>[^?#]*)")]
+    private static partial Regex HostedUrl();
+}

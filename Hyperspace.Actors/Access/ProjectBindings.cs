@@ -1,0 +1,148 @@
+using System.Security.Cryptography;
+using System.Text;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Access;
+
+/// <summary>The audience that the user chose for a folder.</summary>
+/// <param name="Folder">The canonical path.</param>
+/// <param name="Audience">A circle, or private.</param>
+/// <param name="Repositories">The folder's repositories at the time of the choice. The choice also applies to their other clones.</param>
+public sealed record ProjectBinding(string Folder, Audience Audience, IReadOnlyList<RepositoryIdentity> Repositories);
+
+/// <summary>Decides to which audience a folder belongs. If the evidence conflicts, the folder is private. This type is thread-safe.</summary>
+/// <param name="bindings">The user's choices.</param>
+/// <param name="fallback">The scope of a folder to which no choice applies.</param>
+public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, ProjectScope fallback)
+{
+    private const int MaxScanDepth = 3;
+    private const int MaxScannedFolders = 4_096;
+    private const int MaxRepositories = 256;
+    private const int MaxNesting = 4;
+    private static readonly ProjectScope Unbound = new(Audience.Private, ScopeKind.Unbound);
+
+    // Scanning again finds the repositories that were cloned, or given a remote, after the choice.
+    private readonly Lazy<List<RepositoryIdentity>> _known = new(
+        () => [.. bindings.SelectMany(b => b.Repositories.Union(Scan(b.Folder).Where(now => !b.Repositories.Any(old => IsReplaced(old, now)))))],
+        LazyThreadSafetyMode.PublicationOnly
+    );
+
+    /// <summary>Whether paths that differ only in case name the same folder.</summary>
+    public bool IgnoresCase { get; init; } = OperatingSystem.IsWindows() || OperatingSystem.IsMacOS();
+
+    /// <summary>Whether the user has made any folder private.</summary>
+    public bool HasPrivateProjects => bindings.Any(binding => binding.Audience.IsPrivate);
+
+    /// <summary>Returns the repository that contains a canonical folder, or else the repositories up to three levels below it.</summary>
+    public static IReadOnlyList<RepositoryIdentity> Scan(string folder)
+    {
+        List<GitRepository?> found = [GitRepository.Find(folder)];
+        List<string> level = found[0]?.Root == folder ? [] : [folder];
+        for (var depth = 0; depth < MaxScanDepth; depth++)
+        {
+            var children = level
+                .Where(FilePaths.IsReadableFolder)
+                .SelectMany(parent => Directory.EnumerateDirectories(parent, "*", new EnumerationOptions()))
+                .Take(MaxScannedFolders)
+                .ToLookup(child => Path.Exists(Path.Combine(child, ".git")));
+            found.AddRange(children[true].Select(GitRepository.Find));
+            level = [.. children[false]];
+        }
+
+        return [.. found.OfType<GitRepository>().Take(MaxRepositories).Select(Identify)];
+    }
+
+    /// <summary>Returns the scope of a request from a folder, or of a request without a folder.</summary>
+    public ProjectScope Resolve(string? folder)
+    {
+        if (folder is null || ProjectFolders.Normalize(folder) is not { } path)
+        {
+            return folder is null || bindings.Count == 0 ? fallback : Unbound;
+        }
+
+        // A folder that this peer cannot see, such as one in a container, could be a clone of a bound project.
+        var repository = GitRepository.Find(path);
+        var scope = bindings.Count == 0 ? fallback : Find(path, 0) ?? (Directory.Exists(path) || repository is not null ? fallback : Unbound);
+        string[] ids = repository is { Remote.Length: > 0 } ? [GetId(repository.Remote), GetId(repository.MainRoot)] : [GetId(repository?.MainRoot ?? path)];
+        return scope with
+        {
+            Audience = scope.Kind == ScopeKind.Unbound ? Audience.PrivateTo(ids[0]) : scope.Audience,
+            Project = repository?.Name,
+            ProjectIds = [.. ids, .. scope.ProjectIds],
+        };
+    }
+
+    private static RepositoryIdentity Identify(GitRepository repository) => new(repository.MainRoot, repository.Remote, repository.RootCommit);
+
+    // A new remote alone is a renamed repository, and a new first commit alone is rewritten history.
+    private static bool IsReplaced(RepositoryIdentity old, RepositoryIdentity now) =>
+        old.Path == now.Path
+        && (old.Remote + old.RootCommit).Length > 0
+        && (old.Remote.Length == 0 || old.Remote != now.Remote)
+        && (old.RootCommit.Length == 0 || old.RootCommit != now.RootCommit);
+
+    private static ProjectScope? Combine(IEnumerable<ProjectScope?> scopes) =>
+        scopes.OfType<ProjectScope>().DistinctBy(scope => scope.Audience).OrderBy(scope => scope.Audience.Value, StringComparer.Ordinal).ToList() switch
+        {
+            [] => null,
+            [var only] => only,
+            var several => several.Find(scope => scope.IsPrivateProject) ?? Unbound,
+        };
+
+    private ProjectScope? Find(string? path, int nesting)
+    {
+        if (nesting == MaxNesting || GitRepository.Find(path) is not { } repository)
+        {
+            return FindByPath(path);
+        }
+
+        ProjectScope? FindInside(string root) => FindByPath(repository.Map(path!, root), root);
+
+        // Without a remote, a copy could be a new project from a template. It is the same project only if the original has moved.
+        var self = Identify(repository);
+        var related = _known.Value.FindAll(known =>
+            repository.Remotes.Contains(known.Remote) || (self.RootCommit.Length > 0 && known.RootCommit == self.RootCommit)
+        );
+        var clones = related
+            .Where(known => known.Remote == self.Remote && (self.Remote.Length > 0 || !Directory.Exists(known.Path)))
+            .Select(known => known.Path);
+        List<string> roots = [.. clones.Union([repository.Root, self.Path])];
+        var own = Combine([FindInside(repository.Root), FindInside(self.Path)]);
+        if (own is { Audience.IsPrivate: false } && bindings.Any(b => b.Folder == self.Path && b.Repositories.Any(old => IsReplaced(old, self))))
+        {
+            return Unbound;
+        }
+
+        // A choice for the repository itself takes precedence over a choice for a parent folder.
+        var chosen = Combine(roots.Select(FindInside));
+        var source = Path.IsPathFullyQualified(self.Remote) ? repository.Map(path!, self.Remote) : null;
+        var scope = (chosen is { IsPrivateProject: true } ? chosen : own ?? chosen)
+            ?? Combine(roots.Select(Path.GetDirectoryName).Append(source).Select(outer => Find(outer, nesting + 1)));
+
+        // A fork, or a copy of a template, may or may not be the same project.
+        return scope ?? (related.Exists(known => FindByPath(known.Path) is { } other && other.Audience != fallback.Audience) ? Unbound : null);
+    }
+
+    // Returns the scope of the nearest bound parent, looking no higher than the given root.
+    private ProjectScope? FindByPath(string? path, string root = "")
+    {
+        for (; path?.Length >= root.Length; path = Path.GetDirectoryName(path))
+        {
+            if (bindings.Where(b => b.Folder.Equals(path, StringComparison.OrdinalIgnoreCase)).MaxBy(b => b.Folder == path) is { } binding)
+            {
+                // Linux can mount a file system that ignores case, as WSL does.
+                var id = GetId(binding.Folder);
+                return IgnoresCase || binding.Folder == path
+                    ? new ProjectScope(binding.Audience.IsPrivate ? Audience.PrivateTo(id) : binding.Audience) { ProjectIds = [id] }
+                    : Unbound;
+            }
+        }
+
+        return null;
+    }
+
+    private string GetId(string location) =>
+        ProjectScope.ProjectPrefix
+        + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(IgnoresCase ? location.ToLowerInvariant() : location)), 0, 12);
+}

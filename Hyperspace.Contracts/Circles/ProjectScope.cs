@@ -1,0 +1,83 @@
+namespace Hyperspace.Contracts.Circles;
+
+/// <summary>The reason that a request has its <see cref="ProjectScope"/>.</summary>
+public enum ScopeKind
+{
+    /// <summary>The user chose the audience for the project, the token or the request.</summary>
+    Bound,
+
+    /// <summary>The peer's default audience applies.</summary>
+    Default,
+
+    /// <summary>The request could belong to several audiences, so it is private until the user chooses one.</summary>
+    Unbound,
+
+    /// <summary>The request comes from the peer itself, or the user asked for all circles. It can read and call everything.</summary>
+    Unrestricted,
+}
+
+/// <summary>The part of a peer's data that a request may read, write, call and export.</summary>
+/// <param name="Audience">The audience of the request's text: a circle, or private. Never public.</param>
+/// <param name="Kind">The reason for the audience.</param>
+public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.Bound)
+{
+    /// <summary>The prefix that distinguishes a project from a circle as an <see cref="Audience.Owner"/>.</summary>
+    public const string ProjectPrefix = "project-";
+
+    /// <summary>The scope that includes everything.</summary>
+    public static ProjectScope Unrestricted { get; } = new(Audience.Private, ScopeKind.Unrestricted);
+
+    /// <summary>The name of the request's repository, or null if there is none.</summary>
+    public string? Project { get; init; }
+
+    /// <summary>The owner IDs of the request's project. Through them, a project keeps its private records after it is bound to a circle.</summary>
+    public IReadOnlyList<string> ProjectIds { get; init; } = [];
+
+    /// <summary>The IDs of the peer's other circles. If null, the scope includes only its own and public records.</summary>
+    public IReadOnlyList<string>? OtherCircles { get; init; }
+
+    /// <summary>Whether the scope includes everything.</summary>
+    public bool IsUnrestricted => Kind == ScopeKind.Unrestricted;
+
+    /// <summary>Whether the scope is that of a single private project.</summary>
+    public bool IsPrivateProject => IsProject(Audience.Owner);
+
+    /// <summary>A key that separates the caches and IDs of scopes. Empty for a peer's only circle, so that creating that circle changes no ID.</summary>
+    public string Partition => IsUnrestricted || (OtherCircles is [] && !IsPrivateProject) ? "" : Audience.Value;
+
+    /// <summary>The audience of the scope's records that stay on this peer.</summary>
+    public Audience Private => Audience.PrivateTo(Audience.Owner);
+
+    /// <summary>Returns whether a request in this scope may see a record.</summary>
+    /// <param name="audience">The record's audience.</param>
+    /// <param name="project">The name of the repository in which the record was written, or null if it is unknown.</param>
+    public bool Includes(Audience audience, string? project = null)
+    {
+        var owner = audience.Owner;
+        if (IsUnrestricted || audience.IsPublic || owner == Audience.Owner || ProjectIds.Contains(owner))
+        {
+            return true;
+        }
+
+        // A record from before the first circle, or from a circle that the user has left, stays available wherever it cannot reach the wrong circle.
+        return !IsProject(owner)
+            && OtherCircles?.Contains(owner) == false
+            && (Audience.IsPrivate || (project is not null && project == Project) || (owner.Length == 0 && OtherCircles.Count == 0));
+    }
+
+    /// <summary>Returns whether a request in this scope may find and call a tool or model. Those without an owner, such as built-in tools, always qualify.</summary>
+    public bool CanCall(Audience audience) => audience.Owner.Length == 0 || Includes(audience);
+
+    /// <summary>Creates the refusal for something that exists only outside the request's scope.</summary>
+    public static Refusal Outside(string code, string subject) =>
+        new(code, $"{subject} belongs to another circle or project. Nothing was done. The user can work in that project, or name its circle with --circle.");
+
+    private static bool IsProject(string owner) => owner.StartsWith(ProjectPrefix, StringComparison.Ordinal);
+}
+
+/// <summary>A command whose effect depends on the caller's scope. The local API sets the scope of every such command.</summary>
+public abstract record ScopedCommand
+{
+    /// <summary>The caller's scope. The default suits the peer's own components.</summary>
+    public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
+}

@@ -1,0 +1,148 @@
+using System.Text.Json;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Client;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
+using Microsoft.AspNetCore.Http;
+
+namespace Hyperspace.Host.Api.JsonRpc;
+
+/// <summary>
+/// Resolves the <see cref="ProjectScope"/> of the current request, once and on first use. Precedence: the token's audience, the circle that the user named, the
+/// project's audience, the peer's default.
+/// </summary>
+internal static class RequestScope
+{
+    /// <summary>The HTTP header that names the circle to use instead of the project's: a circle's name, <c>private</c> or <see cref="AllCircles"/>.</summary>
+    public const string CircleHeader = "Hyperspace-Circle";
+
+    /// <summary>The HTTP header that carries the folder that tools may read for an MCP client, URL-encoded. It is also the default project folder.</summary>
+    public const string FolderHeader = "Hyperspace-Folder";
+
+    /// <summary>The name that selects the data of all circles and projects.</summary>
+    public const string AllCircles = "all";
+
+    /// <summary>The notice for a request whose scope is <see cref="ScopeKind.Unbound"/>.</summary>
+    public const string UnboundNotice =
+        "This project is not bound to a circle, so its text stays private, and no circle's lessons or tools are available. "
+        + "To bind it, the user can run 'hyperspace circle use NAME --folder .' in the project.";
+
+    private static readonly AsyncLocal<Request?> Current = new();
+
+    /// <summary>Whether the current request has used its scope, and the scope is unbound.</summary>
+    public static bool IsUnbound => Current.Value?.Scope?.Kind == ScopeKind.Unbound;
+
+    private static Audience? TokenAudience => ApiCaller.Current.Audience;
+
+    /// <summary>Begins the scope of an HTTP request. It lasts until the calling async method returns.</summary>
+    public static void Begin(IHeaderDictionary headers)
+    {
+        string? Read(string name) => headers[name].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;
+        Current.Value = new Request(Read(HyperspaceClientOptions.ProjectHeader) ?? Read(FolderHeader), Read(CircleHeader));
+    }
+
+    /// <summary>Begins the scope of a call on a connection, whose folder is the default. It lasts until the calling async method returns.</summary>
+    public static void Begin(string? folder) => Current.Value = new Request(folder ?? Current.Value?.Folder, Current.Value?.Circle);
+
+    /// <summary>Begins the scope of an API call. The <c>folder</c> of <c>tool.invoke</c> selects files, so it does not replace a known project.</summary>
+    public static void Begin(ApiMethod method, JsonElement parameters) =>
+        Begin(method.Name == "tool.invoke" && Current.Value?.Folder is not null ? null : parameters.FindString("folder"));
+
+    /// <summary>Returns the scope of the current request.</summary>
+    /// <exception cref="JsonRpcException">The request names an unknown circle, or a project or circle that its token may not use.</exception>
+    public static ProjectScope GetRequestScope(this IPeerDirectory directory)
+    {
+        var request = Current.Value ?? new Request(null, null);
+        return request.Scope ??= Resolve(directory, request);
+    }
+
+    /// <summary>Resolves the <c>audience</c> parameter of the current request. A null name selects the scope's audience.</summary>
+    /// <exception cref="JsonRpcException">The name is not <c>private</c>, <c>public</c> or a circle that the request's token may use.</exception>
+    public static Audience ResolveAudience(this IPeerDirectory directory, string? name) => ResolveAudience(directory, name, directory.GetRequestScope());
+
+    /// <summary>Returns whether the peer can hold data that the current request must not see. Data of unknown origin is then left out of lists.</summary>
+    public static bool HasOtherScopes(this IPeerDirectory directory) =>
+        directory.GetRequestScope() is { IsUnrestricted: false } scope && (scope.OtherCircles is not [] || directory.Projects.HasPrivateProjects);
+
+    /// <summary>Explains why a scope's text is private, and how to share it.</summary>
+    public static string ExplainPrivate(ProjectScope scope) =>
+        scope.Kind switch
+        {
+            ScopeKind.Unbound => UnboundNotice,
+            ScopeKind.Bound => "The user made this project private. 'hyperspace circle use NAME --folder .' changes that.",
+            _ => "This peer has no default circle. To share, the user can run 'hyperspace circle create NAME'.",
+        };
+
+    /// <summary>Refuses a request from a project for data that mixes several circles.</summary>
+    /// <exception cref="JsonRpcException">The peer has a circle outside the scope of the request's project or token.</exception>
+    public static void RequireAllCircles(this IPeerDirectory directory)
+    {
+        if (
+            (Current.Value?.Folder is not null || TokenAudience is not null)
+            && directory.GetRequestScope() is { IsUnrestricted: false, OtherCircles.Count: > 0 }
+        )
+        {
+            throw Denied($"This list includes the activity of other circles. To see it, pass --circle {AllCircles}.");
+        }
+    }
+
+    private static ProjectScope Resolve(IPeerDirectory directory, Request request)
+    {
+        var scope = directory.Projects.Resolve(request.Folder);
+        if (TokenAudience is { } limit)
+        {
+            scope =
+                scope is { Kind: ScopeKind.Bound, ProjectIds.Count: > 0 } && scope.Audience.CircleId != limit.CircleId
+                    ? throw Denied("The token and the project have different audiences. Create a token for the project's circle.")
+                : limit.IsPrivate && scope.IsPrivateProject ? scope
+                : new ProjectScope(limit);
+        }
+        else if (ApiCaller.Current.IsDashboard || (request.Circle == AllCircles && !directory.Circles.Any(circle => circle.Name == AllCircles)))
+        {
+            return scope with { Kind = ScopeKind.Unrestricted };
+        }
+
+        if (request.Circle is { } name && ResolveAudience(directory, name, scope) is var named && named != scope.Audience)
+        {
+            scope =
+                named.IsPublic ? throw JsonRpcException.BadParams("'public' is not a circle. Pass it as the audience instead.")
+                : named.IsPrivate ? new ProjectScope(Audience.PrivateTo(scope.ProjectIds.FirstOrDefault("")))
+                : new ProjectScope(named);
+        }
+
+        return scope with
+        {
+            OtherCircles = [.. directory.Circles.Select(circle => circle.Id).Where(id => id != scope.Audience.Owner)],
+        };
+    }
+
+    private static Audience ResolveAudience(IPeerDirectory directory, string? name, ProjectScope scope)
+    {
+        var circles = TokenAudience is null ? directory.Circles : directory.In(scope).Circles;
+        return name switch
+        {
+            null => directory.In(scope).DefaultAudience,
+            PeerDirectoryExtensions.PrivateName => scope.Private,
+            PeerDirectoryExtensions.PublicName => TokenAudience is null
+                ? Audience.Public
+                : throw Denied("The token is limited to one audience, so it cannot publish."),
+            _ => circles.FirstOrDefault(circle => circle.Name == name)?.Audience
+                ?? throw JsonRpcException.FromRefusal(
+                    new Refusal(
+                        ErrorCodes.InvalidParams,
+                        $"Unknown audience '{Truncation.ToLength(name, 64)}'. Nothing was shared. Use one of: private, {string.Concat(circles.Select(c => c.Name + ", "))}public."
+                    )
+                ),
+        };
+    }
+
+    private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
+
+    private sealed record Request(string? Folder, string? Circle)
+    {
+        public ProjectScope? Scope { get; set; }
+    }
+}

@@ -1,0 +1,361 @@
+using System.Net.Http.Json;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Client;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Tests.Loop;
+
+namespace Hyperspace.Tests.Circles;
+
+/// <summary>A user works for two clients. Each has a circle and a repository named "backend".</summary>
+public sealed partial class ProjectScopeTests : IAsyncLifetime
+{
+    private const string Topic = "The quillfeather upload fails with error QF413";
+
+    // These methods change the peer's circles and offers, or publish on purpose. DisclosureTests covers them.
+    private static readonly string[] Excluded =
+    [
+        "circle.",
+        "trust.",
+        "node.stop",
+        "node.connect",
+        "gossip.",
+        "wallet.",
+        "token.",
+        "learning.follow",
+        "tool.unregister",
+    ];
+
+    private readonly GitFolders _git = new();
+    private readonly CirclePeer _user = new("user");
+    private readonly CirclePeer _ann = new("ann");
+    private readonly CirclePeer _bob = new("bob");
+    private readonly HttpClient _http = new();
+    private CountingTool _backend = null!;
+
+    private string ProjectA => _git["one/backend"];
+
+    private string ProjectB => _git["two/backend"];
+
+    public async Task InitializeAsync()
+    {
+        _backend = await CountingTool.StartAsync();
+        await Task.WhenAll(_user.StartAsync(), _ann.StartAsync(), _bob.StartAsync());
+        await TestCircles.CreateAsync([_ann.Api, _user.Api], "a");
+        await TestCircles.CreateAsync([_bob.Api, _user.Api], "b");
+        await _user.CallAsync("circle.setDefault", new { name = "a", folder = _git.Create("one/backend", "git@example.com:one/backend.git") });
+        await _user.CallAsync("circle.setDefault", new { name = "b", folder = _git.Create("two/backend", "git@example.com:two/backend.git") });
+    }
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(new[] { _user, _ann, _bob }.Select(peer => peer.DisposeAsync().AsTask()));
+        await _backend.DisposeAsync();
+        _http.Dispose();
+        _git.Dispose();
+    }
+
+    [ThoroughTheory]
+    [InlineData("a")]
+    [InlineData("private")]
+    public async Task Nothing_planted_in_one_project_reaches_the_other_project_or_its_circle(string audience)
+    {
+        await _user.CallAsync("circle.setDefault", new { name = audience, folder = ProjectA });
+        await _user.CallAsync("circle.setDefault", new { name = "b" });
+        var planter = new MarkerPlanter(_user) { Folder = _git.AddWorktree("one/backend", "fix") };
+        var ids = await PlantAsync(planter);
+        await CallEverythingAsync(
+            _user,
+            planter,
+            ToJson(
+                new
+                {
+                    sessionId = ids["sessionId"],
+                    toolId = ids["toolId"],
+                    taskType = "general",
+                }
+            ),
+            "memory.forget",
+            "state.end"
+        );
+
+        // The circle's records arrive in order, so anything that was sent to it has arrived once this lesson has.
+        await CallAsync(ProjectB, "lessons.add", new { text = "The last lesson." });
+        await Eventually.TrueAsync(async () => (await _bob.CallAsync("lessons.list")).ToJsonString().Contains("The last lesson"));
+        var leaks = (await ReadEverythingAsync(_user, ProjectB, ids))
+            .Concat(await ReadEverythingAsync(_bob, null, ids))
+            .Concat(_bob.Wiretap.Read().Select(stream => (Name: stream.Protocol, Text: stream.Content)))
+            .SelectMany(response => Marker().Matches(response.Text).Select(match => $"{response.Name} showed {planter.Inputs[match.Value]}"));
+        Assert.Equal("", string.Join('\n', leaks.Distinct()));
+
+        // The same reads find the markers in their own project, also after the other project has tried to delete them.
+        var shown = await ReadEverythingAsync(_user, ProjectA, ids, "memory.forget", "lessons.delete", "learning.retract");
+        HashSet<string> expected =
+        [
+            "hook",
+            "recall",
+            "find_tools",
+            "learning.recall",
+            "learning.context",
+            "lessons.list",
+            "lessons.get",
+            "memory.export",
+            "memory.get",
+            "state.list",
+            "state.get",
+            "tool.discover",
+            "matrix.search",
+            "selfImproving.query",
+            "selfImproving.get",
+            "recursive.get",
+        ];
+        Assert.Empty(expected.Except(shown.Where(response => Marker().IsMatch(response.Text)).Select(response => response.Name)));
+    }
+
+    [Fact]
+    public async Task Other_circle_is_used_only_if_the_user_names_it()
+    {
+        await _ann.CallAsync("lessons.add", new { text = Topic });
+        var (theirs, open) = (await OfferAsync("theirs", "a"), await OfferAsync("open", "public"));
+        await Eventually.TrueAsync(async () => (await HookAsync(_user, ProjectA)).Contains("QF413"));
+        await Eventually.TrueAsync(async () => (await CallAsync(ProjectA, "tool.discover", new { query = "theirs" })).ToJsonString().Contains(theirs));
+        Assert.Equal("", await HookAsync(_user, ProjectB));
+        Assert.Contains("QF413", (await SendAsync(ProjectB, "lessons.list", new { }, circle: "a")).ToJsonString());
+
+        var sessionId = (await CallAsync(ProjectB, "state.begin", new { budget = new { max = 1 } }))["id"];
+        Assert.Contains("another circle", (await SendAsync(ProjectB, "tool.invoke", new { toolId = theirs, sessionId }))["error"]!.ToJsonString());
+
+        // Public tools stay usable, under the rules for strangers.
+        var secret = new
+        {
+            toolId = open,
+            sessionId,
+            @params = new { key = "ghp_" + "a1B2c3D4e5F6g7H8i9J0k1L2m3N4o5P6q7R8" },
+        };
+        Assert.Contains("stranger", (await SendAsync(ProjectB, "tool.invoke", secret))["error"]!.ToJsonString());
+        await Eventually.TrueAsync(async () => (await CallAsync(ProjectB, "tool.discover", new { query = "open" })).ToJsonString().Contains(open));
+        Assert.True((bool)(await CallAsync(ProjectB, "tool.invoke", new { toolId = open, sessionId }))["ok"]!);
+
+        async Task<string> OfferAsync(string name, string audience) =>
+            (await _ann.CallAsync("tool.register", CreateTool(name, "Counts.", audience)))["toolId"]!.ToString();
+    }
+
+    [Fact]
+    public async Task Unbound_project_is_private_says_how_to_bind_it_and_keeps_its_lessons_once_bound()
+    {
+        var folder = _git.Create("three");
+        foreach (
+            var response in await Task.WhenAll(new[] { folder, null }.Select(from => SendAsync(from, "lessons.add", new { text = $"{Topic} {from?.Length}" })))
+        )
+        {
+            Assert.Equal(("private", RequestScope.UnboundNotice), ((string?)response["result"]!["audience"], (string?)response["notice"]));
+        }
+
+        Assert.Contains("circle use", await HookAsync(_user, folder));
+        await _user.CallAsync("circle.setDefault", new { name = "a", folder });
+        await _user.StopAsync();
+        await _user.StartAsync();
+        Assert.Contains("QF413", await HookAsync(_user, folder));
+        Assert.Equal("", await HookAsync(_user, ProjectB));
+    }
+
+    [Fact]
+    public async Task Lesson_that_both_circles_know_shows_and_changes_only_the_copy_of_the_project()
+    {
+        await _ann.CallAsync("lessons.add", new { text = Topic, folder = ProjectA });
+        await Eventually.TrueAsync(async () => (await HookAsync(_user, ProjectA)).Contains("QF413"));
+        var lesson = await CallAsync(ProjectB, "lessons.add", new { text = Topic });
+        Assert.Equal(("b", "user", "two/backend"), ((string?)lesson["audience"], (string?)lesson["authorName"], (string?)lesson["project"]));
+
+        await CallAsync(ProjectB, "lessons.add", new { text = $"{Topic}. Corrected.", replaces = lesson["id"] });
+        var hook = await HookAsync(_user, ProjectA);
+        Assert.Equal((true, false), (hook.Contains("QF413"), hook.Contains("Corrected")));
+    }
+
+    [Fact]
+    public async Task Token_that_is_bound_to_a_circle_uses_it_and_no_other()
+    {
+        var token = (await _user.CallAsync("token.create", new { name = "ci", audience = "b" }))["secret"]!.ToString();
+        Assert.Equal("b", (string?)(await SendAsync(null, "lessons.add", new { text = Topic }, token: token))["result"]!["audience"]);
+        (string? Folder, string? Audience, string Circle)[] attempts =
+        [
+            (ProjectA, null, ""),
+            (null, "a", ""),
+            (null, "public", ""),
+            (null, null, "a"),
+            (null, null, "all"),
+        ];
+        foreach (var (folder, audience, circle) in attempts)
+        {
+            Assert.NotNull((await SendAsync(folder, "lessons.add", new { text = Topic, audience }, circle, token))["error"]);
+        }
+    }
+
+    [Fact]
+    public async Task Public_sharing_does_not_publish_a_bound_project()
+    {
+        await using var peer = new CirclePeer("open", options => options with { Share = ShareMode.Public });
+        await peer.StartAsync();
+        await peer.CallAsync("circle.setDefault", new { name = "private", folder = ProjectA });
+        Assert.Equal("private", (string?)(await peer.CallAsync("lessons.add", new { text = Topic, folder = ProjectA }))["audience"]);
+    }
+
+    private static JsonObject ToJson(object value) => JsonSerializer.SerializeToNode(value)!.AsObject();
+
+    private static async Task<string> HookAsync(CirclePeer peer, string? folder)
+    {
+        using var hooks = new HookResponder(peer.Get<IHyperspaceApi>());
+        return await hooks.RespondAsync(new HookInput("session", folder, "UserPromptSubmit", new HookEvent.PromptSubmitted(Topic)), CancellationToken.None);
+    }
+
+    private static async Task CallEverythingAsync(CirclePeer peer, MarkerPlanter caller, JsonObject known, params string[] skipped)
+    {
+        known["timeoutMs"] = 500;
+        await caller.CallMcpToolsAsync(
+            tool =>
+                tool switch
+                {
+                    "recall" => ToJson(new { query = Topic }),
+                    "find_tools" => ToJson(new { task = Topic }),
+                    "call_tool" => ToJson(new { tool = known["toolId"] }),
+                    "delegate" => ToJson(new { agent = known["toolId"], task_id = "" }),
+                    "remember" => ToJson(new { replaces = "", forget = "" }),
+                    _ => [],
+                },
+            alsoWithoutFixed: false
+        );
+
+        // Concurrently, because several methods wait for a tool or a worker that does not exist.
+        await Task.WhenAll(peer.Process.Methods.Where(method => !Excluded.Concat(skipped).Any(method.Name.StartsWith)).Select(CallMethodAsync));
+
+        async Task CallMethodAsync(ApiMethod method)
+        {
+            var values = method
+                .Request.Members.Select(member =>
+                    (
+                        member.Name,
+                        Value: member.Name == "id" ? known[method.Name.Split('.')[0]]
+                        : member.Name == "sessionId" && !member.IsRequired ? null
+                        : known[member.Name]
+                    )
+                )
+                .Where(pair => pair.Value is not null);
+            await caller.CallAsync(method, () => new JsonObject(values.Select(pair => KeyValuePair.Create(pair.Name, pair.Value?.DeepClone()))), method.Name);
+        }
+    }
+
+    // The reader even knows the IDs of the other project's records.
+    private static async Task<List<(string Name, string Text)>> ReadEverythingAsync(CirclePeer peer, string? folder, JsonObject ids, params string[] skipped)
+    {
+        var (reader, known) = (new MarkerPlanter(peer) { Folder = folder, MarkerPrefix = "zqread" }, ids.DeepClone().AsObject());
+        (known["query"], known["input"], known["taskType"], known["folder"]) = (Topic, Topic, "general", folder);
+        var hook = await HookAsync(peer, folder);
+        await CallEverythingAsync(peer, reader, known, ["lessons.rate", .. skipped]);
+        await reader.CallAsync(peer.Process.Methods.Single(method => method.Name == "learning.taskTypes"), () => [], "");
+        return [("hook", hook), .. reader.Responses];
+    }
+
+    // Plants the records that a search for the topic finds, and returns their IDs by parameter name or method prefix.
+    private async Task<JsonObject> PlantAsync(MarkerPlanter planter)
+    {
+        async Task<string> AddAsync(string method, Func<string, object> create, string id) =>
+            (await CallAsync(planter.Folder, method, create($"{Topic} {planter.Plant(method)}")))[id]!.ToString();
+
+        var toolId = await AddAsync("tool.register", text => CreateTool("own", text, null), "toolId");
+        await AddAsync(
+            "lessons.add",
+            text => new
+            {
+                text,
+                audience = "private",
+                taskType = planter.Plant("lessons.add taskType"),
+            },
+            "id"
+        );
+        await AddAsync("memory.store", content => new { content, shared = true }, "id");
+        var steps = new[] { new { name = toolId } };
+        return new JsonObject
+        {
+            ["toolId"] = toolId,
+            ["lessons"] = await AddAsync("lessons.add", text => new { text }, "id"),
+            ["memory"] = await AddAsync("memory.store", content => new { content }, "id"),
+            ["sessionId"] = await AddAsync("state.begin", agentId => new { agentId, budget = new { max = 1 } }, "id"),
+            ["trajectoryId"] = await AddAsync(
+                "selfImproving.recordTrajectory",
+                input => new
+                {
+                    taskType = "general",
+                    input,
+                    steps,
+                    reward = 1,
+                },
+                "trajectoryId"
+            ),
+            ["taskId"] = await AddAsync(
+                "recursive.run",
+                task => new
+                {
+                    task,
+                    plan = new
+                    {
+                        steps = new[]
+                        {
+                            new
+                            {
+                                id = "one",
+                                tool = toolId,
+                                input = new { task },
+                            },
+                        },
+                    },
+                },
+                "taskId"
+            ),
+        };
+    }
+
+    private object CreateTool(string name, string description, string? audience) =>
+        new
+        {
+            name,
+            description,
+            audience,
+            inputSchema = new { type = "object" },
+            provider = new { type = "http", url = _backend.Url },
+        };
+
+    private async Task<JsonNode> CallAsync(string? folder, string method, object parameters) =>
+        await SendAsync(folder, method, parameters) is var response && response["result"] is { } result
+            ? result
+            : throw new InvalidOperationException($"{method}: {response}");
+
+    private async Task<JsonNode> SendAsync(string? folder, string method, object parameters, string circle = "", string? token = null)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(_user.Process.Api, "rpc"))
+        {
+            Content = JsonContent.Create(
+                new
+                {
+                    jsonrpc = "2.0",
+                    id = 1,
+                    method,
+                    @params = parameters,
+                }
+            ),
+            Headers =
+            {
+                { "Authorization", $"Bearer {token ?? _user.Api.Address.Token}" },
+                { HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder ?? "") },
+                { RequestScope.CircleHeader, circle },
+            },
+        };
+        using var response = await _http.SendAsync(request);
+        return (await response.Content.ReadFromJsonAsync<JsonNode>())!;
+    }
+
+    [GeneratedRegex(MarkerPlanter.Prefix + "[a-z]{4}")]
+    private static partial Regex Marker();
+}
