@@ -121,7 +121,7 @@ internal static partial class ContextRules
               |request|after|before|idempotency|cancel(lation)?|progress|unexpected|[be]os|pad|stop|design|public_key)_?token
             | (public|pub|publishable|site|cache|idempotency|partition|sort|primary|object|s3|gpg|host)_?key$ | (existing|pull|tls)_secret$ | nopasswd
             | _(address|alg(orithm)?|arn|at|encoder|encryption|endpoint|env|expir\w+|field|file|format|hash(er)?|header|(?<!secret_)ids?|in|lifetime|limit
-              |method|mint|name|path|policy|prefix|ref|regex|symbol|timeout|ttl|type|ur[il]|version)$
+              |method|mint|model|name|path|policy|prefix|ref|regex|symbol|timeout|ttl|type|ur[il]|version)$
             """,
         Options
     )]
@@ -151,6 +151,9 @@ internal static partial class ContextRules
             | -pass(in|out|word)?\ pass: | requirepass\ (?=\S{1,128}(\n|$))
             | htpasswd\ -(?=[a-zA-Z]{0,4}b)((?=[a-zA-Z]{0,4}n)\w{1,5}|\w{1,5}\ \S{1,128})\ \S{1,64}[ ] | rabbitmqctl\ (add_user|change_password)\ \S{1,64}[ ]
             | machine\ \S{1,128}\s{1,16}login\ \S{1,64}\s{1,16}password[ ] | ConvertTo-SecureString\ (-String\ )?(?=\\{0,8}["']) | (?<ambiguous>vault\ login[ ])
+            | (?<ambiguous>:[56]43[0-9]:[\w*.-]{1,64}:[\w*.-]{1,64}:                                  # .pgpass
+              | (?i:passw(or)?d|secret|api_?key)(:\ [|>][+-]?\s{1,32}|`?\ {1,32}\|\ {1,32}))          # YAML blocks and Markdown tables
+            | /p:(?<=freerdp[^\n]{1,200}) | \ -[AX][ ](?<=\bsnmp(walk|get|set)[^\n]{1,200})
             | secret\ set\ [^\n|;&]{1,128}?\ (--body|-b|--value)[ ]
             | (echo|printf)\ (-n\ )?(?=[^|\n]{1,128}\|[^|\n]{0,128}(--password-stdin|--with-token|sudo\ -S|chpasswd))
             | (auth\ ?=\ ?|BasicAuth|Credentials?|\.login)\(\\{0,8}["'][^,\n]{1,64},\ ?(?=\\{0,8}["'])
@@ -164,8 +167,8 @@ internal static partial class ContextRules
         """
             \b((?i:passwor[dt]|passwd|pw|log\ ?in|sign\ in|credentials?|creds|sqlplus|user(name)?(?=[: ]))|AUTH)\b((?!\.\ )[^\n"\[|;]){0,48}?[ :/,'`(]
             (?<!(-u|--user(name)?|(?i:user(name)?:?|as))\ ?['`]?|/\w{1,32}/|//)
-            (?=[\w!@#$%^&*]{0,32}?([A-Za-z][0-9]{1,8}[!#$%^&*]|[a-z][!#$%^&*][0-9]) | [A-Za-z]{0,16}[G-Zg-z][01345][a-z]{3} | [A-Z][a-z]{3,16}[0-9]{3}
-              | [A-Za-z]{0,16}[G-Zg-z][01345][a-z]{1,2}[0-9])
+            (?=[\w!@#$%^&*]{0,32}?([A-Za-z][0-9]{1,8}[!#$%^&*]|[a-z][!#$%^&*][0-9]) | [A-Za-z]{0,16}[G-Zg-z][01345][a-z]{3}
+              | (?<=(?i:passw|pw|cred).{1,60}|[:/]\ ?)[A-Z][a-z]{3,16}[0-9]{3} | [A-Za-z]{0,16}[G-Zg-z][01345][a-z]{1,2}[0-9])
             (?<value>(?>[A-Za-z0-9!@#$%^&*]{6,64}))(?![\w/=(-]|\.\w)
             """,
         Options
@@ -179,7 +182,7 @@ internal static partial class ContextRules
             | ^( \$([A-Z_][A-Z0-9_]*|[A-Za-z_]+|[0-9]) | %\w+% | %(s|[0-9A-F]{2}) | \W+ | [xX]{3,} | [\w-]{0,12}(\.\.\.?|…|\*{3,}|[-_]x{3,})
                | \[[A-Za-z_ -]+\]? | [A-Z]+(_[A-Z]+)+
                | [0-9]{1,3} | [0-9.]+(:[0-9]+)+ | 0x[0-9a-fA-F]{40} | [\w./-]+\.(pem|key|json|txt|ya?ml|env|p12) | SECRET
-               | (?i:true|false|null|nil|none|undefined|yes|no|on|off|str(ing)?|bool(ean)?|redacted|value|pass(word)?|pwd?|token|(api)?key) )$
+               | (?i:true|false|null|nil|none|undefined|yes|no|on|off|str(ing)?|bool(ean)?|redacted|value|pass(word)?|pwd?|token|user(name)?|(api)?key) )$
             """,
         Options
     )]

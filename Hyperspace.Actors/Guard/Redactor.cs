@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -40,6 +41,12 @@ public sealed partial class Redactor(Audience audience)
         var decoded = Decode(text).Text;
         return Array.Find(CredentialRules, rule => Find(decoded, rule).Any())?.Kind;
     }
+
+    /// <summary>Returns a refusal if a field that cannot be redacted, such as an ID, contains a credential. Otherwise returns null.</summary>
+    public static Refusal? Validate(string field, string text) =>
+        FindCredential(text) is { } kind
+            ? new Refusal(ErrorCodes.InvalidParams, $"'{field}' contains a credential ({kind}). Nothing was shared. Remove the credential.")
+            : null;
 
     /// <summary>Returns the redacted text of a field, and adds the changes to the report.</summary>
     public string Redact(string field, string text)

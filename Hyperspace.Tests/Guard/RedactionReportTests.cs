@@ -148,6 +148,42 @@ public sealed class RedactionReportTests : IAsyncLifetime
         Assert.StartsWith("Ask [redacted:email] about [redacted:address]:8883", (string?)published["text"], StringComparison.Ordinal);
         Assert.Equal("Redacted: email 1× in text; address 1× in text.", (string?)published["redacted"]);
         Assert.Contains(Harmless, await CallAsync("lessons.list", []), StringComparison.Ordinal);
+
+        await _peer.CallAsync("lessons.delete", new { id = (string?)lesson["id"] });
+        Assert.DoesNotContain("restart the broker", await CallAsync("lessons.list", []), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Description_or_tool_id_with_a_credential_is_refused()
+    {
+        var (description, provider) = ($"Deploy with DB_PASSWORD={Password}", new { type = "http", url = "http://127.0.0.1:1/" });
+        (string Method, object Parameters)[] calls =
+        [
+            (
+                "matrix.register",
+                new
+                {
+                    type = "skill",
+                    name = "deploy",
+                    description,
+                }
+            ),
+            (
+                "tool.register",
+                new
+                {
+                    name = "deploy",
+                    description,
+                    inputSchema = new { type = "object" },
+                    provider,
+                }
+            ),
+            ("lessons.add", new { text = "Deploy on Mondays.", tools = new[] { $"https://example.com/mcp?token={Password}" } }),
+        ];
+        foreach (var (method, parameters) in calls)
+        {
+            Assert.Contains("contains a credential", (await Assert.ThrowsAsync<CommandException>(() => _peer.CallAsync(method, parameters))).Message);
+        }
     }
 
     [Fact]

@@ -170,7 +170,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
     {
         var audiences = GetAudiences(lesson);
         var audience = audiences.Find(audience => audience.CircleId is not null)
-            ?? access.GetFeedbackAudience(audiences.Contains(Audience.Public) ? Audience.Public : Audience.Private);
+            ?? access.GetFeedbackAudience(audiences.Contains(Audience.Public) ? Audience.Public : audiences.Find(own => scope.Includes(own)) ?? scope.Private);
         var effect = isHelpful ? BulletEffect.Helpful : BulletEffect.Harmful;
         return new LessonEdit(lesson.Id, [(state.Update(taskType, lesson.ToVote(), effect, null, playbook, audience)!, audience)]);
     }
@@ -183,6 +183,13 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         {
             var replaced = IsOwn(ids[i]) ? playbook.FindDraft(ids[i])!.Replaces : [];
             ids.AddRange([.. replaced.Where(IsOwn).Except(ids)]);
+        }
+
+        // Publishing gives a lesson a second ID if redaction changes its text.
+        foreach (var copy in ids.Where(IsOwn).Select(id => playbook.FindDraft(id)!.ToVote()).ToList())
+        {
+            copy.Text = Redactor.Apply(copy.Text, Audience.Public);
+            ids.AddRange(PlaybookRules.GetBulletId(taskType, copy) is var published && IsOwn(published) && !ids.Contains(published) ? [published] : []);
         }
 
         var remaining = ids.Where(id =>
@@ -230,6 +237,7 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
                     ErrorCodes.InvalidParams,
                     $"Invalid tools: expected at most {PlaybookRules.MaxTools} tool IDs, each a single line of 1 to {PlaybookRules.MaxToolIdBytes} bytes."
                 )
+            : Redactor.Validate("tools", string.Join(' ', tools.Select(tool => tool.Id))) is { } disclosure ? disclosure
             : new BulletCount
             {
                 Section = PlaybookSections.Insights,

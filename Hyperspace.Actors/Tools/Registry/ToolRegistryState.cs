@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Mcp;
@@ -90,7 +91,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     public ToolDecision Decide(ToolCommands.RegisterCapability command)
     {
         var (capability, refusal) = ToolDefinitionValidation.Normalize(new DescribedCapability(command.Type, command.Name, command.Description, command.Tags));
-        if (capability is null)
+        if (capability is null || (refusal = Redactor.Validate("description", capability.Description)) is not null)
         {
             return ToolDecision.Refused(refusal!);
         }
@@ -127,7 +128,7 @@ internal sealed partial record ToolRegistryState(ImmutableSortedDictionary<strin
     public ToolDecision Decide(ToolCommands.Register command)
     {
         var (definition, refusal) = ToolDefinitionValidation.Normalize(command.Definition);
-        if (definition is null)
+        if (definition is null || (refusal = Redactor.Validate("description", definition.Description)) is not null)
         {
             return ToolDecision.Refused(refusal!);
         }
