@@ -14,6 +14,7 @@ using Hyperspace.Actors.Telemetry;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
@@ -38,6 +39,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     private const int MaxRequestIdLength = 128;
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
     private readonly InFlightCalls _inFlight = new();
+    private readonly ConcurrentDictionary<string, SemaphoreSlim> _strangerSlots = new();
     private readonly ConcurrentDictionary<CallKey, Action<ToolProgress>> _progressListeners = new();
 
     /// <summary>Parses an RPC request and validates its size and request id.</summary>
@@ -229,12 +231,15 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         // The entry point has already decided whether to trace this call.
         var activity = Activity.Current is null ? null : PeerTelemetry.StartTool(tool.Definition.Name);
         ToolRunResult? run = null;
+        SemaphoreSlim? slots = null;
         try
         {
+            slots = await EnterBackendAsync(tool, key, cancellationToken).ConfigureAwait(false);
             run = await runner.RunAsync(tool.Definition, tool.Provider.Configuration, effectiveParameters, call, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
+            slots?.Release();
             PeerTelemetry.End(activity, run is null ? ErrorCodes.Timeout : run.Error);
         }
 
@@ -281,8 +286,10 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     {
         var call = new PricedCall(key, ToolPrice.From(tool.Definition));
         string? error = null;
+        SemaphoreSlim? slots = null;
         try
         {
+            slots = await EnterBackendAsync(tool, key, cancellationToken).ConfigureAwait(false);
             await foreach (
                 var token in catalog
                     .Runners.GetRunner(tool.Provider)
@@ -305,6 +312,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
         }
         finally
         {
+            slots?.Release();
             queue.TryComplete();
         }
 
@@ -332,4 +340,19 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
             Terms = CapabilityRecords.GetPaymentTerms(peer.Identity, peer.Options),
             Binding = peer.Identity.Binding,
         };
+
+    // A backend may handle one call at a time. Strangers wait here instead of in its queue, where members would wait behind them.
+    private async ValueTask<SemaphoreSlim?> EnterBackendAsync(RegisteredTool tool, CallKey key, CancellationToken cancellationToken)
+    {
+        var hasTrustedCallers = peer.Directory.Circles.Count + peer.Directory.TrustedPeers.Count > 0;
+        if (!hasTrustedCallers || !IsStranger(key.Caller) || tool.Provider.Type is not (McpRunner.TypeName or "http"))
+        {
+            return null;
+        }
+
+        var backend = tool.Provider.Type == McpRunner.TypeName ? McpToolConfiguration.Parse(tool.Provider.Configuration).Server : tool.Definition.Name;
+        var slots = _strangerSlots.GetOrAdd(backend, _ => new SemaphoreSlim(StrangerLimits.MaxRunsPerBackend));
+        await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return slots;
+    }
 }

@@ -1,0 +1,62 @@
+using Hyperspace.Actors.Access;
+using Microsoft.AspNetCore.Builder;
+
+namespace Hyperspace.Tests.Circles;
+
+public sealed class SharedBackendTests
+{
+    [Fact]
+    public async Task Members_call_overtakes_the_strangers_calls_that_wait_for_a_backend()
+    {
+        var (arrived, release) = (0, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        await using var backend = await LoopbackSite.StartAsync(app => app.MapPost("/", async (Call call) =>
+            {
+                var position = Interlocked.Increment(ref arrived);
+                await (call.Waits ? release.Task.WaitAsync(HangGuard.Timeout) : Task.CompletedTask);
+                return $"{position}";
+            }));
+        await using var seller = await CirclePeer.StartAsync("seller");
+        await using var member = await CirclePeer.StartAsync("member");
+        await using var stranger = await CirclePeer.StartAsync("stranger");
+        await TestCircles.CreateAsync([seller.Api, member.Api]);
+        await stranger.ConnectAsync(seller);
+        var tool = new
+        {
+            name = "slow",
+            description = "Waits.",
+            audience = "public",
+            inputSchema = new { type = "object" },
+            provider = new { type = "http", url = backend.Urls.First() },
+        };
+        var toolId = (await seller.CallAsync("tool.register", tool))["toolId"]!.ToString();
+        foreach (var buyer in new[] { member, stranger })
+        {
+            await Eventually.TrueAsync(async () => (await buyer.CallAsync("tool.discover", new { query = "slow" })).ToJsonString().Contains(toolId));
+        }
+
+        var flood = Task.WhenAll(Enumerable.Range(0, 12).Select(_ => InvokeAsync(stranger, waits: true)));
+        await Eventually.TrueAsync(() => Volatile.Read(ref arrived) >= StrangerLimits.MaxRunsPerBackend);
+        Assert.Equal($"{StrangerLimits.MaxRunsPerBackend + 1}", await InvokeAsync(member, waits: false));
+        release.SetResult();
+        Assert.Distinct(await flood);
+
+        async Task<string?> InvokeAsync(CirclePeer buyer, bool waits)
+        {
+            var sessionId = (await buyer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"];
+            return (string?)
+                (
+                    await buyer.CallAsync(
+                        "tool.invoke",
+                        new
+                        {
+                            toolId,
+                            sessionId,
+                            @params = new { waits },
+                        }
+                    )
+                )["content"];
+        }
+    }
+
+    private sealed record Call(bool Waits);
+}
