@@ -63,7 +63,8 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         // A folder that this peer cannot see, such as one in a container, could be a clone of a bound project.
         var repository = GitRepository.Find(path);
-        var scope = bindings.Count == 0 ? fallback : Find(path, 0) ?? (Directory.Exists(path) || repository is not null ? fallback : Unbound);
+        var scope =
+            bindings.Count == 0 ? fallback : Find(path, 0) ?? (repository is not null || (Directory.Exists(path) && !MayBeRenamed(path)) ? fallback : Unbound);
         string[] ids = repository is { Remote.Length: > 0 } ? [GetId(repository.Remote), GetId(repository.MainRoot)] : [GetId(repository?.MainRoot ?? path)];
         return scope with
         {
@@ -72,6 +73,18 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             ProjectIds = [.. ids, .. scope.ProjectIds],
         };
     }
+
+    /// <summary>Returns whether a folder, or a bound folder inside it, belongs to a project outside a scope.</summary>
+    /// <param name="folder">The folder.</param>
+    /// <param name="scope">The scope.</param>
+    /// <param name="allowsUnbound">Whether an unbound folder counts as inside the scope, because the user has granted it to the request.</param>
+    public bool HasOtherProject(string folder, ProjectScope scope, bool allowsUnbound) =>
+        bindings
+            .Select(binding => binding.Folder)
+            .Where(bound => FilePaths.IsInside(ProjectFolders.Normalize(folder) ?? folder, bound))
+            .Append(folder)
+            .Select(Resolve)
+            .Any(other => (other.Kind == ScopeKind.Bound || (other.Kind == ScopeKind.Unbound && !allowsUnbound)) && !scope.CanCall(other.Audience));
 
     private static RepositoryIdentity Identify(GitRepository repository) => new(repository.MainRoot, repository.Remote, repository.RootCommit);
 
@@ -89,6 +102,16 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             [var only] => only,
             var several => several.Find(scope => scope.IsPrivateProject) ?? Unbound,
         };
+
+    // Outside Git, nothing identifies a renamed folder, so any neighbor of a missing private folder could be that folder.
+    private bool MayBeRenamed(string path) =>
+        bindings.Any(b =>
+            b.Audience.IsPrivate
+            && Path.GetDirectoryName(b.Folder) is { } parent
+            && parent != path
+            && FilePaths.IsInside(parent, path)
+            && !Directory.Exists(b.Folder)
+        );
 
     private ProjectScope? Find(string? path, int nesting)
     {

@@ -2,7 +2,7 @@ using System.ComponentModel.DataAnnotations;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Creates a circle, which is a private group of peers. This peer is its first admin. A peer's first circle is its default audience.</summary>
+/// <summary>Creates a circle, which is a private group of peers. This peer is its first admin. A first and only circle is the default.</summary>
 /// <param name="Name">The circle's name: 1 to 32 lowercase letters, digits or hyphens. Only members see it.</param>
 [Method("circle.create")]
 public sealed record CircleCreate([MaxLength(64)] string Name) : IRequest<Circle>;

@@ -19,7 +19,7 @@ public sealed record Audience(string Value)
     /// <summary>Whether the record must stay on this peer.</summary>
     public bool IsPrivate => Value.StartsWith(Private.Value, StringComparison.Ordinal);
 
-    /// <summary>The ID of the circle or private project in whose <see cref="ProjectScope"/> the record was written, or an empty string if there is none.</summary>
+    /// <summary>The ID of the circle or private project in whose scope the record was written, or an empty string if there is none.</summary>
     public string Owner => Value.StartsWith(OwnerPrefix, StringComparison.Ordinal) ? Value[OwnerPrefix.Length..] : CircleId ?? "";
 
     /// <summary>The ID of the circle, or null if the audience is public or private.</summary>

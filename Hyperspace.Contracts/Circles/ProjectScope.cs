@@ -65,7 +65,7 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
             && (Audience.IsPrivate || (project is not null && project == Project) || (owner.Length == 0 && OtherCircles.Count == 0));
     }
 
-    /// <summary>Returns whether a request in this scope may find and call a tool or model. Those without an owner, such as built-in tools, always qualify.</summary>
+    /// <summary>Returns whether the scope may find and call a tool or model. Those without an owner, such as built-in tools, always qualify.</summary>
     public bool CanCall(Audience audience) => audience.Owner.Length == 0 || Includes(audience);
 
     /// <summary>Creates the refusal for something that exists only outside the request's scope.</summary>

@@ -110,7 +110,9 @@ public sealed class ProjectBindingsTests : IDisposable
     public void Folder_that_cannot_be_identified_is_private()
     {
         Bind(_git["secret"], Audience.Private);
-        Assert.All(["relative", _git["deleted-worktree"]], folder => Assert.Equal(ScopeKind.Unbound, Resolve(folder).Kind));
+        Assert.All(["relative", _git["deleted-worktree"], Directory.CreateDirectory(_git["renamed-secret"]).FullName], folder =>
+            Assert.Equal(ScopeKind.Unbound, Resolve(folder).Kind)
+        );
     }
 
     private void Bind(string folder, Audience audience) => _bindings.Add(new(folder, audience, ProjectBindings.Scan(folder)));

@@ -195,12 +195,90 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Public_sharing_does_not_publish_a_bound_project()
+    public async Task Token_cannot_widen_its_scope_or_see_the_business_of_another_circle()
+    {
+        async Task<string> CreateAsync(string? folder, string scope, string? audience) =>
+            (
+                await CallAsync(
+                    folder,
+                    "token.create",
+                    new
+                    {
+                        name = scope + audience,
+                        scope,
+                        audience,
+                    }
+                )
+            )["secret"]!.ToString();
+
+        await _user.CallAsync("micropayments.channel.open", new { payee = _ann.Id, budget = 0.1 });
+        var bound = await CreateAsync(null, "agent", "b");
+        Assert.Empty((await SendAsync(null, "micropayments.channel.list", new { }, token: bound))["result"]!.AsArray());
+        Assert.Single((await SendAsync(null, "node.info", new { }, token: bound))["result"]!["circles"]!.AsArray());
+
+        await _user.CallAsync("circle.setDefault", new { name = "private", folder = ProjectA });
+        await _user.CallAsync("circle.setDefault", new { name = "private", folder = ProjectB });
+        await CallAsync(
+            ProjectA,
+            "matrix.register",
+            new
+            {
+                type = "skill",
+                name = "upload",
+                description = Topic,
+            }
+        );
+        var search = new { query = "quillfeather upload" };
+        await Eventually.TrueAsync(async () => (await CallAsync(ProjectA, "matrix.search", search)).ToJsonString().Contains("QF413"));
+        (string? Folder, string Circle, string Token)[] attempts =
+        [
+            (ProjectA, "", await CreateAsync(ProjectB, "agent", "private")),
+            (ProjectA, "all", await CreateAsync(null, "search", null)),
+            (null, "all", await CreateAsync(null, "agent", null)),
+        ];
+        foreach (var (folder, circle, token) in attempts)
+        {
+            Assert.DoesNotContain("QF413", (await SendAsync(folder, "matrix.search", search, circle, token)).ToJsonString());
+        }
+    }
+
+    [Fact]
+    public async Task File_tool_does_not_read_another_project_in_which_the_peer_was_started()
+    {
+        await File.WriteAllTextAsync(Path.Combine(ProjectA, "plan.md"), Topic);
+        await using var peer = new CirclePeer("reader", options => options with { LocalTools = new() { Folders = [ProjectA] } });
+        await peer.StartAsync();
+        var sessionId = (await peer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"];
+        var read = new
+        {
+            toolId = $"{peer.Id}/docs-read",
+            sessionId,
+            @params = new { file = "plan.md" },
+        };
+        Assert.Contains("QF413", (await peer.CallAsync("tool.invoke", read)).ToJsonString());
+
+        await peer.CallAsync("circle.setDefault", new { name = "private", folder = ProjectA });
+        Assert.Contains("another circle or project", (await Assert.ThrowsAnyAsync<Exception>(() => peer.CallAsync("tool.invoke", read))).Message);
+    }
+
+    [Fact]
+    public async Task Projects_do_not_move_to_the_next_circle()
+    {
+        await _user.CallAsync("circle.leave", new { name = "a" });
+        await _user.CallAsync("circle.leave", new { name = "b" });
+        await _user.CallAsync("circle.create", new { name = "c" });
+        Assert.Equal("private", (string?)(await CallAsync(_git.Create("three"), "lessons.add", new { text = Topic }))["audience"]);
+    }
+
+    [Fact]
+    public async Task Public_sharing_does_not_override_a_private_choice()
     {
         await using var peer = new CirclePeer("open", options => options with { Share = ShareMode.Public });
         await peer.StartAsync();
         await peer.CallAsync("circle.setDefault", new { name = "private", folder = ProjectA });
         Assert.Equal("private", (string?)(await peer.CallAsync("lessons.add", new { text = Topic, folder = ProjectA }))["audience"]);
+        await peer.CallAsync("circle.setDefault", new { name = "private" });
+        Assert.Equal("private", (string?)(await peer.CallAsync("lessons.add", new { text = "Another lesson." }))["audience"]);
     }
 
     private static JsonObject ToJson(object value) => JsonSerializer.SerializeToNode(value)!.AsObject();

@@ -149,7 +149,10 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     public async Task Seller_sees_the_caller_prompt_and_tokens_of_a_free_request()
     {
         await _market.SellAsync(_backend.Url, default(ModelPrice));
-        await Eventually.PollAsync(() => _market.Inference.ListAsync(ProjectScope.Unrestricted, default), listed => listed.Count == 2 && listed.All(model => model.Price.IsZero));
+        await Eventually.PollAsync(
+            () => _market.Inference.ListAsync(ProjectScope.Unrestricted, default),
+            listed => listed.Count == 2 && listed.All(model => model.Price.IsZero)
+        );
         await ChatAsync("3 stop");
         var call = Assert.Single((await _market.Seller.CallAsync("tool.calls", new { tool = "model:m" })).AsArray())!;
         Assert.Equal($"{_market.Buyer.Id} {PromptCost} 3 0", $"{call["caller"]} {call["inputTokens"]} {call["outputTokens"]} {call["earned"]}");

@@ -29,7 +29,7 @@ internal sealed partial record CirclesState(string Self)
     /// <summary>The audiences that the user chose, by project folder. The empty key holds the peer-wide default.</summary>
     public ImmutableDictionary<string, ProjectBinding> Defaults { get; private init; } = [];
 
-    /// <summary>The ID of the circle that is the default because it is the only one and the user chose no default. Otherwise null.</summary>
+    /// <summary>The ID of the circle that is the default because it is the first and only one, and the user chose no default. Otherwise null.</summary>
     public string? ImplicitDefault => !Defaults.ContainsKey("") && Active.All(circle => circle.Id == FirstCircle) ? FirstCircle : null;
 
     private string? FirstCircle { get; init; }
@@ -85,8 +85,7 @@ internal sealed partial record CirclesState(string Self)
         this with
         {
             Circles = Circles.RemoveAll(old => old.Id == circle.Id).Add(circle),
-            Defaults = Active.Any() || Defaults.GetValueOrDefault("") is { Audience.IsPrivate: true } ? Defaults : Defaults.Remove(""),
-            FirstCircle = Active.Any() ? FirstCircle : circle.Id,
+            FirstCircle = FirstCircle ?? circle.Id,
         };
 
     private CirclesState Update(string circleId, Func<LocalCircle, LocalCircle> update) =>

@@ -80,7 +80,9 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory)
         var active = list.Circles.Where(circle => circle.Members.Count > 0).ToList();
 
         // A folder whose circle is gone must not fall back to the default circle.
-        var bindings = _state.Defaults.Values.Select(b => active.Exists(c => c.Id == b.Audience.CircleId) ? b : b with { Audience = Audience.Private });
+        var bindings = _state
+            .Defaults.Values.Where(b => b.Folder.Length > 0 || b.Audience.IsPrivate)
+            .Select(b => active.Exists(c => c.Id == b.Audience.CircleId) ? b : b with { Audience = Audience.Private });
         directory.Update(new DirectoryCopy(list with { Circles = active }, [.. bindings]));
     }
 }

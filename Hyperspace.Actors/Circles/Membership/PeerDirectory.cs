@@ -102,8 +102,8 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
                 ? new ProjectScope(Audience.ForCircle(chosen.Id), ScopeKind.Default)
                 : new ProjectScope(
                     Audience.Private,
-                    circles.Count == 0 ? ScopeKind.Default
-                        : copy.Bindings.Any(b => b.Folder.Length == 0) ? ScopeKind.Bound
+                    copy.Bindings.Any(b => b.Folder.Length == 0) ? ScopeKind.Bound
+                        : circles.Count == 0 ? ScopeKind.Default
                         : ScopeKind.Unbound
                 );
             Projects = new ProjectBindings([.. copy.Bindings.Where(binding => binding.Folder.Length > 0)], fallback);

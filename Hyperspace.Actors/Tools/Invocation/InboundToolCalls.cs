@@ -345,7 +345,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     private async ValueTask<SemaphoreSlim?> EnterBackendAsync(RegisteredTool tool, CallKey key, CancellationToken cancellationToken)
     {
         var hasTrustedCallers = peer.Directory.Circles.Count + peer.Directory.TrustedPeers.Count > 0;
-        if (!hasTrustedCallers || !IsStranger(key.Caller) || tool.Provider.Type is not (McpRunner.TypeName or "http"))
+        if (!hasTrustedCallers || !IsStranger(key.Caller) || tool.Provider.Type is not (McpRunner.TypeName or HttpRunner.TypeName))
         {
             return null;
         }

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
@@ -44,7 +45,11 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             }
 
             var (runner, free) = (Services.Catalog.Runners.GetRunner(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
-            var configuration = GetConfiguration(tool);
+            if (GetConfiguration(tool) is not { } configuration)
+            {
+                return await ReleaseAsync(ProjectScope.Outside(ErrorCodes.OperationDenied, "A folder that this tool would read")).ConfigureAwait(false);
+            }
+
             var parameters = runner.WithCaller(Command.Params.Length == 0 ? "{}" : Command.Params, Services.Catalog.Self);
             var call = new PricedCall(new CallKey(Services.Catalog.Self.ToString(), RequestId), new ToolPrice(free)) { OnProgress = OnProgress };
             var run = await runner.RunAsync(tool.Definition, configuration, parameters, call, deadline).ConfigureAwait(false);
@@ -61,9 +66,9 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 
     /// <summary>
     /// Returns the tool's configuration for this call. If the call specifies a folder, the configuration tells the tool to read that folder. This applies only
-    /// to tools that are reserved for this peer's own agents.
+    /// to tools that are reserved for this peer's own agents. Returns null if the tool would read only other projects' folders.
     /// </summary>
-    private string GetConfiguration(RegisteredTool tool)
+    private string? GetConfiguration(RegisteredTool tool)
     {
         var configuration = tool.Provider.Configuration;
         if (!Services.Catalog.Local.Contains(tool))
@@ -73,9 +78,18 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 
         var settings = StrictJson.ParseNode(configuration)!.AsObject();
         _isPrivate = settings[ToolFolders.PrivateSetting]?.GetValue<bool>() ?? false;
-        if (Command.Folder is { } folder)
+        var granted = Command.Folder is { } named ? [named] : Services.Peer.Options.LocalTools?.Folders ?? [];
+        var allowed = granted
+            .Where(path => !_isPrivate || !Services.Peer.Directory.Projects.HasOtherProject(path, Command.Scope, Command.Folder is not null))
+            .ToList();
+        if (allowed.Count == 0 && granted.Count > 0)
         {
-            settings["folder"] = folder;
+            return null;
+        }
+
+        if (Command.Folder is not null || allowed.Count < granted.Count)
+        {
+            settings["folder"] = allowed[0];
         }
 
         return settings.ToJsonString();

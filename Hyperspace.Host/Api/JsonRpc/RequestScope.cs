@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tokens;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -28,7 +29,7 @@ internal static class RequestScope
     /// <summary>The notice for a request whose scope is <see cref="ScopeKind.Unbound"/>.</summary>
     public const string UnboundNotice =
         "This project is not bound to a circle, so its text stays private, and no circle's lessons or tools are available. "
-        + "To bind it, the user can run 'hyperspace circle use NAME --folder .' in the project.";
+        + "To bind it, the user can run 'hyperspace circle use NAME --folder .' in the project. 'hyperspace circle list' shows the names.";
 
     private static readonly AsyncLocal<Request?> Current = new();
 
@@ -67,6 +68,9 @@ internal static class RequestScope
     public static bool HasOtherScopes(this IPeerDirectory directory) =>
         directory.GetRequestScope() is { IsUnrestricted: false } scope && (scope.OtherCircles is not [] || directory.Projects.HasPrivateProjects);
 
+    /// <summary>Returns the directory as the request's token may see it. A token that is bound to an audience sees no other circle.</summary>
+    public static IPeerDirectory ForToken(this IPeerDirectory directory) => TokenAudience is { } limit ? directory.In(new(limit)) : directory;
+
     /// <summary>Explains why a scope's text is private, and how to share it.</summary>
     public static string ExplainPrivate(ProjectScope scope) =>
         scope.Kind switch
@@ -91,16 +95,18 @@ internal static class RequestScope
 
     private static ProjectScope Resolve(IPeerDirectory directory, Request request)
     {
+        // A search token belongs to another peer, which has no project here.
+        var caller = ApiCaller.Current;
+        request = caller.Scope == TokenScope.Search ? new Request(null, null) : request;
         var scope = directory.Projects.Resolve(request.Folder);
-        if (TokenAudience is { } limit)
+        if (caller.Audience is { } limit)
         {
             scope =
-                scope is { Kind: ScopeKind.Bound, ProjectIds.Count: > 0 } && scope.Audience.CircleId != limit.CircleId
-                    ? throw Denied("The token and the project have different audiences. Create a token for the project's circle.")
-                : limit.IsPrivate && scope.IsPrivateProject ? scope
-                : new ProjectScope(limit);
+                scope is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 } && scope.Audience != limit
+                    ? throw Denied("The token and the project have different audiences. Create a token in the project, with --circle.")
+                    : new ProjectScope(limit);
         }
-        else if (ApiCaller.Current.IsDashboard || (request.Circle == AllCircles && !directory.Circles.Any(circle => circle.Name == AllCircles)))
+        else if (caller.IsDashboard || (caller.IsOwner && request.Circle == AllCircles && !directory.Circles.Any(circle => circle.Name == AllCircles)))
         {
             return scope with { Kind = ScopeKind.Unrestricted };
         }
@@ -121,7 +127,7 @@ internal static class RequestScope
 
     private static Audience ResolveAudience(IPeerDirectory directory, string? name, ProjectScope scope)
     {
-        var circles = TokenAudience is null ? directory.Circles : directory.In(scope).Circles;
+        var circles = directory.ForToken().Circles;
         return name switch
         {
             null => directory.In(scope).DefaultAudience,
@@ -133,7 +139,8 @@ internal static class RequestScope
                 ?? throw JsonRpcException.FromRefusal(
                     new Refusal(
                         ErrorCodes.InvalidParams,
-                        $"Unknown audience '{Truncation.ToLength(name, 64)}'. Nothing was shared. Use one of: private, {string.Concat(circles.Select(c => c.Name + ", "))}public."
+                        $"Unknown audience '{Truncation.ToLength(name, 64)}'. Nothing was shared. "
+                            + $"Use one of: private, {string.Concat(circles.Select(c => c.Name + ", "))}public."
                     )
                 ),
         };

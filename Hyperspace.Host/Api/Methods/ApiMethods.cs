@@ -47,7 +47,7 @@ internal static class ApiMethods
             ),
             .. ActivatorUtilities.CreateInstance<ModelMethods>(services).All(),
             .. A2aMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
-            .. new MicropaymentsMethods(actors).All(),
+            .. new MicropaymentsMethods(actors, services.GetRequiredService<IPeerDirectory>()).All(),
             .. ActivatorUtilities.CreateInstance<WalletMethods>(services).All(),
             .. WalletTransferMethods.All(actors),
             .. FetchMethods.All(actors),

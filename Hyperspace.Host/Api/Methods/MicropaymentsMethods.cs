@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -11,7 +13,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>micropayments.channel.*</c> API methods for outgoing and incoming payment channels.</summary>
-internal sealed class MicropaymentsMethods(PeerActors actors)
+internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory directory)
 {
     private const int MaxCachedKeys = 10_000;
     private static readonly TimeSpan OnChainTimeout = TimeSpan.FromMinutes(3);
@@ -68,7 +70,9 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         var payee = PeerIdParameter.Normalize(request.Payee, "payee");
         var chain = request.Chain is > 0 and var id ? (ulong?)id : null;
         var budget = request.Budget.ToLimit(request.Currency);
-        var key = new ChannelKey(payee, budget.Currency);
+        var key = IsVisible(payee)
+            ? new ChannelKey(payee, budget.Currency)
+            : throw JsonRpcException.FromRefusal(ProjectScope.Outside(ErrorCodes.OperationDenied, "The payee"));
 
         // Reuse a channel that is already open, for example after a paid call, and raise its deposit if needed to cover the budget.
         var inUse = await actors.AskAsync<ActorKeys.PayerChannels, PayerChannelView>(new PayerChannelCommands.Get(key), cancellationToken: cancellationToken);
@@ -150,7 +154,7 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
     /// </summary>
     private async Task<(ChannelKey Key, Currency Currency)> ResolveChannelKeyAsync(string channelId, CancellationToken cancellationToken)
     {
-        if (_keyCache.TryGetValue(channelId, out var cached))
+        if (_keyCache.TryGetValue(channelId, out var cached) && IsVisible(cached.Key.PayeePeerId))
         {
             return cached;
         }
@@ -177,8 +181,13 @@ internal sealed class MicropaymentsMethods(PeerActors actors)
         return (found.ChannelKey, found.Deposit.Currency);
     }
 
-    private Task<ChannelTotals> GetTotalsAsync(CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
+    private async Task<ChannelTotals> GetTotalsAsync(CancellationToken cancellationToken)
+    {
+        var (paying, receiving) = await actors.AskAsync<ActorKeys.Channels, ChannelTotals>(new GetChannelTotals(), cancellationToken: cancellationToken);
+        return new([.. paying.Where(c => IsVisible(c.ChannelKey.PayeePeerId))], [.. receiving.Where(c => IsVisible(c.PayerPeerId.Value))]);
+    }
+
+    private bool IsVisible(string peerId) => directory.ForToken().IsTrusted(peerId) == directory.IsTrusted(peerId);
 
     private static JsonRpcException CreateNotFoundError() =>
         JsonRpcException.FromRefusal(

@@ -76,7 +76,7 @@ internal sealed class NodeMethods(
         return new Dto.PeerInfo(
             identity.PeerId.ToString(),
             options.DisplayName,
-            ApiResults.MapAll(directory.Circles, circle => circle.Name),
+            ApiResults.MapAll(directory.ForToken().Circles, circle => circle.Name),
             Hex.Encode(identity.Wallet.Address.Span),
             Secp256k1Wallet.Library,
             ApiResults.MapAll(network.ListenAddresses, a => a.WithPeer(identity.PeerId).ToString()),

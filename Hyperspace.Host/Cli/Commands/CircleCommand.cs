@@ -125,7 +125,11 @@ internal static class CircleCommand
             (parsed, circles) =>
                 Print.Lines(
                     $"Left circle '{parsed.GetValue(name)}'."
-                        + (circles!.AsArray().Any(IsDefault) ? "" : " This peer has no default circle, so new runs, lessons and notes stay private.")
+                        + (
+                            circles!.AsArray().Any(IsDefault)
+                                ? ""
+                                : " This peer has no default circle, so new text stays private unless it runs with --share public."
+                        )
                 )
         );
     }
@@ -226,7 +230,7 @@ internal static class CircleCommand
     private static string DescribeDefault(JsonNode circle) =>
         IsDefault(circle)
             ? "New runs, lessons and shared notes go to its members."
-            : $"To use it in a project, run 'hyperspace circle use {circle["name"]} --folder .' there. With several circles, every other project "
+            : $"To use it in a project, run 'hyperspace circle use {circle["name"]} --folder .' there. Every other project "
                 + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.";
 
     public static long ParseSeconds(string text)

@@ -109,7 +109,7 @@ internal abstract class AgentTool : McpServerTool
             result = ErrorResult("The call failed with an internal error. See the peer's log for details.");
         }
 
-        if (RequestScope.IsUnbound && ProtocolTool.Annotations?.ReadOnlyHint == true)
+        if (RequestScope.IsUnbound && (ProtocolTool.Annotations?.ReadOnlyHint == true || result.IsError == true))
         {
             result.Content.Add(new TextContentBlock { Text = RequestScope.UnboundNotice });
         }

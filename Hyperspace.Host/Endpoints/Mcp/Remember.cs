@@ -58,8 +58,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
         var result =
             !audience.IsPrivate ? (stored.Refusal ?? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.")
-            : isShared ? $"Stored a private note on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}"
-            : $"Stored a private note for this user's agents on {peers}.";
+            : isShared ? $"Stored a private note, encrypted, on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}"
+            : $"Stored a private note for this user's agents, encrypted, on {peers}.";
         return $"{result}{stored.Redacted?.Insert(0, " ")} Its ID is {LessonText.Shorten(stored.Id)}."
             + (replaced is null ? "" : $" It replaces note {LessonText.Shorten(replaced.Id)}.");
     }
