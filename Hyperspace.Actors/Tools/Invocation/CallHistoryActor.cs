@@ -18,11 +18,13 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<(bool, CallServed)> _pending = [];
     private readonly CallHistoryStore _store;
+    private string? _problem;
 
     public CallHistoryActor(string path, TimeSpan retention, IPeerDirectory directory, TimeProvider time)
     {
         _store = new CallHistoryStore(path, retention);
         Receive<CallServed>(call => Add(call.Caller is { } caller && directory.IsTrusted(caller.Value), call));
+        Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult(_problem)));
         Receive<FlushDue>(_ => Flush());
         Receive<ExpiryDue>(_ => UseStore(() => _store.Expire(time.GetUtcNow())));
         Receive<ListServedCalls>(query =>
@@ -69,12 +71,13 @@ internal sealed class CallHistoryActor : HandlerActor, IWithTimers
         try
         {
             work();
+            _problem = null;
         }
         catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
         {
-            var message = $"The call history is unavailable: {e.Message} Check the disk, or stop the peer and delete {CallHistoryStore.FileName}.";
-            _log.Warning("{0}", message);
-            replyTo?.Tell(new Refusal(ErrorCodes.Internal, message));
+            _problem = $"The call history is unavailable: {e.Message} Check the disk, or stop the peer and delete {CallHistoryStore.FileName}.";
+            _log.Warning("{0}", _problem);
+            replyTo?.Tell(new Refusal(ErrorCodes.Internal, _problem));
         }
     }
 

@@ -25,6 +25,7 @@ internal static class HealthChecks
         {
             ["sessions"] = typeof(ActorKeys.Sessions),
             ["tools"] = typeof(ActorKeys.Tools),
+            ["calls"] = typeof(ActorKeys.CallHistory),
             ["models"] = typeof(ActorKeys.Models),
             ["channels"] = typeof(ActorKeys.Channels),
             ["quotas"] = typeof(ActorKeys.Quotas),
