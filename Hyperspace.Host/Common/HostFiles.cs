@@ -30,6 +30,9 @@ internal static class HostFiles
     /// <summary>The name of the file in which earlier versions saved the arguments of the last start.</summary>
     public const string LegacyStartOptions = "start-options";
 
+    /// <summary>The name of the socket that the installed hooks of earlier versions use. The upgrade links it to the API's socket.</summary>
+    public const string LegacyHookSocket = "hooks.sock";
+
     /// <summary>The name of the file that stores the network mode for which the disclosure notice was shown.</summary>
     public const string NetworkNotice = "network-notice";
 

@@ -141,6 +141,7 @@ public sealed class SettingsPersistenceTests : IDisposable
         Start();
         AssertStrict(Resolve(), PeerSettings.All);
         Assert.DoesNotContain(Directory.GetFiles(Data).Select(Path.GetFileName), name => name is "start-options" or "network-mode");
+        Assert.Equal("api.sock", new FileInfo(Path.Combine(Data, "hooks.sock")).LinkTarget);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -105,6 +106,12 @@ internal sealed class ConfigurationFile
             var target = File.Exists(file.FilePath) ? File.ResolveLinkTarget(file.FilePath, returnFinalTarget: true)?.FullName : null;
             PrivateFiles.Write(target ?? file.FilePath, Encoding.UTF8.GetBytes(file._editor.IsEmpty ? "{}\n" : file._editor.Text));
             writeLock.SetLength(1);
+            if (legacy.Any(File.Exists) && !OperatingSystem.IsWindows())
+            {
+                File.Delete(file.GetPath(HostFiles.LegacyHookSocket));
+                File.CreateSymbolicLink(file.GetPath(HostFiles.LegacyHookSocket), PeerLocation.SocketFileName);
+            }
+
             Array.ForEach(legacy, File.Delete);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
