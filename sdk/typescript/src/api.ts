@@ -199,7 +199,7 @@ export interface Api {
   circle: {
     /** Changes the settings of a circle. An omitted setting stays unchanged. */
     configure(params: CircleConfigureParams, options?: CallOptions): Promise<Circle>
-    /** Creates a circle, which is a private group of peers. This peer is its first admin. A peer's first circle is its default audience. */
+    /** Creates a circle, which is a private group of peers. This peer is its first admin. A first and only circle is the default. */
     create(params: CircleCreateParams, options?: CallOptions): Promise<Circle>
     /** Returns the default audience for runs, lessons and shared notes. */
     getDefault(params?: CircleGetDefaultParams, options?: CallOptions): Promise<DefaultAudience>

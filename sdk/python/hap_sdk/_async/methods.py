@@ -204,8 +204,7 @@ class CircleMethods(Methods):
         return await self._caller.call("circle.configure", params, api.Circle)
 
     async def create(self, name: str) -> api.Circle:
-        """Creates a circle, which is a private group of peers. This peer is its first admin. A peer's first circle is its default
-        audience.
+        """Creates a circle, which is a private group of peers. This peer is its first admin. A first and only circle is the default.
 
         name: The circle's name: 1 to 32 lowercase letters, digits or hyphens. Only members see it.
         """
