@@ -73,13 +73,11 @@ public static class PeerDirectoryExtensions
 
     /// <summary>Returns the directory as a scope sees it: other circles do not exist, and their members are strangers.</summary>
     public static IPeerDirectory In(this IPeerDirectory directory, ProjectScope scope) =>
-        scope == ProjectScope.Unrestricted ? directory : new ScopedDirectory(directory, scope);
+        scope.Kind == ScopeKind.Peer ? directory : new ScopedDirectory(directory, scope);
 
     /// <summary>Returns the audience of a run, lesson or vote that names none. Public sharing never overrides the audience of a project.</summary>
     public static Audience GetSharingAudience(this IPeerDirectory directory, ProjectScope scope, ShareMode share) =>
-        share == ShareMode.Public && (scope.Kind == ScopeKind.Default || scope == ProjectScope.Unrestricted)
-            ? Audience.Public
-            : directory.In(scope).DefaultAudience;
+        share == ShareMode.Public && scope.Kind is ScopeKind.Default or ScopeKind.Peer ? Audience.Public : directory.In(scope).DefaultAudience;
 
     /// <summary>Returns whether a peer belongs to an audience.</summary>
     public static bool IsInAudience(this IPeerDirectory directory, string peerId, Audience audience) =>

@@ -35,23 +35,10 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
     public bool HasPrivateProjects => bindings.Any(binding => binding.Audience.IsPrivate);
 
     /// <summary>Returns the repository that contains a canonical folder, or else the repositories up to three levels below it.</summary>
-    public static IReadOnlyList<RepositoryIdentity> Scan(string folder)
-    {
-        List<GitRepository?> found = [GitRepository.Find(folder)];
-        List<string> level = found[0]?.Root == folder ? [] : [folder];
-        for (var depth = 0; depth < MaxScanDepth; depth++)
-        {
-            var children = level
-                .Where(FilePaths.IsReadableFolder)
-                .SelectMany(parent => Directory.EnumerateDirectories(parent, "*", new EnumerationOptions()))
-                .Take(MaxScannedFolders)
-                .ToLookup(child => Path.Exists(Path.Combine(child, ".git")));
-            found.AddRange(children[true].Select(GitRepository.Find));
-            level = [.. children[false]];
-        }
-
-        return [.. found.OfType<GitRepository>().Take(MaxRepositories).Select(Identify)];
-    }
+    public static IReadOnlyList<RepositoryIdentity> Scan(string folder) =>
+        GitRepository.Find(folder) is var outer && outer?.Root == folder
+            ? [Identify(outer)]
+            : [.. FindNested(folder).Prepend(outer).OfType<GitRepository>().Select(Identify)];
 
     /// <summary>Returns the scope of a request from a folder, or of a request without a folder.</summary>
     public ProjectScope Resolve(string? folder)
@@ -74,7 +61,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         };
     }
 
-    /// <summary>Returns whether a folder, or a bound folder inside it, belongs to a project outside a scope.</summary>
+    /// <summary>Returns whether a folder, or a bound folder or repository inside it, belongs to a project outside a scope.</summary>
     /// <param name="folder">The folder.</param>
     /// <param name="scope">The scope.</param>
     /// <param name="allowsUnbound">Whether an unbound folder counts as inside the scope, because the user has granted it to the request.</param>
@@ -82,9 +69,29 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         bindings
             .Select(binding => binding.Folder)
             .Where(bound => FilePaths.IsInside(ProjectFolders.Normalize(folder) ?? folder, bound))
+            .Concat(bindings.Count == 0 ? [] : FindNested(folder).Select(nested => nested.Root))
             .Append(folder)
             .Select(Resolve)
             .Any(other => (other.Kind == ScopeKind.Bound || (other.Kind == ScopeKind.Unbound && !allowsUnbound)) && !scope.CanCall(other.Audience));
+
+    private static IEnumerable<GitRepository> FindNested(string folder)
+    {
+        List<GitRepository?> found = [];
+        List<string> level = [folder];
+        for (var depth = 0; depth < MaxScanDepth; depth++)
+        {
+            var children = level
+                .Where(FilePaths.IsReadableFolder)
+                .SelectMany(parent => Directory.EnumerateDirectories(parent, "*", new EnumerationOptions()))
+                .Where(child => Path.GetFileName(child) != "node_modules")
+                .Take(MaxScannedFolders)
+                .ToLookup(child => Path.Exists(Path.Combine(child, ".git")));
+            found.AddRange(children[true].Select(GitRepository.Find));
+            level = [.. children[false]];
+        }
+
+        return found.OfType<GitRepository>().Take(MaxRepositories);
+    }
 
     private static RepositoryIdentity Identify(GitRepository repository) => new(repository.MainRoot, repository.Remote, repository.RootCommit);
 

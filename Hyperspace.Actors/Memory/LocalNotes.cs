@@ -208,7 +208,7 @@ internal sealed class LocalNotes
             return MemoryDecision.Refused(ErrorCodes.InvalidParams, "Specify exactly one of these: id, sessionId, or all: true.");
         }
 
-        bool IsInScope(NoteInfo note) => command.Scope.Includes(note.Audience, note.Project);
+        bool IsInScope(NoteInfo note) => command.Scope.CanChange(note.Audience, note.Project);
 
         if (command.Id is not null)
         {
@@ -291,7 +291,7 @@ internal sealed class LocalNotes
             { ExpiresAt: { } expires } when expires <= now => new Refusal(ErrorCodes.InvalidParams, "expiresAt must be in the future."),
             { At: { } at } when at > now || at < DateTimeOffset.UnixEpoch => new Refusal(ErrorCodes.InvalidParams, "at must be between 1970 and now."),
             { Replaces: { } old }
-                when NoteId.Parse(old) is not { } id || Find(id.EnvelopeId) is not var (note, _) || !command.Scope.Includes(note.Audience, note.Project) =>
+                when NoteId.Parse(old) is not { } id || Find(id.EnvelopeId) is not var (note, _) || !command.Scope.CanChange(note.Audience, note.Project) =>
                 new Refusal(ErrorCodes.NotFound, "Invalid value for 'replaces': expected the id of one of this peer's notes. Call memory.list to list them."),
             _ => null,
         };

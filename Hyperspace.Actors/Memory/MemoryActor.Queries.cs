@@ -271,7 +271,7 @@ internal sealed partial class MemoryActor
             new(Clean(content.SessionId)),
             DateTimeOffset.FromUnixTimeMilliseconds((long)item.Envelope.Time.WallMs),
             [.. content.Tags.Select(Clean)],
-            item.Audience,
+            item.Audience.IsPrivate ? Audience.PrivateTo(content.Owner) : item.Audience,
             replacedBy,
             item.Item.ExpiresMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)item.Item.ExpiresMs)
         )

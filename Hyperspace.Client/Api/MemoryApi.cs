@@ -28,6 +28,7 @@ namespace Hyperspace.Client.Api;
 /// The time at which the note was written. Set this when importing a note from memory.export. A note with the same time, session and content is not stored
 /// again.
 /// </param>
+/// <param name="Owner">The "owner" of an exported note. A private note then returns to that circle or project. Requires the API token.</param>
 [Method("memory.store")]
 public sealed record MemoryStore(
     [MaxLength(1024 * 1024)] JsonElement Content,
@@ -39,7 +40,8 @@ public sealed record MemoryStore(
     [MaxLength(64)] string? Audience = null,
     bool Preview = false,
     [MaxLength(4096)] string? Folder = null,
-    DateTimeOffset? At = null
+    DateTimeOffset? At = null,
+    [MaxLength(64)] string? Owner = null
 ) : IRequest<StoredMemory>;
 
 /// <summary>Searches notes by content and returns the best matches first. A replaced note is listed after the note that replaces it.</summary>
@@ -172,6 +174,7 @@ public sealed record RecalledMemory(
 /// <param name="ReplacedBy">The ID of the note that supersedes this note, if any.</param>
 /// <param name="ExpiresAt">The time at which the note is deleted automatically, or null if it does not expire.</param>
 /// <param name="AuthorName">The author's display name, or null if the author is not a circle member.</param>
+/// <param name="Owner">In an export of all circles, the ID of the circle or project to which the note belongs. Otherwise null.</param>
 public sealed record KeptMemory(
     string Id,
     string Content,
@@ -183,7 +186,8 @@ public sealed record KeptMemory(
     IReadOnlyList<string> Tags,
     string? ReplacedBy = null,
     DateTimeOffset? ExpiresAt = null,
-    string? AuthorName = null
+    string? AuthorName = null,
+    string? Owner = null
 );
 
 /// <summary>The result of deleting notes.</summary>

@@ -6,7 +6,7 @@ namespace Hyperspace.Client.Api;
 /// <param name="Name">The token's name: 1 to 64 ASCII letters, digits, dots, underscores or hyphens.</param>
 /// <param name="Scope">The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or "search".</param>
 /// <param name="ExpiresInSeconds">The token's lifetime, in seconds. The default is 90 days.</param>
-/// <param name="Audience">The only audience that the token may use: a circle's name, or "private". If omitted, the token is not bound.</param>
+/// <param name="Audience">The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.</param>
 /// <param name="Limit">The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free models.</param>
 [Method("token.create")]
 public sealed record TokenCreate(

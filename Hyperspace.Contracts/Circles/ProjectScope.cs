@@ -12,8 +12,11 @@ public enum ScopeKind
     /// <summary>The request could belong to several audiences, so it is private until the user chooses one.</summary>
     Unbound,
 
-    /// <summary>The request comes from the peer itself, or the user asked for all circles. It can read and call everything.</summary>
-    Unrestricted,
+    /// <summary>The user asked for all circles. The request can read and call everything, and writes to its project's audience.</summary>
+    All,
+
+    /// <summary>The request comes from the peer itself. It can read and call everything, and writes to the peer's default audience.</summary>
+    Peer,
 }
 
 /// <summary>The part of a peer's data that a request may read, write, call and export.</summary>
@@ -25,7 +28,7 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     public const string ProjectPrefix = "project-";
 
     /// <summary>The scope that includes everything.</summary>
-    public static ProjectScope Unrestricted { get; } = new(Audience.Private, ScopeKind.Unrestricted);
+    public static ProjectScope Unrestricted { get; } = new(Audience.Private, ScopeKind.Peer);
 
     /// <summary>The name of the request's repository, or null if there is none.</summary>
     public string? Project { get; init; }
@@ -36,14 +39,20 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The IDs of the peer's other circles. If null, the scope includes only its own and public records.</summary>
     public IReadOnlyList<string>? OtherCircles { get; init; }
 
+    /// <summary>Whether the peer has no other circle and no private project.</summary>
+    public bool IsOnlyScope { get; init; }
+
+    /// <summary>Whether the request must not change public records, because its token is bound to one audience.</summary>
+    public bool IsTokenBound { get; init; }
+
     /// <summary>Whether the scope includes everything.</summary>
-    public bool IsUnrestricted => Kind == ScopeKind.Unrestricted;
+    public bool IsUnrestricted => Kind is ScopeKind.All or ScopeKind.Peer;
 
     /// <summary>Whether the scope is that of a single private project.</summary>
     public bool IsPrivateProject => IsProject(Audience.Owner);
 
     /// <summary>A key that separates the caches and IDs of scopes. Empty for a peer's only circle, so that creating that circle changes no ID.</summary>
-    public string Partition => IsUnrestricted || (OtherCircles is [] && !IsPrivateProject) ? "" : Audience.Value;
+    public string Partition => IsUnrestricted || IsOnlyScope ? "" : Audience.Value;
 
     /// <summary>The audience of the scope's records that stay on this peer.</summary>
     public Audience Private => Audience.PrivateTo(Audience.Owner);
@@ -62,8 +71,12 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
         // A record from before the first circle, or from a circle that the user has left, stays available wherever it cannot reach the wrong circle.
         return !IsProject(owner)
             && OtherCircles?.Contains(owner) == false
-            && (Audience.IsPrivate || (project is not null && project == Project) || (owner.Length == 0 && OtherCircles.Count == 0));
+            && (Audience.IsPrivate || (project is not null && project == Project) || (owner.Length == 0 && IsOnlyScope));
     }
+
+    /// <summary>Returns whether the scope may delete or replace one of this peer's records.</summary>
+    /// <inheritdoc cref="Includes" path="/param"/>
+    public bool CanChange(Audience audience, string? project) => Includes(audience, project) && !(audience.IsPublic && IsTokenBound);
 
     /// <summary>Returns whether the scope may find and call a tool or model. Those without an owner, such as built-in tools, always qualify.</summary>
     public bool CanCall(Audience audience) => audience.Owner.Length == 0 || Includes(audience);

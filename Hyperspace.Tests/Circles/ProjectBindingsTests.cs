@@ -115,6 +115,16 @@ public sealed class ProjectBindingsTests : IDisposable
         );
     }
 
+    [Fact]
+    public void Folder_with_a_clone_of_another_circles_repository_contains_another_project()
+    {
+        Bind(_git.Create("backend", Origin), Client);
+        var (projects, folder) = (new ProjectBindings(_bindings, new(Default, ScopeKind.Default)), _git.Create("team"));
+        Assert.False(projects.HasOtherProject(folder, Resolve(folder), allowsUnbound: true));
+        _git.Clone("backend", "team/reference", Origin);
+        Assert.True(projects.HasOtherProject(folder, Resolve(folder), allowsUnbound: true));
+    }
+
     private void Bind(string folder, Audience audience) => _bindings.Add(new(folder, audience, ProjectBindings.Scan(folder)));
 
     private ProjectScope Resolve(string folder, bool ignoresCase = false) =>

@@ -271,6 +271,31 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Note_from_before_a_project_became_private_stays_out_of_the_circles_projects()
+    {
+        await using var peer = await CirclePeer.StartAsync("solo");
+        await peer.CallAsync("lessons.add", new { text = Topic, folder = ProjectA });
+        await peer.CallAsync("circle.create", new { name = "team" });
+        Assert.Contains("QF413", await HookAsync(peer, ProjectB));
+        await peer.CallAsync("circle.setDefault", new { name = "private", folder = ProjectA });
+        Assert.Equal((true, ""), ((await HookAsync(peer, ProjectA)).Contains("QF413"), await HookAsync(peer, ProjectB)));
+    }
+
+    [Fact]
+    public async Task Exported_note_returns_to_its_circle_and_a_projects_token_deletes_only_that_projects_notes()
+    {
+        await CallAsync(ProjectA, "memory.store", new { content = "Exported." });
+        var owner = (await SendAsync(null, "memory.export", new { }, circle: "all"))["result"]!["notes"]![0]!["owner"];
+        await CallAsync(ProjectB, "memory.store", new { content = "Imported.", owner });
+        await CallAsync(ProjectB, "memory.store", new { content = "Published.", audience = "public" });
+        await CallAsync(ProjectB, "memory.store", new { content = "Own." });
+
+        var token = (await CallAsync(ProjectB, "token.create", new { name = "agent" }))["secret"]!.ToString();
+        Assert.Equal(1, (int)(await SendAsync(null, "memory.forget", new { all = true }, token: token))["result"]!["forgotten"]!);
+        Assert.Equal(3, (await CallAsync(ProjectA, "memory.list", new { })).AsArray().Count);
+    }
+
+    [Fact]
     public async Task Public_sharing_does_not_override_a_private_choice()
     {
         await using var peer = new CirclePeer("open", options => options with { Share = ShareMode.Public });

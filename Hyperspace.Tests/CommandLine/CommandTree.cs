@@ -13,7 +13,7 @@ internal static class CommandTree
     /// <summary>Creates the root command that the CLI parses.</summary>
     public static RootCommand CreateRoot()
     {
-        var root = new RootCommand("Hyperspace.") { CommonOptions.Data, CommonOptions.Json };
+        var root = new RootCommand("Hyperspace.") { CommonOptions.Data, CommonOptions.Circle, CommonOptions.Json };
         CommandRegistration.AddTo(root);
         root.Subcommands.Add(NetCommand.Create());
         root.Subcommands.Add(McpCommand.Create());

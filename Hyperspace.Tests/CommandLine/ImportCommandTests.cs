@@ -57,13 +57,20 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
             );
         }
 
+        // A run that moves from the circle's project into the private one.
+        var moving = Path.Combine(_home.FullName, "codex/archived_sessions/rollout-moving.jsonl");
+        var lines = await File.ReadAllLinesAsync(moving.Replace("-moving.", "-webshop."));
+        await File.WriteAllLinesAsync(moving, [lines[0], lines[1].Replace("Order", "Move"), lines[0].Replace("webshop", "diary"), .. lines[2..]]);
+
         await peer.CallAsync("circle.create", new JsonObject { ["name"] = "team" });
         await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "private" });
         await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "team", ["folder"] = Path.Combine(_home.FullName, "webshop") });
 
         Assert.Equal(["private diary", "team webshop"], await GetRecipientsAsync());
+        File.Delete(moving);
         Assert.Equal(["public ", "public "], await GetRecipientsAsync("--audience", "public"));
         Assert.Equal(["team ", "team webshop"], await GetRecipientsAsync("--audience", "team", "--task-type", "Shop Orders", "--yes"));
+        await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "team" });
         var lessons = await Eventually.PollAsync(
             async () =>
                 (await peer.CallAsync("lessons.list", new JsonObject { ["taskType"] = "shop-orders" }))["result"]!["lessons"]!

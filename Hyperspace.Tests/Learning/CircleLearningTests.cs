@@ -124,7 +124,7 @@ public class CircleLearningTests
             )
         )!;
         Assert.Equal("private", (string)kept["audience"]!);
-        Assert.Contains("circle.create", (string)kept["hint"]!, StringComparison.Ordinal);
+        Assert.Contains("circle create", (string)kept["hint"]!, StringComparison.Ordinal);
         var published = await stranger.CallAsync(
             "learning.reflect",
             new

@@ -64,9 +64,9 @@ public sealed class LessonCatalogTests : IDisposable
     public void Cache_preserves_every_field()
     {
         var lesson = Lesson("01") with { Aliases = ["02"] };
-        lesson = lesson with { Lesson = lesson.Lesson with { Sources = ["03"] } };
+        lesson = lesson with { Lesson = lesson.Lesson with { Sources = ["03"], Origins = [new(Audience.Public, "ada", "shop")] } };
         var unset = new BulletView("", "", "", 0, 0, 0, [], 0);
-        Assert.All(typeof(BulletView).GetProperties(), property =>
+        Assert.All(typeof(BulletView).GetProperties().Where(property => property.Name != nameof(BulletView.Redacted)), property =>
             Assert.NotEqual((property.Name, property.GetValue(unset)), (property.Name, property.GetValue(lesson.Lesson)))
         );
         CatalogEntry[] saved = [lesson, new LessonEntry("a", unset), new RunEntry("03", "a", "input", "ada", Audience.Public, lesson.CreatedAt, 0.9)];

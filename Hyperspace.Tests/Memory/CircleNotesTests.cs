@@ -34,7 +34,7 @@ public class CircleNotesTests
 
         var stored = (await peer.CallAsync("memory.store", new { content = Text, shared = true }))!;
         Assert.Equal("private", stored["audience"]!.GetValue<string>());
-        Assert.Contains("circle.create", stored["notice"]!.GetValue<string>(), StringComparison.Ordinal);
+        Assert.Contains("circle create", stored["notice"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.False((await peer.CallAsync("memory.list"))![0]!["shared"]!.GetValue<bool>());
 
         var provider = new

@@ -289,7 +289,7 @@ public class ToolRegistryStateTests
         Assert.Equal(("changed", team), (state.Described["skill/deploy"].Description, state.Described["skill/deploy"].Audience));
 
         var fromOtherCircle = server with { Audience = new(null, Audience.ForCircle(new string('b', 64))) };
-        Assert.Equal(Audience.Private, PersistAndReply(state, fromOtherCircle).Tools["files.read"].Definition.Audience);
+        Assert.Equal(Audience.PrivateTo(new string('b', 64)), PersistAndReply(state, fromOtherCircle).Tools["files.read"].Definition.Audience);
     }
 
     [Fact]

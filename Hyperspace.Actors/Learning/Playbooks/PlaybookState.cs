@@ -108,7 +108,7 @@ internal sealed class PlaybookState
         [
             .. _local
                 .Records.Where(record =>
-                    record.BulletId == bulletId && record.HasText && scope?.Includes(record.Envelope.Audience, record.Count.Project) != false
+                    record.BulletId == bulletId && record.HasText && scope?.CanChange(record.Envelope.Audience, record.Count.Project) != false
                 )
                 .Select(record =>
                     (

@@ -65,11 +65,18 @@ internal static class RequestScope
     public static Audience ResolveAudience(this IPeerDirectory directory, string? name) => ResolveAudience(directory, name, directory.GetRequestScope());
 
     /// <summary>Returns whether the peer can hold data that the current request must not see. Data of unknown origin is then left out of lists.</summary>
-    public static bool HasOtherScopes(this IPeerDirectory directory) =>
-        directory.GetRequestScope() is { IsUnrestricted: false } scope && (scope.OtherCircles is not [] || directory.Projects.HasPrivateProjects);
+    public static bool HasOtherScopes(this IPeerDirectory directory) => directory.GetRequestScope() is { IsUnrestricted: false, IsOnlyScope: false };
 
     /// <summary>Returns the directory as the request's token may see it. A token that is bound to an audience sees no other circle.</summary>
     public static IPeerDirectory ForToken(this IPeerDirectory directory) => TokenAudience is { } limit ? directory.In(new(limit)) : directory;
+
+    /// <summary>Returns the name of the request's project, or null if the request names an audience outside the project.</summary>
+    public static string? GetProjectFor(this IPeerDirectory directory, string? audienceName) =>
+        directory.GetRequestScope() is var scope
+        && directory.ResolveAudience(audienceName) is var audience
+        && (audience.IsPrivate || audience == scope.Audience)
+            ? scope.Project
+            : null;
 
     /// <summary>Explains why a scope's text is private, and how to share it.</summary>
     public static string ExplainPrivate(ProjectScope scope) =>
@@ -108,7 +115,7 @@ internal static class RequestScope
         }
         else if (caller.IsDashboard || (caller.IsOwner && request.Circle == AllCircles && !directory.Circles.Any(circle => circle.Name == AllCircles)))
         {
-            return scope with { Kind = ScopeKind.Unrestricted };
+            return scope with { Kind = ScopeKind.All };
         }
 
         if (request.Circle is { } name && ResolveAudience(directory, name, scope) is var named && named != scope.Audience)
@@ -122,6 +129,9 @@ internal static class RequestScope
         return scope with
         {
             OtherCircles = [.. directory.Circles.Select(circle => circle.Id).Where(id => id != scope.Audience.Owner)],
+            IsOnlyScope =
+                directory.Circles.All(circle => circle.Id == scope.Audience.Owner) && !directory.Projects.HasPrivateProjects && !scope.IsPrivateProject,
+            IsTokenBound = caller.Audience is not null,
         };
     }
 

@@ -183,7 +183,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         var command = new TrajectoryCommands.Reflect(request.TaskType, request.Execution.ToText(), request.Insights)
         {
             Audience = ResolveAudience(request.Audience),
-            Project = actors.Scope.Project,
+            Project = directory.GetProjectFor(request.Audience),
             IsPreview = request.Preview,
         };
         var reflected = await actors.AskAsync<ActorKeys.Learning, BulletsReflected>(command, cancellationToken: cancellationToken);

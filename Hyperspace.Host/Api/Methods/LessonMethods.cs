@@ -60,7 +60,7 @@ internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IP
             Tools = [.. toolIds.Select(id => new LessonTool(id, tools.GetCurrent(id)))],
             Audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience),
             TrajectoryId = request.TrajectoryId,
-            Project = old?.Lesson.Project ?? actors.Scope.Project,
+            Project = old?.Lesson.Project ?? directory.GetProjectFor(request.Audience),
         };
         return await AskForLessonAsync(add, cancellationToken);
     }

@@ -69,7 +69,10 @@ internal static class MemoryMethods
                     var list = new MemoryCommands.List(Before: request.Before, Limit: request.Limit);
                     var notes = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(list, Timeout, ct);
                     var key = request.WithKey ? await actors.AskAsync<ActorKeys.Memory, MemoryKey>(new MemoryCommands.GetKey(), cancellationToken: ct) : null;
-                    return new Dto.ExportedMemories(ApiResults.MapAll(notes.Notes, ToApi), key?.Key);
+                    return new Dto.ExportedMemories(
+                        ApiResults.MapAll(notes.Notes, note => ToApi(note) with { Owner = actors.Scope.IsUnrestricted ? note.Audience.Owner : null }),
+                        key?.Key
+                    );
                 }
             ),
             ApiMethod.Create(
@@ -105,12 +108,13 @@ internal static class MemoryMethods
     private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
     {
         var audience = request.Shared || request.Audience is not null ? directory.ResolveAudience(request.Audience) : actors.Scope.Private;
+        audience = audience.IsPrivate && request.Owner is { } owner && ApiCaller.Current.IsOwner ? Audience.PrivateTo(owner) : audience;
         var (name, notice) = (
             directory.GetAudienceName(audience),
             request.Shared && request.Audience is null && audience.IsPrivate ? $"The note is private. {RequestScope.ExplainPrivate(actors.Scope)}" : null
         );
         var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
-        var project = audience.IsPublic ? null : actors.Scope.Project;
+        var project = request.At is not null ? null : directory.GetProjectFor(request.Audience);
         var command = new MemoryCommands.Store(
             request.SessionId ?? "",
             content,

@@ -32,14 +32,17 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
             throw JsonRpcException.BadParams("A limit requires the scope 'models'. The peer's daily limit bounds the spending of other tokens.");
         }
 
-        var audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience);
+        var project = directory.GetRequestScope();
+        var audience = request.Audience is null
+            ? (project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 } ? project.Audience : null)
+            : directory.ResolveAudience(request.Audience);
         if (audience is { IsPublic: true })
         {
             throw JsonRpcException.BadParams("A token cannot be bound to the public. Pass a circle's name, or 'private'.");
         }
 
         // Private text of a circle's project belongs to that circle, which a private token must not read.
-        audience = audience is { IsPrivate: true } && !directory.GetRequestScope().IsPrivateProject ? Audience.Private : audience;
+        audience = audience is { IsPrivate: true } && !project.IsPrivateProject ? Audience.Private : audience;
         var limit = (request.Limit ?? 1).ToAmount(Currency.Usdc);
         var (token, secret) = await tokens.CreateAsync(request.Name, scope, TimeSpan.FromSeconds(request.ExpiresInSeconds), limit, audience);
         return new(ToApi(token), secret);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
@@ -175,6 +176,16 @@ internal static class ImportCommand
         try
         {
             var preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
+            foreach (var other in run.CallFolders.Where(other => audience is null && other != run.Folder && LocalUserIdentifiers.IsLocal(other)))
+            {
+                if (
+                    await GetAudienceAsync(client, other, cancellationToken) != await GetAudienceAsync(client, (string)parameters["folder"]!, cancellationToken)
+                )
+                {
+                    throw new CommandException("It spans projects with different audiences. To import it, pass --audience.", ErrorCodes.OperationDenied);
+                }
+            }
+
             if (!await CanNameProjectAsync(client, (string)parameters["folder"]!, (string)preview["audience"]!, cancellationToken))
             {
                 // An audience outside the project may not see its paths and names either.
@@ -207,8 +218,11 @@ internal static class ImportCommand
         {
             "private" => true,
             "public" => false,
-            _ => audience == (string?)(await client.CallAsync("circle.getDefault", new JsonObject { ["folder"] = folder }, cancellationToken))!["audience"],
+            _ => audience == await GetAudienceAsync(client, folder, cancellationToken),
         };
+
+    private static async Task<string?> GetAudienceAsync(ApiClient client, string folder, CancellationToken cancellationToken) =>
+        (string?)(await client.CallAsync("circle.getDefault", new JsonObject { ["folder"] = folder }, cancellationToken))!["audience"];
 
     private static async Task RecordAsync(ApiClient client, IEnumerable<PreviewedRun> runs, ImportedRuns imported, CancellationToken cancellationToken)
     {

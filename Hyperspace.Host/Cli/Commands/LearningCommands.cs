@@ -242,9 +242,9 @@ internal static class LearningCommands
     {
         var outline = (bool?)result["outline"] == true ? " Audience of the outline, which has no text: the public." : "";
         Console.Out.WriteLine($"Audience: {DescribeAudience(result["audience"])}.{outline}{(isPreview ? " Nothing was recorded." : "")}");
-        if (result["hint"] is not null)
+        if (result["hint"] is { } hint)
         {
-            Console.Out.WriteLine("There is no default circle. To share text, run 'hyperspace circle create NAME' or pass --audience public.");
+            Console.Out.WriteLine(hint);
         }
     }
 

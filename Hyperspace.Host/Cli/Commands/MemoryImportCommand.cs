@@ -92,6 +92,7 @@ internal static class MemoryImportCommand
             {
                 ["content"] = note.Content,
                 ["at"] = note.At,
+                ["owner"] = note.Owner,
                 ["sessionId"] = note.SessionId,
                 ["tags"] = JsonSerializer.SerializeToNode(note.Tags),
                 ["expiresAt"] = note.ExpiresAt,
@@ -141,6 +142,7 @@ internal static class MemoryImportCommand
         string? SessionId = null,
         IReadOnlyList<string>? Tags = null,
         string? ReplacedBy = null,
-        DateTimeOffset? ExpiresAt = null
+        DateTimeOffset? ExpiresAt = null,
+        string? Owner = null
     );
 }

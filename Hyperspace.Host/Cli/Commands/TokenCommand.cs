@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Help;
 
@@ -17,7 +18,7 @@ internal static class TokenCommand
         var scope = new Option<string?>("--scope") { Description = "The token's purpose: agent, models, metrics or search (default: agent)." };
         var expires = new Option<string?>("--expires") { Description = "The token's lifetime, such as 30m, 12h or 7d (default: 90d)." };
         var limit = ModelsCommand.CreateAmountOption("--limit", "The total amount that a models token can spend, in USDC (default: 1).");
-        return new Command("create", "Create a token, and print its secret once. With --circle, the token can use only that circle.")
+        return new Command("create", "Create a token, and print its secret once. In a bound project, it can use only that circle.")
         {
             name,
             scope,
@@ -32,7 +33,7 @@ internal static class TokenCommand
                         ["name"] = parsed.GetValue(name),
                         ["scope"] = parsed.GetValue(scope),
                         ["expiresInSeconds"] = parsed.GetValue(expires) is { } text ? CircleCommand.ParseSeconds(text) : null,
-                        ["audience"] = parsed.GetValue(CommonOptions.Circle),
+                        ["audience"] = parsed.GetValue(CommonOptions.Circle) is not RequestScope.AllCircles and var circle ? circle : null,
                         ["limit"] = parsed.GetValue(limit),
                     },
                     ct

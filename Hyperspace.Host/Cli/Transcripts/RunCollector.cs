@@ -55,6 +55,7 @@ internal sealed partial class RunCollector
         if (_current is { } run && name.Length > 0 && !AgentTools.IsExcluded(name))
         {
             run.IsAnswered = false;
+            run.CallFolders.Add(_folder);
             run.Calls.Add(new OpenCall(id, name, input.ValueKind == JsonValueKind.Undefined ? input : input.Clone(), at));
         }
     }
@@ -108,7 +109,12 @@ internal sealed partial class RunCollector
             if (calls.Count > 0)
             {
                 ending = ending == TranscriptRunOutcome.Answered && run.Calls[^1].IsDenied ? TranscriptRunOutcome.Denied : ending;
-                _runs.Add(new TranscriptRun(ComputeRunId(run), run.At, run.Request, run.Reply, calls, ending, [.. _locations], run.Folder));
+                _runs.Add(
+                    new TranscriptRun(ComputeRunId(run), run.At, run.Request, run.Reply, calls, ending, [.. _locations], run.Folder)
+                    {
+                        CallFolders = [.. run.CallFolders.OfType<string>()],
+                    }
+                );
             }
         }
 
@@ -140,6 +146,7 @@ internal sealed partial class RunCollector
         public string Request { get; } = request;
         public string? Folder { get; } = folder;
         public DateTimeOffset At { get; } = at;
+        public HashSet<string?> CallFolders { get; } = [];
         public List<OpenCall> Calls { get; } = [];
         public string? Reply { get; set; }
         public bool IsAnswered { get; set; }

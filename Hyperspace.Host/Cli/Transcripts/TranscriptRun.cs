@@ -20,7 +20,11 @@ internal sealed record TranscriptRun(
     TranscriptRunOutcome Ending,
     IReadOnlyCollection<string> Locations,
     string? Folder = null
-);
+)
+{
+    /// <summary>The working directories of the run's calls.</summary>
+    public IReadOnlyList<string> CallFolders { get; init; } = [];
+}
 
 /// <summary>A tool call read from a transcript.</summary>
 /// <param name="Name">The tool's name.</param>

@@ -40,7 +40,7 @@ export class Connection {
   readonly #project: string
 
   constructor(options: PeerOptions) {
-    this.#project = encodeURIComponent(resolvePath(options.folder ?? '.'))
+    this.#project = options.folder ?? '.'
     this.#peer = new LocalPeer(options, endpoint => this.#isAlive(endpoint))
   }
 
@@ -122,7 +122,7 @@ export class Connection {
     const url = new URL(endpoint.url.replace(/\/?(rpc)?$/, '/rpc'))
     const headers = {
       authorization: `Bearer ${endpoint.token}`,
-      'hyperspace-project': this.#project,
+      'hyperspace-project': encodeURIComponent(resolvePath(this.#project)),
       accept,
       'content-type': 'application/json',
       'content-length': call.body.length,
