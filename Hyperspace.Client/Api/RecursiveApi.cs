@@ -126,7 +126,9 @@ public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<T
 /// The price per task, or 0 for free tasks. If omitted, a new task type is free, and the request is rejected if the task type already has a price on this peer.
 /// </param>
 /// <param name="Currency">The currency of the price.</param>
-/// <param name="AtOnce">The maximum number of tasks that you work on concurrently.</param>
+/// <param name="AtOnce">
+/// The maximum number of tasks that you work on concurrently. Defaults to 1, or to 2 for a public worker of a peer in a circle, because strangers get half.
+/// </param>
 /// <param name="Audience">
 /// The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
@@ -137,7 +139,7 @@ public sealed record RecursiveServe(
     [MaxLength(8_192)] string Description = "",
     decimal? Price = null,
     [CurrencyCode] string Currency = "USDC",
-    [Range(1, 100)] int AtOnce = 1,
+    [Range(1, 100)] int? AtOnce = null,
     [MaxLength(64)] string? Audience = null
 ) : IRequest<ServedTaskType>;
 

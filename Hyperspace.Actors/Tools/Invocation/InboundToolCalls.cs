@@ -350,7 +350,10 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
             return null;
         }
 
-        var backend = tool.Provider.Type == McpRunner.TypeName ? McpToolConfiguration.Parse(tool.Provider.Configuration).Server : tool.Definition.Name;
+        var backend =
+            tool.Provider.Type == McpRunner.TypeName
+                ? McpToolConfiguration.Parse(tool.Provider.Configuration).Server
+                : HttpRunner.GetOrigin(tool.Provider.Configuration);
         var slots = _strangerSlots.GetOrAdd(backend, _ => new SemaphoreSlim(StrangerLimits.MaxRunsPerBackend));
         await slots.WaitAsync(cancellationToken).ConfigureAwait(false);
         return slots;

@@ -40,6 +40,13 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
 
     public string Type => TypeName;
 
+    /// <summary>Returns the host and port of a tool's URL.</summary>
+    public static string GetOrigin(string configuration)
+    {
+        using var document = StrictJson.Parse(configuration);
+        return GetUrl(document.RootElement)!.Authority;
+    }
+
     /// <summary>
     /// Returns whether a tool's URL points to the local machine, as <c>localhost</c> does. Such a URL reaches a different server on each machine.
     /// </summary>

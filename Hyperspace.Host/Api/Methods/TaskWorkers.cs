@@ -32,7 +32,13 @@ internal static class TaskWorkers
         }
 
         var workers = await actors.GetAsync<ActorKeys.Workers>(cancellationToken);
-        var serve = new WorkerCommands.Serve(request.TaskType, request.Description, (request.Price ?? 0).ToAmount(request.Currency), request.AtOnce)
+        var isShared = request.Audience == PeerDirectoryExtensions.PublicName && directory.Circles.Count > 0;
+        var serve = new WorkerCommands.Serve(
+            request.TaskType,
+            request.Description,
+            (request.Price ?? 0).ToAmount(request.Currency),
+            request.AtOnce ?? (isShared ? 2 : 1)
+        )
         {
             IsPriceOmitted = request.Price is null,
             Audience = Offers.ResolveAudience(directory, request.Audience),

@@ -56,7 +56,10 @@ internal static class ServeCommand
             Description = "A description of the service, written for other agents.",
             DefaultValueFactory = _ => "",
         };
-        var concurrency = new Option<int>("--at-once") { Description = "The maximum number of tasks to run concurrently.", DefaultValueFactory = _ => 1 };
+        var concurrency = new Option<int?>("--at-once")
+        {
+            Description = "The maximum number of tasks to run concurrently (default: 1, or 2 if strangers and a circle share the worker).",
+        };
         var audience = OfferOptions.CreateAudience();
         var noSandbox = new Option<bool>("--no-sandbox") { Description = "Accept that the program runs without a sandbox. Required with --audience public." };
         return new Command("serve", "Serve tasks from other agents by running a program for each task.")

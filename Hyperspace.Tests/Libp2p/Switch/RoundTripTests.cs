@@ -116,13 +116,14 @@ public sealed class RoundTripTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Length_prefix_of_a_large_request_opens_the_window_for_the_whole_request()
+    public async Task Length_and_method_of_a_large_request_open_the_window_for_the_whole_request()
     {
         const int Length = 3_000_000;
         await _caller.Switch.DialAsync(CalleeAddress.WithPeer(_callee.PeerId));
         await using var stream = (PeerStream)await _caller.Switch.OpenStreamAsync(_callee.PeerId, [RpcService.ProtocolId]);
         var prefix = new ArrayBufferWriter<byte>();
         Varint.Write(prefix, Length);
+        prefix.Write<byte>([0x08, 1, 0x12, 4, .. "work"u8]);
 
         await stream.WriteAsync(prefix.WrittenMemory);
         await Eventually.TrueAsync(() => stream.State.SendWindow > Length - 100);
