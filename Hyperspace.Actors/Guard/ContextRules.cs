@@ -20,7 +20,13 @@ internal static partial class ContextRules
 
     /// <summary>The rules, which apply to every audience.</summary>
     public static IReadOnlyList<RedactionRule> All { get; } =
-    [Rule(Name, IsNamedSecret), Rule(Option, IsArgument), Rule(Statement, IsArgument), FormatRules.Rule("secret", NearbyPassword)];
+    [
+        Rule(Name, IsNamedSecret),
+        Rule(Option, IsArgument),
+        Rule(Statement, IsArgument),
+        FormatRules.Rule("secret", NearbyPassword),
+        FormatRules.Rule("secret", Passphrase, match => match.Groups["value"].Value.Split(' ').Count(Prose.IsMatch) <= 1),
+    ];
 
     /// <summary>Returns whether a value stands for a credential without being one: a variable, a template, a path or a keyword.</summary>
     public static bool IsPlaceholder(string value) => Placeholder.IsMatch(value);
@@ -120,6 +126,7 @@ internal static partial class ContextRules
             (^|_)(page|paging|pagination|next|prev(ious)?|continu(e|ation)|cursor|sync|delta|skip|resum(e|ption)|scroll|start(ing)?|forward|backward
               |request|after|before|idempotency|cancel(lation)?|progress|unexpected|[be]os|pad|stop|design|public_key)_?token
             | (public|pub|publishable|site|cache|idempotency|partition|sort|primary|object|s3|gpg|host)_?key$ | (existing|pull|tls)_secret$ | nopasswd
+            | (^|_)(no|ask|disabled)_(vault_)?pass | _stdin$
             | _(address|alg(orithm)?|arn|at|encoder|encryption|endpoint|env|expir\w+|field|file|format|hash(er)?|header|(?<!secret_)ids?|in|lifetime|limit
               |method|mint|model|name|path|policy|prefix|ref|regex|symbol|timeout|ttl|type|ur[il]|version)$
             """,
@@ -153,6 +160,7 @@ internal static partial class ContextRules
             | machine\ \S{1,128}\s{1,16}login\ \S{1,64}\s{1,16}password[ ] | ConvertTo-SecureString\ (-String\ )?(?=\\{0,8}["']) | (?<ambiguous>vault\ login[ ])
             | (?<ambiguous>:[56]43[0-9]:[\w*.-]{1,64}:[\w*.-]{1,64}:                                  # .pgpass
               | (?i:passw(or)?d|secret|api_?key)(:\ [|>][+-]?\s{1,32}|`?\ {1,32}\|\ {1,32}))          # YAML blocks and Markdown tables
+            | (?<ambiguous>[A-Z_](PASSWORD|SECRET|TOKEN|_KEY)(\\{0,8}["'],\ ?|(\\{0,8}["'][\])])?\ (\|\||\?\?|or)\ )(?=\\{0,8}["'][^"'\s]{0,64}[0-9]))
             | /p:(?<=freerdp[^\n]{1,200}) | \ -[AX][ ](?<=\bsnmp(walk|get|set)[^\n]{1,200})
             | secret\ set\ [^\n|;&]{1,128}?\ (--body|-b|--value)[ ]
             | (echo|printf)\ (-n\ )?(?=[^|\n]{1,128}\|[^|\n]{0,128}(--password-stdin|--with-token|sudo\ -S|chpasswd))
@@ -161,6 +169,10 @@ internal static partial class ContextRules
         Options
     )]
     private static partial Regex Statement { get; }
+
+    // A line that holds only a name and several words. It is a passphrase if at most one of the words belongs in a sentence.
+    [GeneratedRegex("""(?m)(?i:pass(word|phrase))(?<=(^|")\ {0,8}\w{8,10}):\ (?<value>[a-z]{3,16}(\ [a-z]{3,16}){3,11})(?=\r?$|")""", Options)]
+    private static partial Regex Passphrase { get; }
 
     // A word that is shaped like a password, in a clause about logging in.
     [GeneratedRegex(
