@@ -74,7 +74,7 @@ public class LogLineFormatterTests
             .Where(name => name.StartsWith("Hyperspace.", StringComparison.Ordinal))
             .GroupBy(LogAreas.FromCategory, name => string.Join('.', name.Split('.', '+').Take(3)))
             .ToDictionary(area => area.Key, area => area.Distinct().Order(StringComparer.Ordinal).ToList());
-        Assert.Equal(LogAreas.All.Except(["api"]).Order(StringComparer.Ordinal), areas.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(LogAreas.All.Order(StringComparer.Ordinal), areas.Keys.Order(StringComparer.Ordinal));
         Assert.All(areas[LogAreas.Peer], part =>
             Assert.Contains(
                 part,

@@ -19,6 +19,7 @@ internal static class LogAreas
         ("Hyperspace.Actors.Access", "network"),
         ("Hyperspace.Actors.Circles", "network"),
         ("Hyperspace.Actors.Sharing", "network"),
+        ("Hyperspace.Actors.Tokens", "api"),
         ("Hyperspace.Actors.Tools", "tools"),
         ("Hyperspace.Actors.State", "tools"),
         ("Hyperspace.Host.Endpoints.A2a", "tools"),

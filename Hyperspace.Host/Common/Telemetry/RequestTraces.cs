@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Hyperspace.Client;
 using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Http;
 using TraceActivity = System.Diagnostics.Activity;
@@ -25,7 +26,7 @@ internal static class RequestTraces
     public static Task TraceLocalRequestAsync(HttpContext context, RequestDelegate next)
     {
         var parent = GetParentContext(context.Request);
-        var isProbe = context.Request.Path.Value is "/healthz" or "/readyz" or MetricsEndpoint.Path;
+        var isProbe = context.Request.Path.Value is "/healthz" or "/readyz" or MetricsEndpoint.Path or ListenerProof.Path;
         return !isProbe && (parent != default || TraceContext.CanStartTrace(Activities)) ? ServeTracedAsync(context, next, parent, tags: null) : next(context);
     }
 
