@@ -925,6 +925,8 @@ class KeptMemory(Record):
     """The time at which the note is deleted automatically, or null if it does not expire."""
     author_name: Optional[str]
     """The author's display name, or null if the author is not a circle member."""
+    owner: Optional[str]
+    """In an export of all circles, the ID of the circle or project to which the note belongs. Otherwise null."""
 
 
 class KnownStep(Record):

@@ -1066,6 +1066,8 @@ export interface MemoryStoreParams {
   folder?: string | null | undefined
   /** The time at which the note was written. Set this when importing a note from memory.export. A note with the same time, session and content is not stored again. */
   at?: string | null | undefined
+  /** The "owner" of an exported note. A private note then returns to that circle or project. Requires the API token. */
+  owner?: string | null | undefined
 }
 
 /** The parameters of micropayments.channel.close. */
@@ -1318,7 +1320,7 @@ export interface RecursiveServeParams {
   price?: number | string | null | undefined
   /** The currency of the price. Default: "USDC". */
   currency?: string | null | undefined
-  /** The maximum number of tasks that you work on concurrently. Default: 1. */
+  /** The maximum number of tasks that you work on concurrently. Defaults to 1, or to 2 for a public worker of a peer in a circle, because strangers get half. */
   atOnce?: number | null | undefined
   /** The peers that can discover the worker and send tasks: "private", a circle's name or "public". Defaults to your circle, or to private without one. A replacement keeps its audience, but stays public only if you pass "public" again. */
   audience?: string | null | undefined
@@ -1488,7 +1490,7 @@ export interface TokenCreateParams {
   scope?: "agent" | "models" | "metrics" | "search" | null | undefined
   /** The token's lifetime, in seconds. The default is 90 days. Default: 7776000. */
   expiresInSeconds?: number | null | undefined
-  /** The only audience that the token may use: a circle's name, or "private". If omitted, the token is not bound. */
+  /** The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project. */
   audience?: string | null | undefined
   /** The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free models. */
   limit?: number | string | null | undefined
@@ -2490,6 +2492,8 @@ export interface KeptMemory {
   expiresAt?: string | null
   /** The author's display name, or null if the author is not a circle member. */
   authorName?: string | null
+  /** In an export of all circles, the ID of the circle or project to which the note belongs. Otherwise null. */
+  owner?: string | null
 }
 
 /** A step of a recorded run. */

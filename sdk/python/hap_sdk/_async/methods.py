@@ -945,6 +945,7 @@ class MemoryMethods(Methods):
         preview: Optional[bool] = None,
         folder: Optional[str] = None,
         at: Optional[str] = None,
+        owner: Optional[str] = None,
     ) -> api.StoredMemory:
         """Stores a note in the distributed memory. The note is private by default, and is encrypted before it leaves this peer. Returns
         after two other peers have written the note to disk. If fewer than two other peers are available, waits only for the available
@@ -964,6 +965,7 @@ class MemoryMethods(Methods):
             public note has no project.
         at: The time at which the note was written. Set this when importing a note from memory.export. A note with the same time,
             session and content is not stored again.
+        owner: The "owner" of an exported note. A private note then returns to that circle or project. Requires the API token.
         """
         params = {
             "content": content,
@@ -976,6 +978,7 @@ class MemoryMethods(Methods):
             "preview": preview,
             "folder": folder,
             "at": at,
+            "owner": owner,
         }
         return await self._caller.call("memory.store", params, api.StoredMemory)
 
@@ -1690,7 +1693,7 @@ class TokenMethods(Methods):
         scope: The token's purpose: "agent" (MCP, A2A, Agent Protocol and the equivalent methods), "models" (/v1), "metrics" or
             "search". Default: agent.
         expires_in_seconds: The token's lifetime, in seconds. The default is 90 days. Default: 7776000.
-        audience: The only audience that the token may use: a circle's name, or "private". If omitted, the token is not bound.
+        audience: The only audience that the token may use: a circle's name, or "private". Defaults to that of a bound project.
         limit: The maximum amount, in USDC, that a "models" token can spend in total. Defaults to 1. With 0, it can use only free
             models.
         """

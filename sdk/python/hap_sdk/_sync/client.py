@@ -58,8 +58,11 @@ class SyncHAPClient(Api):
         command = [command] if isinstance(command, str) else command
         self._program = None if autostart is False else PeerProcess(directory, command, options)
         default_folder = (lambda: os.fspath(folder)) if folder is not None else working_folder if address is None else lambda: None
-        project = os.path.abspath(folder or ".")
-        super().__init__(Caller(lambda: replace(address or directory.address(), project=project), self._program, retries, timeout, default_folder, budget))
+
+        def find() -> Address:
+            return replace(address or directory.address(), project=os.path.abspath(folder or "."))
+
+        super().__init__(Caller(find, self._program, retries, timeout, default_folder, budget))
 
     def call(self, method: str, params: Optional[Mapping[str, Any]] = None) -> Any:
         """Call a method by its API name, with the API's camelCase parameter names. Results can be passed back as parameters unchanged."""
