@@ -89,6 +89,10 @@ public sealed partial class GitRepository
         return null;
     }
 
+    /// <summary>Returns whether a name can refer to a project. A bare name such as <c>shop</c> matches <c>team/shop</c> and <c>shop@0b5bf91</c>.</summary>
+    public static bool Matches(string? project, string name) =>
+        name.Equals(project, StringComparison.OrdinalIgnoreCase) || name.Equals(project?.Split('/')[^1].Split('@')[0], StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Returns the path in another working tree that corresponds to a path in this one.</summary>
     public string Map(string path, string otherRoot) => Path.GetFullPath(Path.GetRelativePath(Root, path), otherRoot);
 

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Contracts.Memory;
 
@@ -35,5 +36,5 @@ public sealed record RecallHit(CatalogEntry? Entry, MemoryNote? Note, string Tex
     internal bool IsOnSubject { get; init; }
 
     /// <summary>Returns whether the item is known to come from a repository other than the given one.</summary>
-    public bool IsFromOtherProject(string? project) => project is not null && Project is not null && Project != project;
+    public bool IsFromOtherProject(string? project) => project is not null && Project is not null && !GitRepository.Matches(project, Project);
 }

@@ -69,10 +69,6 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             entry.Lesson.Redacted
         );
 
-    // "shop" selects both team/shop and shop@0b5bf91.
-    private static bool IsProject(string? project, string name) =>
-        name.Equals(project, StringComparison.OrdinalIgnoreCase) || name.Equals(project?.Split('/')[^1].Split('@')[0], StringComparison.OrdinalIgnoreCase);
-
     private CatalogEntry? InScope(CatalogEntry entry) => entry.In(directory.GetRequestScope(), directory);
 
     private static string ToApi(LessonStatus status) =>
@@ -90,7 +86,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             .GetAll(request.TaskType)
             .Select(InScope)
             .OfType<LessonEntry>()
-            .Where(entry => request.Project is null || IsProject(entry.Lesson.Project, request.Project))
+            .Where(entry => request.Project is null || GitRepository.Matches(entry.Lesson.Project, request.Project))
             .Where(entry => request.Status is null || ToApi(entry.Lesson.Status) == request.Status)
             .ToList();
         var page = matches

@@ -46,7 +46,7 @@ internal static class LessonText
             lesson.AuthorName,
             lesson.CreatedAt,
             lesson.Project,
-            OtherProject: project is not null && lesson.Project is not null && lesson.Project != project,
+            OtherProject: project is not null && lesson.Project is not null && !GitRepository.Matches(project, lesson.Project),
             Confirmations: 0,
             lesson,
             Run: null
