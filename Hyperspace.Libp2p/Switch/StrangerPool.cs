@@ -88,7 +88,10 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
             // A relay must be able to announce a member's circuit, however full the pool is.
             var wanted = streams > 0 ? share.Streams + streams : share.Bytes + bytes;
             var hasPriority = isAllocated || (wanted <= limit / 32 && IsNeeded(share.Connection));
-            if ((isTrusted(share.Connection.RemotePeer) ? share : FindLargest(share, streams > 0, hasPriority ? 0 : wanted)) is { } victim)
+
+            // A connection that holds most of the pool never displaces a smaller one, even for memory that it already uses.
+            var above = hasPriority && wanted <= limit / 2 ? 0 : wanted;
+            if ((isTrusted(share.Connection.RemotePeer) ? share : FindLargest(share, streams > 0, above)) is { } victim)
             {
                 Evict(victim.Connection);
             }
