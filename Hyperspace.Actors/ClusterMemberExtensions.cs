@@ -41,7 +41,7 @@ public static class ClusterMemberExtensions
     /// </summary>
     public static IServiceCollection AddHyperspaceMember(this IServiceCollection services, PeerOptions options)
     {
-        services.TryAddSingleton<TimeProvider>(new SteadyClock(TimeProvider.System));
+        services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
         services.AddSingleton(options);
         services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
 
@@ -59,7 +59,7 @@ public static class ClusterMemberExtensions
         services.AddTrust();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder
-                .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
+                .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>(), provider.GetRequiredService<TimeProvider>())
                 .WithSessions()
                 .WithQuotaLeases()
                 .WithChannels(new PayerTimeouts(), (system, _) => GatewayRpcProxy.CreateClient(system))

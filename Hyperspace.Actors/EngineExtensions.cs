@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster;
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
@@ -29,9 +30,16 @@ public static class EngineExtensions
     /// Configures the two <see cref="Journals"/> and restricts serialization to known types. If <see cref="PeerOptions.Cluster"/> is set, also configures
     /// clustering. The process then starts a new cluster as the leader, or joins the leader's cluster if <see cref="PeerOptions.Gateway"/> is set.
     /// </summary>
-    public static AkkaConfigurationBuilder WithHyperspaceEngine(this AkkaConfigurationBuilder builder, PeerOptions options, ILoggerFactory loggerFactory) =>
+    public static AkkaConfigurationBuilder WithHyperspaceEngine(
+        this AkkaConfigurationBuilder builder,
+        PeerOptions options,
+        ILoggerFactory loggerFactory,
+        TimeProvider time
+    ) =>
         builder
             .AddSetup(new HostLoggerSetup(loggerFactory))
+            .AddSetup(new ClockSetup(time))
+            .WithActors((system, _) => (system.Scheduler as RuntimeScheduler)?.Time = time)
             .ConfigureLoggers(loggers =>
             {
                 // The host's log filters decide which of these events are written.

@@ -52,7 +52,7 @@ public static class PeerExtensions
     /// <param name="getStores">A function that returns the stores of all components, or null to measure and delete nothing.</param>
     public static IServiceCollection AddHyperspacePeer(this IServiceCollection services, PeerOptions options, Func<StoreManifest>? getStores = null)
     {
-        services.TryAddSingleton<TimeProvider>(new SteadyClock(TimeProvider.System));
+        services.TryAddSingleton<TimeProvider>(new SteadyClock(RealTime.Clock));
         services.AddSingleton(options);
         services.AddSingleton(new PeerStorage(options, getStores ?? (() => new StoreManifest())));
         services.AddSingleton(s => IdentityStore.LoadForPeer(options, s.GetRequiredService<TimeProvider>()));
@@ -70,7 +70,7 @@ public static class PeerExtensions
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)
         {
-            services.AddSingleton(s => new TextEmbedder(model, s.GetRequiredService<IInference>));
+            services.AddSingleton(s => new TextEmbedder(model, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<IInference>));
         }
 
         services.AddMemoryRecords();
@@ -99,7 +99,7 @@ public static class PeerExtensions
         services.AddSharedLog();
         return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
             builder
-                .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>())
+                .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>(), provider.GetRequiredService<TimeProvider>())
                 .WithTransport()
                 .WithCircles()
                 .WithSessions()

@@ -103,7 +103,9 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
             catch (HttpRequestException e) when (attempt < MaxAttempts && (isRepeatable || e.HttpRequestError == HttpRequestError.ConnectionError))
             {
                 // The peer has restarted or is still starting. The next attempt reads its address again.
+#pragma warning disable RS0030 // The client waits for another process.
                 await Task.Delay(RetryDelay * attempt, cancellationToken).ConfigureAwait(false);
+#pragma warning restore RS0030
             }
             catch (HttpRequestException e)
             {

@@ -196,6 +196,9 @@ public interface ISwitch
     /// <summary>The byte counters and the budget for background traffic, or null if the switch counts nothing.</summary>
     TrafficMeter? Traffic => null;
 
+    /// <summary>The switch's clock. The protocols on the switch use it unless they are given another clock.</summary>
+    TimeProvider TimeProvider => Switch.SwitchOptions.DefaultTimeProvider;
+
     /// <summary>Returns whether a peer's connection will probably close soon, because it is new and no service needs it.</summary>
     bool IsTransient(PeerId peer) => false;
 

@@ -93,6 +93,27 @@ public partial class ArchitectureTests
     // The subfolders of these primitives still depend on each other in a cycle. Entries may only be removed.
     private static readonly string[] FoldersWithCycles = ["Hyperspace.Actors.Learning", "Hyperspace.Actors.Matrix", "Hyperspace.Actors.Memory"];
 
+    // This code runs outside a peer, or waits for a disk, a database or another program. BannedSymbols.txt bans every other way to read the system clock.
+    private static readonly string[] RealTimeUsers =
+    [
+        "Actors/Chain/EvmRpc.cs",
+        "Actors/Cluster",
+        "Actors/Common/ActorClock.cs",
+        "Actors/Engine/RuntimeScheduler.cs",
+        "Actors/Micropayments/Channels/AcceptedPaymentTerms.cs",
+        "Actors/Micropayments/Channels/ChainCheck.cs",
+        "Actors/PeerExtensions.cs",
+        "Actors/Persistence/",
+        "Actors/Tools/A2a/",
+        "Actors/Tools/Mcp/",
+        "Actors/Tools/Runners/",
+        "Host/Api/Health/",
+        "Host/Cli/",
+        "Host/Common/",
+        "Host/Endpoints/",
+        "Host/Process/",
+    ];
+
     // Read from the compiled code: source text would miss relative names and count comments.
     private static readonly Lazy<HashSet<(string From, string To)>> NamespaceDependencies = new(() =>
         [
@@ -178,6 +199,17 @@ public partial class ArchitectureTests
             where LooseJson().IsMatch(File.ReadAllText(file))
             select path;
         Assert.Empty(loose);
+    }
+
+    [Fact]
+    public void Real_time_is_used_only_where_the_peer_meets_other_programs()
+    {
+        var users =
+            from project in Layers.Keys
+            from file in Directory.EnumerateFiles(Path.Combine(Root(), project), "*.cs", SearchOption.AllDirectories)
+            where File.ReadAllText(file).Contains($"{nameof(RealTime)}.", StringComparison.Ordinal)
+            select Path.GetRelativePath(Root(), file).Replace('\\', '/');
+        Assert.DoesNotContain(users, path => !RealTimeUsers.Any(allowed => path.StartsWith($"Hyperspace.{allowed}", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Chain;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Chain;
 
@@ -176,8 +177,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
 
     private async Task<ChainChecked> QueryAsync(IEvmNode node, ChainQuery query)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
-        timeout.CancelAfter(RoundTimeout);
+        using var timeout = new TimedCancellation(RoundTimeout, _time, _stopped.Token);
         return new ChainChecked(query, await ChainQueries.ExecuteAsync(node, _wallet.Address, query, timeout.Token));
     }
 
@@ -219,8 +219,7 @@ internal sealed class ChainActor : JournaledActor, IWithTimers
         bool continueImmediately
     )
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
-        timeout.CancelAfter(RoundTimeout);
+        using var timeout = new TimedCancellation(RoundTimeout, _time, _stopped.Token);
         var sent = new List<(string, string?)>();
         foreach (var (id, raw) in transactions)
         {

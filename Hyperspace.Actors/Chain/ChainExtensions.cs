@@ -36,8 +36,9 @@ public static class ChainExtensions
     internal static AkkaConfigurationBuilder WithChains(this AkkaConfigurationBuilder builder, ChainPollingOptions times) =>
         builder
             .WithJournalFormat("hyperspace-chain", SerializerIds.Chain, ChainJournal.Format)
-            .WithLocalSingleton<ActorKeys.Chain>("chain", (_, _, resolver) =>
+            .WithLocalSingleton<ActorKeys.Chain>("chain", (system, _, resolver) =>
                 Supervision.RestartAfterStop(
+                    system,
                     ActorProps.Create(() =>
                         new ChainActor(
                             resolver.GetService<IChains>(),

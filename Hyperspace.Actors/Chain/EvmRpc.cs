@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Contracts;
@@ -34,7 +35,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
             : null;
 
         // Block timestamps are real time, whichever clock the peer uses.
-        Confirmed = new ConfirmedBlocks(chain, this, _second, TimeProvider.System);
+        Confirmed = new ConfirmedBlocks(chain, this, _second, RealTime.Clock);
         _http = new HttpClient(
             new SocketsHttpHandler
             {

@@ -50,7 +50,7 @@ public static class CirclesExtensions
                     var (services, directory) = (resolver.GetService<CircleServices>(), resolver.GetService<PeerDirectory>());
                     directory.Changed += PeerCluster.For(system)?.Circles.Publish(system, () => directory.Copy.ToEntries());
 
-                    var props = Supervision.RestartAfterStop(ActorProps.Create(() => new CirclesActor(services)), "log", CirclesActor.JournalFailed);
+                    var props = Supervision.RestartAfterStop(system, ActorProps.Create(() => new CirclesActor(services)), "log", CirclesActor.JournalFailed);
                     registry.Register<ActorKeys.Circles>(system.ActorOf(props, "circles"));
                     await Supervision
                         .WaitForRecoveryAsync<ActorKeys.Circles>(system, registry, new CircleCommands.List(), "every peer is a stranger")

@@ -10,6 +10,7 @@ using Hyperspace.Actors.Cluster.Forwarding;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 
@@ -28,9 +29,9 @@ internal static class ClusterExtensions
     public static AkkaConfigurationBuilder WithCluster(this AkkaConfigurationBuilder builder, ClusterEndpoint endpoint, PeerOptions options)
     {
         Directory.CreateDirectory(options.DataDirectory);
-        var cluster = new PeerCluster(options.Gateway is { } address ? Address.Parse(address) : null, TimeProvider.System);
+        var cluster = new PeerCluster(options.Gateway is { } address ? Address.Parse(address) : null, RealTime.Clock);
         var leaderStatus = cluster.IsGateway ? options.Database?.Status : null;
-        var transport = new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, TimeProvider.System), (caller, closing) =>
+        var transport = new ClusterTransportSetup(endpoint, ClusterCertificate.LoadOrCreate(options.DataDirectory, RealTime.Clock), (caller, closing) =>
             ForwardedConnection.ServeAsync(
                 caller,
                 caller.NegotiatedApplicationProtocol == ClusterConnection.PayProtocol ? leaderStatus?.Pay : leaderStatus?.Api,
@@ -80,7 +81,7 @@ internal static class ClusterExtensions
         cluster.Gateway = await system.ActorSelection(path).ResolveOne(JoinTimeout).ConfigureAwait(false);
         foreach (var key in keys)
         {
-            var found = await cluster.Gateway.Ask<ActorIdentity>(new GatewayCommands.FindActor(key.Name), JoinTimeout).ConfigureAwait(false);
+            var found = await cluster.Gateway.AskAsync<ActorIdentity>(new GatewayCommands.FindActor(key.Name), JoinTimeout).ConfigureAwait(false);
             registry.TryRegister(key, found.Subject ?? throw new InvalidOperationException($"The gateway has no actor registered under the key {key.Name}."));
         }
 
@@ -115,7 +116,10 @@ internal static class ClusterExtensions
         {
             var removed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             akka.RegisterOnMemberRemoved(() => removed.TrySetResult());
-            await Task.WhenAll(members.Ask(new ClusterMembershipActor.Shutdown(), ShutdownTimeout), removed.Task.WaitAsync(ShutdownTimeout))
+            await Task.WhenAll(
+                    members.AskAsync<object>(new ClusterMembershipActor.Shutdown(), ShutdownTimeout),
+                    removed.Task.WaitAsync(ShutdownTimeout, RealTime.Clock)
+                )
                 .ConfigureAwait(false);
             return Akka.Done.Instance;
         });
@@ -125,7 +129,7 @@ internal static class ClusterExtensions
     {
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Akka.Cluster.Cluster.Get(system).RegisterOnMemberUp(() => up.TrySetResult());
-        return up.Task.WaitAsync(JoinTimeout);
+        return up.Task.WaitAsync(JoinTimeout, RealTime.Clock);
     }
 
     // The cluster is small and is founded during downtime, so the delays that help a large cluster converge are shortened. The shard coordinators run on the

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
 
@@ -12,7 +13,7 @@ public static class ClusterStores
         new(
             new DataFile(ClusterCertificate.FileName, DataFileUses.Backup | DataFileUses.Export)
             {
-                EnsureCreated = directory => ClusterCertificate.LoadOrCreate(directory, TimeProvider.System).Dispose(),
+                EnsureCreated = directory => ClusterCertificate.LoadOrCreate(directory, RealTime.Clock).Dispose(),
             },
             new DataFile(DatabaseOptions.MarkerFileName, DataFileUses.Backup | DataFileUses.Export)
         );

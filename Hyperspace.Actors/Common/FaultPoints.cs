@@ -23,7 +23,7 @@ internal static class FaultPoints
         if (TriggerFile is not null && File.Exists(TriggerFile) && File.ReadAllText(TriggerFile) == point)
         {
             Process.GetCurrentProcess().Kill();
-            Thread.Sleep(Timeout.Infinite);
+            Thread.CurrentThread.Join();
         }
     }
 }

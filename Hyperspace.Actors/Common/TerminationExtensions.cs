@@ -16,7 +16,7 @@ internal static class TerminationExtensions
             .AddTask(CoordinatedShutdown.PhaseActorSystemTerminate, "close", async () =>
             {
                 await system.WhenTerminated.ConfigureAwait(false);
-                await Task.Factory.StartNew(close, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+                await DiskWork.RunAsync(close).ConfigureAwait(false);
                 return Akka.Done.Instance;
             });
 }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Contracts;
 
@@ -23,7 +24,7 @@ internal static class EntityExpiry
     /// <summary>Deletes an entity if its actor agrees, and returns whether it did.</summary>
     public static async Task<bool> TryDeleteAsync(this IdleEntity entity, IActorRef region, IExpireCommand expire, CancellationToken cancellationToken)
     {
-        if (await region.Ask<object>(expire, Timeout, cancellationToken).ConfigureAwait(false) is not ExpiryDecision { IsExpired: true })
+        if (await region.AskAsync<object>(expire, Timeout, cancellationToken).ConfigureAwait(false) is not ExpiryDecision { IsExpired: true })
         {
             return false;
         }
@@ -36,7 +37,7 @@ internal static class EntityExpiry
         finally
         {
             // The second command passivates the actor, so that the id can be used again.
-            await region.Ask<object>(expire, Timeout, cancellationToken).ConfigureAwait(false);
+            await region.AskAsync<object>(expire, Timeout, cancellationToken).ConfigureAwait(false);
         }
     }
 }

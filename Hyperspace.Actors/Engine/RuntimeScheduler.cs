@@ -1,13 +1,13 @@
-using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Engine;
 
 /// <summary>
-/// An Akka scheduler based on .NET timers, which wakes the process only when an action is due. Akka's default scheduler polls many times a second.
+/// An Akka scheduler on the peer's clock, which wakes the process only when an action is due. Akka's default scheduler polls many times a second.
 /// </summary>
 internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider, IDisposable
 {
@@ -17,11 +17,14 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
     public RuntimeScheduler(Config scheduler, ILoggingAdapter log)
         : base(scheduler, log) { }
 
-    public override TimeSpan MonotonicClock => Stopwatch.GetElapsedTime(0);
+    /// <summary>The peer's clock. Akka passes no services to a scheduler, so this is set before the peer's first actor starts.</summary>
+    public TimeProvider Time { get; set; } = RealTime.Clock;
+
+    public override TimeSpan MonotonicClock => Time.GetElapsedTime(0);
 
     public override TimeSpan HighResMonotonicClock => MonotonicClock;
 
-    protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow;
+    protected override DateTimeOffset TimeNow => Time.GetUtcNow();
 
     /// <summary>Stops the scheduler. Pending actions are not run.</summary>
     public void Dispose() => _isDisposed = true;
@@ -77,7 +80,7 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
             (_scheduler, _action, _interval) = (scheduler, action, interval);
 
             // Avoid the Timer class, which has a finalizer. Actors start and cancel several timers per call.
-            _timer = TimeProvider.System.CreateTimer(static state => ((ScheduledAction)state!).Run(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _timer = scheduler.Time.CreateTimer(static state => ((ScheduledAction)state!).Run(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 
         public void Start(TimeSpan delay, ICancelable? cancelable)

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Pattern;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Engine;
 
@@ -19,15 +20,16 @@ internal static class Supervision
     /// Wraps an actor in a backoff supervisor that restarts it whenever it stops. This is needed because, by default, Akka does not restart a persistent actor
     /// after a journal failure.
     /// </summary>
+    /// <param name="system">The actor system in which the actor will run.</param>
     /// <param name="actor">The props of the supervised actor.</param>
     /// <param name="name">The name of the actor under its supervisor.</param>
     /// <param name="replyWhileStopped">The reply to messages that arrive while the actor is stopped.</param>
-    public static Props RestartAfterStop(Props actor, string name, object replyWhileStopped) =>
+    public static Props RestartAfterStop(ActorSystem system, Props actor, string name, object replyWhileStopped) =>
         BackoffSupervisor.Props(
             Backoff
                 .OnStop(actor, name, MinBackoff, MaxBackoff, Jitter, UnlimitedRetries)
                 .WithReplyWhileStopped(replyWhileStopped)
-                .WithSupervisorStrategy(CreateRestartStrategy())
+                .WithSupervisorStrategy(CreateRestartStrategy(system.GetClock()))
         );
 
     /// <summary>
@@ -35,15 +37,12 @@ internal static class Supervision
     /// supervisor starts a new one after a delay. This keeps a lasting fault, such as a corrupt file, from flooding the log. Akka's own restart limit is not
     /// used, because it would also keep the backoff supervisor from starting a new actor.
     /// </summary>
-    private static OneForOneStrategy CreateRestartStrategy()
+    private static OneForOneStrategy CreateRestartStrategy(TimeProvider time)
     {
         var (last, consecutiveFailures) = (0L, 0);
         return new OneForOneStrategy(exception =>
         {
-            (consecutiveFailures, last) = (
-                Environment.TickCount64 - last < MinBackoff.TotalMilliseconds ? consecutiveFailures + 1 : 1,
-                Environment.TickCount64
-            );
+            (consecutiveFailures, last) = (time.GetElapsedTime(last) < MinBackoff ? consecutiveFailures + 1 : 1, time.GetTimestamp());
             return consecutiveFailures > MaxImmediateRestarts ? Directive.Stop : SupervisorStrategy.DefaultDecider.Decide(exception);
         });
     }
@@ -62,7 +61,7 @@ internal static class Supervision
     {
         try
         {
-            await registry.Get<TKey>().Ask<object>(probe, RecoveryTimeout).ConfigureAwait(false);
+            await registry.Get<TKey>().AskAsync<object>(probe, RecoveryTimeout).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Trajectories;
@@ -31,7 +32,7 @@ internal sealed class CatalogSources(PeerOptions options, ITrajectoryStore store
     public async Task<TaskTypeEntries> ReadAsync(string taskType, CancellationToken cancellationToken)
     {
         var taskTypes = await registry.GetAsync<LearningExtensions.TaskTypes>(cancellationToken).ConfigureAwait(false);
-        var reply = await taskTypes.Ask<object>(new TaskTypeMessages.GetCatalogEntries(taskType), ReadTimeout, cancellationToken).ConfigureAwait(false);
+        var reply = await taskTypes.AskAsync<object>(new TaskTypeMessages.GetCatalogEntries(taskType), ReadTimeout, cancellationToken).ConfigureAwait(false);
         return reply as TaskTypeEntries ?? throw new IOException(((Refusal)reply).Message);
     }
 }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Playbooks;
@@ -38,7 +39,7 @@ internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, 
                 group.Key.Type == EnvelopeTypes.Trajectory
                     ? await StoreRunsAsync(taskType, group).ConfigureAwait(false)
                     : await taskTypes
-                        .Ask<object>(new TaskTypeMessages.CircleRecordsReceived(taskType, [.. group]), IngestTimeout, cancellationToken)
+                        .AskAsync<object>(new TaskTypeMessages.CircleRecordsReceived(taskType, [.. group]), IngestTimeout, cancellationToken)
                         .ConfigureAwait(false) is TrajectoryMessages.Ingested;
             if (!isStored)
             {

@@ -137,7 +137,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         // Merging is idempotent, so delivery starts from the oldest record. This also restores the sums after the store was lost.
         var self = Self;
         _circleRecords = _services.CircleRecords.Subscribe(null, [EnvelopeTypes.MatrixDelta], (records, cancellationToken) =>
-            self.Ask<Akka.Done>(new CircleDeltas([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]), MergeTimeout, cancellationToken)
+            self.AskAsync<Akka.Done>(new CircleDeltas([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]), MergeTimeout, cancellationToken)
         );
         StartExchange();
     }

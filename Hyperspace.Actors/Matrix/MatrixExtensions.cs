@@ -45,7 +45,12 @@ public static class MatrixExtensions
                     RowWriterFactory = MatrixStore.Shared.GetWriterFactory(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
                 };
                 var matrix = system.ActorOf(
-                    Supervision.RestartAfterStop(ActorProps.Create(() => new MatrixActor(services, registry)), "capabilities", MatrixActor.WriteFailedRefusal),
+                    Supervision.RestartAfterStop(
+                        system,
+                        ActorProps.Create(() => new MatrixActor(services, registry)),
+                        "capabilities",
+                        MatrixActor.WriteFailedRefusal
+                    ),
                     "matrix"
                 );
                 registry.Register<ActorKeys.Matrix>(matrix);

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
@@ -102,7 +103,7 @@ internal sealed partial class MemoryActor
 
             // A failed attempt is repeated before the next repair.
             return Task.WhenAll(due.Select(peer => _catchUps.GetValueOrDefault(peer) ?? Task.CompletedTask))
-                .WaitAsync(MaxCatchUpWait)
+                .WaitAsync(MaxCatchUpWait, _services.Time)
                 .ContinueWith(_ => { }, TaskScheduler.Default);
         }
     }
@@ -112,7 +113,7 @@ internal sealed partial class MemoryActor
         var token = _stopping.Token;
         var digests = await _services.Replicas.GetDigestsAsync(peer, _services.LocalPeerId, token).ConfigureAwait(false)
             ?? throw new OperationCanceledException("The peer did not return its digests.");
-        var vnodes = await _self.Ask<List<int>>(new CompareDigests(digests), MemoryServices.Timeout, token).ConfigureAwait(false);
+        var vnodes = await _self.AskAsync<List<int>>(new CompareDigests(digests), MemoryServices.Timeout, token).ConfigureAwait(false);
         if (vnodes.Count > 0)
         {
             var (records, hasFailed) = await _services.Replicas.ReadAuthoredAsync(peer, _services.LocalPeerId, vnodes, token).ConfigureAwait(false);
@@ -121,7 +122,7 @@ internal sealed partial class MemoryActor
                 throw new OperationCanceledException("The peer did not return its records.");
             }
 
-            await _self.Ask<object>(new Fetched(records, 0), MemoryServices.Timeout, token).ConfigureAwait(false);
+            await _self.AskAsync<object>(new Fetched(records, 0), MemoryServices.Timeout, token).ConfigureAwait(false);
         }
     }
 

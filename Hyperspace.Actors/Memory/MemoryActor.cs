@@ -136,7 +136,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private Task DeliverAsync(IReadOnlyList<SignedEnvelope> envelopes, CancellationToken cancellationToken)
     {
         var records = envelopes.Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
-        return _self.Ask<Akka.Done>(new CircleRecordsReceived([.. records]), MemoryServices.Timeout, cancellationToken);
+        return _self.AskAsync<Akka.Done>(new CircleRecordsReceived([.. records]), MemoryServices.Timeout, cancellationToken);
     }
 
     private void OnCircleRecords(CircleRecordsReceived received)
@@ -258,7 +258,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         try
         {
-            return await _replicaHost.Ask<object>(new ShardMessages.Put(vnode, records), MemoryServices.Timeout, _stopping.Token).ConfigureAwait(false)
+            return await _replicaHost.AskAsync<object>(new ShardMessages.Put(vnode, records), MemoryServices.Timeout, _stopping.Token).ConfigureAwait(false)
                 is Akka.Done;
         }
         catch (AskTimeoutException)

@@ -84,7 +84,12 @@ public static class MemoryExtensions
                 registry.Register<ActorKeys.MemoryHolder>(replicaHost);
                 registry.Register<ActorKeys.Memory>(
                     system.ActorOf(
-                        Supervision.RestartAfterStop(ActorProps.Create(() => new MemoryActor(services, replicaHost)), "notes", MemoryActor.WriteFailedRefusal),
+                        Supervision.RestartAfterStop(
+                            system,
+                            ActorProps.Create(() => new MemoryActor(services, replicaHost)),
+                            "notes",
+                            MemoryActor.WriteFailedRefusal
+                        ),
                         "memory"
                     )
                 );
@@ -202,7 +207,7 @@ public static class MemoryExtensions
             };
         }
 
-        var reply = await replicaHost.Ask<object>(new ShardMessages.Put(vnode, records), AskTimeout, cancellationToken).ConfigureAwait(false);
+        var reply = await replicaHost.AskAsync<object>(new ShardMessages.Put(vnode, records), AskTimeout, cancellationToken).ConfigureAwait(false);
         return reply is Refusal refusal ? new MemoryPutReply { Code = refusal.Code, Message = refusal.Message } : new MemoryPutReply();
     }
 

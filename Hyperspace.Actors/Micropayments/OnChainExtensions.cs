@@ -33,8 +33,9 @@ public static class OnChainExtensions
     {
         builder
             .WithJournalFormat("hyperspace-bridge", SerializerIds.Bridge, TransferJournal.Format)
-            .WithLocalSingleton<ActorKeys.Transfers>("channel-transfers", (_, registry, resolver) =>
+            .WithLocalSingleton<ActorKeys.Transfers>("channel-transfers", (system, registry, resolver) =>
                 Supervision.RestartAfterStop(
+                    system,
                     ActorProps.Create(() =>
                         new TransferActor(
                             registry,

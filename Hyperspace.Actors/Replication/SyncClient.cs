@@ -8,7 +8,8 @@ namespace Hyperspace.Actors.Replication;
 /// <summary>Syncs a set of records with a neighbor, and limits the duration of the sync.</summary>
 /// <param name="rpc">The RPC client for calling neighbors.</param>
 /// <param name="method">The name of the RPC method for syncing.</param>
-internal sealed class SyncClient(IRpc rpc, string method)
+/// <param name="time">The clock for timeouts.</param>
+internal sealed class SyncClient(IRpc rpc, string method, TimeProvider time)
 {
     /// <summary>The timeout for one request to a neighbor.</summary>
     public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
@@ -28,8 +29,7 @@ internal sealed class SyncClient(IRpc rpc, string method)
         CancellationToken cancellationToken
     )
     {
-        using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeoutSource.CancelAfter(MaxSyncDuration);
+        using var timeoutSource = new TimedCancellation(MaxSyncDuration, time, cancellationToken);
         try
         {
             return await RunAsync(peer, reconciliation, ingest, timeoutSource.Token).ConfigureAwait(false);

@@ -152,7 +152,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         var self = Self;
         _circleRatings = _circleRecords?.Subscribe("reputation", [EnvelopeTypes.Rating], async (records, cancellationToken) =>
         {
-            if (await self.Ask<object>(new MergeRatings(records), MergeTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
+            if (await self.AskAsync<object>(new MergeRatings(records), MergeTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
             {
                 throw new IOException(refusal.Message);
             }

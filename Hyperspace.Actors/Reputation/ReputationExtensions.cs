@@ -58,14 +58,14 @@ public static class ReputationExtensions
                         )
                     );
                     registry.Register<ActorKeys.Reputation>(
-                        system.ActorOf(Supervision.RestartAfterStop(actor, "peers", ReputationActor.JournalFailed), "reputation")
+                        system.ActorOf(Supervision.RestartAfterStop(system, actor, "peers", ReputationActor.JournalFailed), "reputation")
                     );
 
                     CoordinatedShutdown
                         .Get(system)
                         .AddTask(CoordinatedShutdown.PhaseBeforeClusterShutdown, "write-reputation", async () =>
                         {
-                            await registry.Get<ActorKeys.Reputation>().Ask(new ReputationActor.Flush(), StopTimeout).ConfigureAwait(false);
+                            await registry.Get<ActorKeys.Reputation>().AskAsync<object>(new ReputationActor.Flush(), StopTimeout).ConfigureAwait(false);
                             return Akka.Done.Instance;
                         });
                 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
 
@@ -48,7 +49,7 @@ public sealed class PeerStorage(PeerOptions options, Func<StoreManifest> getStor
         try
         {
             var request = new RetentionActor.GetStatus(usedBytes);
-            return await registry.Get<RetentionActor>().Ask<object>(request, StatusTimeout, cancellationToken).ConfigureAwait(false) as RetentionStatus;
+            return await registry.Get<RetentionActor>().AskAsync<object>(request, StatusTimeout, cancellationToken).ConfigureAwait(false) as RetentionStatus;
         }
         catch (AskTimeoutException)
         {

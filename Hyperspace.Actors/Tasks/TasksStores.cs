@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
@@ -44,7 +45,10 @@ public static class TasksStores
         async Task UnlistAndDeleteAsync()
         {
             var list = registry.Get<TaskActorKeys.TaskLists>();
-            if (await list.Ask<object>(new TaskListMessages.Remove(id), ListTimeout, cancellationToken).ConfigureAwait(false) is TaskListMessages.Acknowledged)
+            if (
+                await list.AskAsync<object>(new TaskListMessages.Remove(id), ListTimeout, cancellationToken).ConfigureAwait(false)
+                is TaskListMessages.Acknowledged
+            )
             {
                 await idle.DeleteAsync().ConfigureAwait(false);
             }

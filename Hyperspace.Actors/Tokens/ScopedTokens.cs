@@ -117,7 +117,7 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
     {
         try
         {
-            return Reply<ScopedToken>.FromMessage(await registry.Get<TokensActor>().Ask<object>(command, Timeout).ConfigureAwait(false));
+            return Reply<ScopedToken>.FromMessage(await registry.Get<TokensActor>().AskAsync<object>(command, Timeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {

@@ -12,9 +12,9 @@ internal static class TokensExtensions
     public static AkkaConfigurationBuilder WithScopedTokens(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-inference-keys", SerializerIds.ScopedTokens, TokensJournal.Format)
-            .WithLocalSingleton<TokensActor>(TokensActor.Id, (_, _, resolver) =>
+            .WithLocalSingleton<TokensActor>(TokensActor.Id, (system, _, resolver) =>
             {
                 var tokens = resolver.GetService<ScopedTokens>();
-                return Supervision.RestartAfterStop(ActorProps.Create(() => new TokensActor(tokens.Publish)), "tokens", TokensActor.JournalFailed);
+                return Supervision.RestartAfterStop(system, ActorProps.Create(() => new TokensActor(tokens.Publish)), "tokens", TokensActor.JournalFailed);
             });
 }

@@ -193,6 +193,7 @@ public static class ToolsExtensions
         var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices, gossip)), "tool-discovery");
         var projections = new RegistryProjections(catalog, cluster?.Tools.Publish(system, () => ReplicatedTools.ToEntries(catalog.State)), feed, publisher);
         var tools = Supervision.RestartAfterStop(
+            system,
             ActorProps.Create(() => new ToolRegistryActor(catalog, servers, projections, new AgentCardReader(agents))),
             "tools",
             ToolRegistryActor.JournalFailed
@@ -229,7 +230,7 @@ public static class ToolsExtensions
             .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-tools", async () =>
             {
                 await calls.StopAsync().ConfigureAwait(false);
-                await servers.DisposeAsync().AsTask().WaitAsync(StopTimeout).ConfigureAwait(false);
+                await servers.DisposeAsync().AsTask().WaitAsync(StopTimeout, system.GetClock()).ConfigureAwait(false);
                 pages.Dispose();
                 http.Dispose();
                 folders.Dispose();

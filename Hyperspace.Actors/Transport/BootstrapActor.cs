@@ -183,9 +183,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         }
     }
 
-    private static async Task<string?> TryDialAsync(Func<CancellationToken, Task> dial)
+    private async Task<string?> TryDialAsync(Func<CancellationToken, Task> dial)
     {
-        using var deadline = new CancellationTokenSource(DialTimeout);
+        using var deadline = new CancellationTokenSource(DialTimeout, _network.TimeProvider);
         try
         {
             await dial(deadline.Token).ConfigureAwait(false);

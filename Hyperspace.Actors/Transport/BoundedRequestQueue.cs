@@ -12,9 +12,10 @@ namespace Hyperspace.Actors.Transport;
 /// </summary>
 /// <param name="self">The owning actor, which must pass every <see cref="RequestCompleted"/> message that it receives to <see cref="Complete"/>.</param>
 /// <param name="log">The logger for unexpected exceptions.</param>
+/// <param name="time">The clock for timeouts.</param>
 /// <param name="maxRunning">The maximum number of requests that run concurrently.</param>
 /// <param name="maxWaiting">The maximum number of queued requests.</param>
-internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, int maxRunning, int maxWaiting)
+internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, TimeProvider time, int maxRunning, int maxWaiting)
 {
     private readonly Queue<QueuedRequest> _waiting = [];
     private readonly HashSet<QueuedRequest> _running = [];
@@ -23,7 +24,7 @@ internal sealed class BoundedRequestQueue(IActorRef self, ILoggingAdapter log, i
     public void Submit<T>(IActorRef replyTo, TimeSpan timeout, Func<CancellationToken, Task<Reply<T>>> work)
         where T : class
     {
-        var request = new QueuedRequest(replyTo, queued => RunAsync(queued, work), new CancellationTokenSource(timeout));
+        var request = new QueuedRequest(replyTo, queued => RunAsync(queued, work), new CancellationTokenSource(timeout, time));
         if (_running.Count < maxRunning)
         {
             Start(request);

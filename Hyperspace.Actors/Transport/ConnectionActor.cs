@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
@@ -17,7 +18,13 @@ internal sealed class ConnectionActor : HandlerActor
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(15);
     private readonly ISwitch _network;
-    private readonly BoundedRequestQueue _dials = new(Context.Self, Context.GetLogger(), TransportLimits.MaxConcurrentDials, TransportLimits.MaxQueuedDials);
+    private readonly BoundedRequestQueue _dials = new(
+        Context.Self,
+        Context.GetLogger(),
+        Context.System.GetClock(),
+        TransportLimits.MaxConcurrentDials,
+        TransportLimits.MaxQueuedDials
+    );
     private readonly HashSet<IActorRef> _subscribers = [];
     private readonly Observer _observer = new(Context.Self);
     private ImmutableDictionary<PeerId, PeerRecord> _publishedPeers = ImmutableDictionary<PeerId, PeerRecord>.Empty;

@@ -117,6 +117,8 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
 
     public TrafficMeter Traffic => network.Traffic;
 
+    public TimeProvider TimeProvider => time;
+
     public bool IsTransient(PeerId peer) => network.IsTransient(peer);
 
     public bool IsStranger(PeerId peer) => network.IsStranger(peer);

@@ -24,8 +24,12 @@ internal sealed class ApiClient : IDisposable
     /// <param name="timeout">The timeout per call. The default is 11 minutes, because a tool call can take up to 10 minutes.</param>
     /// <param name="dataDirectory">The directory with the peer's socket, or null to connect to the address.</param>
     public ApiClient(Uri api, string token, TimeSpan? timeout = null, string? dataDirectory = null)
+        : this(LocalConnection.CreateHttpClient(dataDirectory, timeout ?? TimeSpan.FromMinutes(11)), api, token) { }
+
+    /// <summary>Creates a client that owns the specified HTTP client.</summary>
+    public ApiClient(HttpClient http, Uri api, string token)
     {
-        _http = LocalConnection.CreateHttpClient(dataDirectory, timeout ?? TimeSpan.FromMinutes(11));
+        _http = http;
         _http.BaseAddress = api;
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
         foreach (var (name, value) in ScopeHeaders)

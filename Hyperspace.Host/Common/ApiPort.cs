@@ -48,8 +48,8 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
         try
         {
             var socket = Bind();
-            _forwarder = new ApiRequestForwarder(socket, status, options.DataDirectory, TimeProvider.System);
-            _unixForwarder = BindUnixSocket(warn) is { } unix ? new ApiRequestForwarder(unix, status, options.DataDirectory, TimeProvider.System) : null;
+            _forwarder = new ApiRequestForwarder(socket, status, options.DataDirectory, RealTime.Clock);
+            _unixForwarder = BindUnixSocket(warn) is { } unix ? new ApiRequestForwarder(unix, status, options.DataDirectory, RealTime.Clock) : null;
             PublishUrl(new Uri($"http://{socket.LocalEndPoint}"));
         }
         catch (CommandException e)
@@ -150,7 +150,7 @@ internal sealed class ApiPort(PeerOptions options, int port, int defaultPort = P
 
         try
         {
-            _defaultPortForwarder = new ApiRequestForwarder(Bind(defaultPort), options.Database!.Status, options.DataDirectory, TimeProvider.System);
+            _defaultPortForwarder = new ApiRequestForwarder(Bind(defaultPort), options.Database!.Status, options.DataDirectory, RealTime.Clock);
             _defaultPortForwarder.ForwardToLocalApi(local);
         }
         catch (CommandException)

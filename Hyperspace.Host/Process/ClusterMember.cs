@@ -120,7 +120,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
                 continue;
             }
 
-            var started = TimeProvider.System.GetTimestamp();
+            var started = RealTime.Clock.GetTimestamp();
             var problem = ValidateGateway(gateway) ?? await TryServeAsync(gateway);
             _status.JoinProblem = _status.LeaderGateway == gateway ? problem : null;
             if (problem is not null && problem != lastProblem && _status.LeaderGateway == gateway)
@@ -129,7 +129,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             }
 
             (previousGateway, lastProblem) = (gateway, problem);
-            delay = TimeProvider.System.GetElapsedTime(started) > MaxBackoff ? InitialBackoff / 2 : delay;
+            delay = RealTime.Clock.GetElapsedTime(started) > MaxBackoff ? InitialBackoff / 2 : delay;
         }
     }
 
@@ -141,7 +141,7 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
     {
         for (var remaining = delay; remaining > TimeSpan.Zero && ShouldContinue(); remaining -= PollInterval)
         {
-            await Task.Delay(PollInterval, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, RealTime.Clock, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return ShouldContinue();

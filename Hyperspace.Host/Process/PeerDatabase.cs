@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Cluster.Election;
 using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Persistence;
@@ -97,7 +98,7 @@ internal sealed class PeerDatabase : IAsyncDisposable
         var following = Task.CompletedTask;
         try
         {
-            return await LeaderElectionLease.AcquireAsync(database, dataDirectory, TimeProvider.System, OnFollower, cancellationToken);
+            return await LeaderElectionLease.AcquireAsync(database, dataDirectory, RealTime.Clock, OnFollower, cancellationToken);
         }
         finally
         {

@@ -57,7 +57,7 @@ public sealed class AutoNatClient : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(peers);
         _switch = peers;
         _options = options ?? new AutoNatOptions();
-        _time = time ?? TimeProvider.System;
+        _time = time ?? peers.TimeProvider;
         _random = random ?? Random.Shared;
         _logger = logger ?? NullLogger<AutoNatClient>.Instance;
         _requests = new BackgroundTasks(_logger);

@@ -29,7 +29,7 @@ public sealed class AutoNatServer
         ArgumentNullException.ThrowIfNull(peers);
         _switch = peers;
         _options = options ?? new AutoNatOptions();
-        _time = time ?? TimeProvider.System;
+        _time = time ?? peers.TimeProvider;
         _logger = logger ?? NullLogger<AutoNatServer>.Instance;
         _perIpLimiter = new KeyedRateLimiter<IPAddress>(_options.RequestsPerMinutePerIp, MaxRateKeys);
         _globalLimiter = new KeyedRateLimiter<int>(_options.RequestsPerMinute, 1);

@@ -23,7 +23,7 @@ public sealed class EchoService
     {
         ArgumentNullException.ThrowIfNull(peers);
         _switch = peers;
-        _time = time ?? TimeProvider.System;
+        _time = time ?? peers.TimeProvider;
         peers.Handle(Protocol, ServeAsync, SwitchLimits.MaxEchoStreams);
     }
 

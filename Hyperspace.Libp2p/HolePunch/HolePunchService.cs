@@ -38,7 +38,7 @@ public sealed partial class HolePunchService : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(peers);
         _switch = peers;
-        _time = time ?? TimeProvider.System;
+        _time = time ?? peers.TimeProvider;
         _logger = logger ?? NullLogger<HolePunchService>.Instance;
         _tasks = new BackgroundTasks(_logger);
         _stopped = _stop.Token;

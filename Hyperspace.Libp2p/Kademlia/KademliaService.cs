@@ -41,7 +41,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
     {
         _switch = @switch;
         _options = options ?? new KademliaOptions();
-        _time = time ?? TimeProvider.System;
+        _time = time ?? @switch.TimeProvider;
         ILogger log = logger ?? NullLogger<KademliaService>.Instance;
         _node = new KademliaNode(@switch, _options, _time, log);
         _maintenance = new KademliaMaintenance(_node, _options, store, _time, random ?? new Random(), log);

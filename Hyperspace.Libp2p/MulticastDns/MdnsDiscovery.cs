@@ -56,7 +56,7 @@ public sealed class MdnsDiscovery : IAsyncDisposable
     public static MdnsDiscovery Start(Libp2pSwitch peers, MdnsOptions? options = null, TimeProvider? time = null, ILogger<MdnsDiscovery>? logger = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
-        return new MdnsDiscovery(peers, options ?? new MdnsOptions(), time ?? TimeProvider.System, logger ?? NullLogger<MdnsDiscovery>.Instance);
+        return new MdnsDiscovery(peers, options ?? new MdnsOptions(), time ?? peers.TimeProvider, logger ?? NullLogger<MdnsDiscovery>.Instance);
     }
 
     /// <summary>Stops sending queries and responses.</summary>

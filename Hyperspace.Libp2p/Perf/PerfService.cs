@@ -38,7 +38,7 @@ public sealed class PerfService
     {
         ArgumentNullException.ThrowIfNull(peers);
         _switch = peers;
-        _time = time ?? TimeProvider.System;
+        _time = time ?? peers.TimeProvider;
         peers.Handle(Protocol, ServeAsync, SwitchLimits.MaxPerfStreams);
     }
 

@@ -22,7 +22,7 @@ public sealed class PingService
     public PingService(ISwitch peers, TimeProvider? time = null)
     {
         _switch = peers;
-        _time = time ?? TimeProvider.System;
+        _time = time ?? peers.TimeProvider;
         peers.Handle(Protocol, ServeAsync, SwitchLimits.MaxPingStreams, runOnLimited: true);
     }
 

@@ -45,7 +45,7 @@ public sealed class PortMappingService : IAsyncDisposable
     public static PortMappingService Start(Libp2pSwitch peers, TimeProvider? time = null, ILogger<PortMappingService>? logger = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
-        var clock = time ?? TimeProvider.System;
+        var clock = time ?? peers.TimeProvider;
         return new PortMappingService(
             peers,
             () => GatewayRoute.Find() is { } route ? new GatewayChannel(route, clock) : null,

@@ -14,7 +14,7 @@ public static class RelayExtensions
     public static Libp2pSwitch UseRelays(this Libp2pSwitch peers, TimeProvider? time = null, ILogger? logger = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
-        peers.AddTransport(new CircuitTransport(peers, time ?? TimeProvider.System, logger ?? NullLogger.Instance));
+        peers.AddTransport(new CircuitTransport(peers, time ?? peers.TimeProvider, logger ?? NullLogger.Instance));
         return peers;
     }
 }

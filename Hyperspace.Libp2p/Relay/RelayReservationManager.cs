@@ -50,7 +50,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         _switch = peers;
         _options = options;
-        _time = time ?? TimeProvider.System;
+        _time = time ?? peers.TimeProvider;
         _random = random ?? Random.Shared;
         _logger = logger ?? NullLogger<RelayReservationManager>.Instance;
         foreach (var address in options.Relays)
@@ -266,7 +266,7 @@ public sealed class RelayReservationManager : IAsyncDisposable
                 attempt.Listener = listener;
                 Wake();
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(listener.Ended, released);
-                await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(Timeout.InfiniteTimeSpan, _time, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             return released.IsCancellationRequested ? null : $"the reservation at relay {relay} was lost";

@@ -50,7 +50,7 @@ public sealed class RelayService
         _keys = keys;
         _options = options ?? new RelayServiceOptions();
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(_options.BufferSize);
-        _time = time ?? TimeProvider.System;
+        _time = time ?? peers.TimeProvider;
         _logger = logger ?? NullLogger<RelayService>.Instance;
         _table = new RelayAdmission(_options);
         _budget = new RelayBudget(_options.DailyBudget);

@@ -46,7 +46,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
     /// <param name="logger">The logger.</param>
     public RendezvousService(Libp2pSwitch peers, RendezvousOptions options, TimeProvider? time = null, Random? random = null, ILogger? logger = null)
     {
-        (_switch, _options, _time, _logger, _stopped) = (peers, options, time ?? TimeProvider.System, logger ?? NullLogger.Instance, _stopping.Token);
+        (_switch, _options, _time, _logger, _stopped) = (peers, options, time ?? peers.TimeProvider, logger ?? NullLogger.Instance, _stopping.Token);
         random ??= Random.Shared;
         _dht = new PublicDhtClient(peers, _time, random, _logger, _stopped);
         _planner = new RendezvousPlanner(random.NextDouble);

@@ -176,7 +176,7 @@ internal sealed class MovableResponse : IPeerStream
             while (_fault is null && _leg is { Stream.Allowance: not null } leg)
             {
                 using var wake = CancellationTokenSource.CreateLinkedTokenSource(leg.Stream.MoveRequested, _ended.Token);
-                await Task.WhenAny(Task.Delay(Timeout.Infinite, wake.Token), leg.Released.Task).ConfigureAwait(false);
+                await Task.WhenAny(new TaskCompletionSource().Task.WaitAsync(wake.Token), leg.Released.Task).ConfigureAwait(false);
                 await _writing.WaitAsync(_ended.Token).ConfigureAwait(false);
                 try
                 {

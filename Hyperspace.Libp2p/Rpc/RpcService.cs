@@ -40,7 +40,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     {
         _switch = @switch;
         _options = options ?? new RpcOptions();
-        _time = time ?? TimeProvider.System;
+        _time = time ?? @switch.TimeProvider;
         _logger = logger ?? NullLogger<RpcService>.Instance;
         _traces = new TraceBudget(_time);
         _received = new ReceivedCalls(RpcLimits.MaxRememberedCalls, _time);

@@ -39,7 +39,12 @@ internal sealed class Dialer(
     {
         // Strangers can cause dials to addresses that never respond.
         var slots = expected is not null && options.IsTrusted?.Invoke(expected) == true ? _trustedSlots : _slots;
-        if (!await slots.WaitAsync(options.ConnectTimeout, cancellationToken).ConfigureAwait(false))
+        try
+        {
+            using var timeout = new TimedCancellation(options.ConnectTimeout, options.TimeProvider, cancellationToken);
+            await slots.WaitAsync(timeout.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new IOException($"Cannot dial {address}: the maximum of {options.MaxDials} concurrent dials was reached.");
         }

@@ -93,6 +93,9 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     /// <inheritdoc/>
     public TrafficMeter Traffic { get; }
 
+    /// <inheritdoc/>
+    public TimeProvider TimeProvider => _options.TimeProvider;
+
     /// <summary>Whether this peer is a relay or a public DHT server, which has a larger pool for strangers. The value can be changed at any time.</summary>
     public bool ServesPublic
     {
@@ -248,14 +251,14 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds a transport with lower priority than the existing transports. The relay transport must be added with this method, because it depends on the switch
+    /// Adds a transport with higher priority than the existing transports. The relay transport must be added with this method, because it depends on the switch
     /// and cannot be created before the switch exists. Call this before listening or dialing with the transport.
     /// </summary>
     internal void AddTransport(ITransport transport)
     {
         lock (_gate)
         {
-            _transports = [.. _transports, transport];
+            _transports = [transport, .. _transports];
         }
     }
 

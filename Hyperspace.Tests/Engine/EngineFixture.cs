@@ -112,7 +112,7 @@ internal sealed class EngineFixture : IAsyncDisposable
         builder.Services.AddSingleton<DailyQuotas>();
         builder.Services.AddAkka("hyperspace", (akka, provider) =>
         {
-            akka.WithHyperspaceEngine(Options, provider.GetRequiredService<ILoggerFactory>());
+            akka.WithHyperspaceEngine(Options, provider.GetRequiredService<ILoggerFactory>(), TimeProvider.System);
             if (Options.Cluster is null)
             {
                 // A cluster does not need this, because its remote messages are serialized anyway.

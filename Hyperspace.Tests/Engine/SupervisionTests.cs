@@ -11,7 +11,7 @@ public class SupervisionTests
         await using var engine = await EngineFixture.StartAsync(_ => { });
         var starts = 0;
         var failing = ActorProps.Create(() => new Failing(() => Interlocked.Increment(ref starts) <= 10));
-        var supervisor = engine.System.ActorOf(Supervision.RestartAfterStop(failing, "failing", "paused"));
+        var supervisor = engine.System.ActorOf(Supervision.RestartAfterStop(engine.System, failing, "failing", "paused"));
         var answers = new List<object>();
         await Eventually.TrueAsync(async () =>
         {

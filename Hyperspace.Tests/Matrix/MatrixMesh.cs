@@ -65,7 +65,7 @@ internal sealed class MatrixMesh
                     services.AddSingleton<IPeerDirectory>(new FakePeerDirectory(Id)).AddSingleton<ICircleRecords>(new NoCircles());
                     if (Embedder is { } model)
                     {
-                        services.AddSingleton(_ => new TextEmbedder(model));
+                        services.AddSingleton(_ => new TextEmbedder(model, TimeProvider.System));
                     }
                 }
             );

@@ -151,7 +151,7 @@ internal sealed class MemoryMesh : IAsyncDisposable
                         .AddSingleton<ISwitch>(member.Link);
                     if (embedder is not null)
                     {
-                        services.AddSingleton(_ => new TextEmbedder(embedder));
+                        services.AddSingleton(_ => new TextEmbedder(embedder, TimeProvider.System));
                     }
                 },
                 own => own with { Memory = options with { RepairInterval = TimeSpan.FromMilliseconds(100) } }

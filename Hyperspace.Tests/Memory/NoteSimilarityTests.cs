@@ -75,7 +75,7 @@ public class NoteSimilarityTests
             return text.Contains("sleeps", StringComparison.Ordinal) || text.Contains("when", StringComparison.Ordinal) ? [0, 1] : [1, 0];
         });
         var (time, reasons) = (new FakeTimeProvider(), new List<string>());
-        using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null));
+        using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null), TimeProvider.System);
         var reader = new NoteReranker(model, time, reasons.Add);
         var slow = reader.RerankAsync("when can I write", Notes, ProjectScope.Unrestricted);
         time.Advance(NoteReranker.RerankTimeout);
@@ -118,7 +118,7 @@ public class NoteSimilarityTests
     [InlineData("http://192.168.0.7:8000/v1", false)]
     public void Private_notes_are_sent_only_to_a_model_on_the_local_machine(string url, bool reads)
     {
-        using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(url), "stub", null));
+        using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(url), "stub", null), TimeProvider.System);
         Assert.Equal(reads, new NoteReranker(model, TimeProvider.System, _ => { }).CanEmbedPrivateNotes);
     }
 

@@ -111,7 +111,7 @@ internal sealed partial class CircleRecords(
     {
         var isLimited = network.LimitedPeers.Contains(member);
         var remainingBytes = isLimited ? MaxLimitedSyncBytes : long.MaxValue;
-        var error = await new SyncClient(new EncryptedRpc(this, circleId), RpcMethods.CircleSync)
+        var error = await new SyncClient(new EncryptedRpc(this, circleId), RpcMethods.CircleSync, time)
             .PullAsync(
                 member,
                 new SetReconciliation("", store.GetKnownIds(circleId), isLimited ? MaxLimitedSyncRecords : SetReconciliation.MaxEnvelopes),

@@ -207,7 +207,7 @@ internal sealed class MembershipRpc(
     {
         try
         {
-            return Reply<T>.FromMessage(await registry.Get<ActorKeys.Circles>().Ask(message, Timeout).ConfigureAwait(false));
+            return Reply<T>.FromMessage(await registry.Get<ActorKeys.Circles>().AskAsync<object>(message, Timeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {

@@ -146,7 +146,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
 
     private async Task WaitForLeadershipAsync(string dataDirectory, Action<ProcessInfo?> onFollower, CancellationToken cancellationToken)
     {
-        var (started, isFollower, lastOutageAt) = (Environment.TickCount64, false, (long?)null);
+        var (started, isFollower, lastOutageAt) = (RealTime.Clock.GetTimestamp(), false, (long?)null);
         var lastHeartbeatAt = started;
         while (true)
         {
@@ -170,7 +170,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 }
 
                 await HeartbeatTable.HeartbeatAsync(_connection, _instanceId, isLeader: false, _database.Status, cancellationToken).ConfigureAwait(false);
-                lastHeartbeatAt = Environment.TickCount64;
+                lastHeartbeatAt = RealTime.Clock.GetTimestamp();
                 if (isFollower)
                 {
                     await HeartbeatTable.TerminateUnresponsiveLeaderAsync(_connection, LeaderHeartbeatTimeout, cancellationToken).ConfigureAwait(false);
@@ -196,12 +196,12 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 // Returns immediately when the leader releases the lock.
                 if (await _connection.WaitAsync(HeartbeatInterval, cancellationToken).ConfigureAwait(false) && _database.Status.IsWarmingUp)
                 {
-                    await Task.Delay(WarmUpYieldDelay, cancellationToken).ConfigureAwait(false);
+                    await Task.Delay(WarmUpYieldDelay, RealTime.Clock, cancellationToken).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (isFollower && PostgresConnection.IsOutage(e))
             {
-                lastOutageAt = Environment.TickCount64;
+                lastOutageAt = RealTime.Clock.GetTimestamp();
                 if (HasElapsed(lastHeartbeatAt, ClusterLimits.HeartbeatTimeout))
                 {
                     // This process may be the only one that cannot reach the database. Leave the cluster so that its shards move to processes that can.
@@ -209,7 +209,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
                 }
 
                 await CloseAsync().ConfigureAwait(false);
-                await Task.Delay(HeartbeatInterval, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(HeartbeatInterval, RealTime.Clock, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -310,7 +310,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     {
         try
         {
-            await Task.Delay(HeartbeatInterval, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(HeartbeatInterval, RealTime.Clock, _stop.Token).ConfigureAwait(false);
             return true;
         }
         catch (OperationCanceledException)
@@ -328,7 +328,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         }
     }
 
-    private static bool HasElapsed(long since, TimeSpan span) => Environment.TickCount64 - since >= span.TotalMilliseconds;
+    private static bool HasElapsed(long since, TimeSpan span) => RealTime.Clock.GetElapsedTime(since) >= span;
 
     private static string DescribeProcess(ProcessInfo? process) =>
         process is null ? "" : string.Create(CultureInfo.InvariantCulture, $" (process {process.ProcessId} on {process.Host})");

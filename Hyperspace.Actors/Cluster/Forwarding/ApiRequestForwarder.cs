@@ -4,6 +4,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
@@ -192,8 +193,8 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
                 return default;
             }
 
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            timeout.CancelAfter(ForwardingLimits.ConnectTimeout);
+            using var limit = new CancellationTokenSource(ForwardingLimits.ConnectTimeout, _time);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
             await using var leaderPoll = _time.CreateTimer(_ => CancelIfLeaderChanged(address, timeout), null, LeaderPollInterval, LeaderPollInterval);
             return (await ForwardedConnection.OpenAsync(address, _certificate, ClusterConnection.ApiProtocol, timeout.Token).ConfigureAwait(false), address);
         }

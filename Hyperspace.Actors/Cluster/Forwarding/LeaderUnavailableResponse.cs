@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Cluster.Forwarding;
 
@@ -45,8 +47,7 @@ internal static class LeaderUnavailableResponse
             $"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n"
                 + $"Retry-After: {RetryAfterSeconds}\r\nConnection: close\r\n\r\n"
         );
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(LingerTimeout);
+        using var limit = new TimedCancellation(LingerTimeout, RealTime.Clock, cancellationToken);
         await caller.WriteAsync(Encoding.UTF8.GetBytes(head + body), limit.Token).ConfigureAwait(false);
         caller.Socket.Shutdown(SocketShutdown.Send);
 

@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Remote;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 
 namespace Hyperspace.Actors.Cluster.Membership;
@@ -176,7 +177,10 @@ internal sealed class ClusterMembershipActor : HandlerActor, IWithTimers
     /// </summary>
     private async Task ShutdownAsync(ActorSystem system, IReadOnlyList<Address> members)
     {
-        Task[] others = [.. members.Select(member => system.ActorSelection(new RootActorPath(member) / "user" / Name).Ask(new Shutdown(), ShutdownTimeout))];
+        Task[] others =
+        [
+            .. members.Select(member => system.ActorSelection(new RootActorPath(member) / "user" / Name).AskAsync<object>(new Shutdown(), ShutdownTimeout)),
+        ];
         Task[] local = [.. _cluster.EntitiesWithPendingEvents.Keys.Select(entity => entity.GracefulStop(ShutdownTimeout, StopEntity.Instance))];
         await Task.WhenAll(local).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _akka.Down(_akka.SelfAddress);

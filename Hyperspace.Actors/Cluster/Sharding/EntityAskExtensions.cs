@@ -37,7 +37,7 @@ public static class EntityAskExtensions
                 return await AskWithRetryAsync<T>(cluster, actor, command, timeout, cancellationToken).ConfigureAwait(false);
             }
 
-            return Reply<T>.FromMessageOrRefuse(await actor.Ask<object>(command, timeout, cancellationToken).ConfigureAwait(false));
+            return Reply<T>.FromMessageOrRefuse(await actor.AskAsync<object>(command, timeout, cancellationToken).ConfigureAwait(false));
         }
         catch (AskTimeoutException) when (onTimeout is not null)
         {
@@ -72,7 +72,7 @@ public static class EntityAskExtensions
         where T : class
     {
         var (removal, replyTo) = (cluster.NextRemoval, (IActorRef?)null);
-        var reply = region.Ask<object>(CaptureReplyTo, timeout, cancellationToken);
+        var reply = region.AskAsync<object>(CaptureReplyTo, timeout, cancellationToken);
         while (await Task.WhenAny(reply, removal).ConfigureAwait(false) != reply)
         {
             removal = cluster.NextRemoval;

@@ -3,6 +3,7 @@ using Akka.Cluster.Sharding;
 using Akka.DependencyInjection;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 
@@ -75,7 +76,7 @@ internal static class EntityExtensions
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterShardingShutdownRegion, region.Path.Name, () =>
-                region.Ask<Akka.Done>(new EntityRegion.StopAll(), StopTimeout)
+                region.AskAsync<Akka.Done>(new EntityRegion.StopAll(), StopTimeout)
             );
         return region;
     }
@@ -87,7 +88,8 @@ internal static class EntityExtensions
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseClusterExiting, name, async () =>
             {
-                await singleton.GracefulStop(StopTimeout).ConfigureAwait(false);
+                singleton.Tell(PoisonPill.Instance);
+                await singleton.WatchAsync().WaitAsync(StopTimeout, system.GetClock()).ConfigureAwait(false);
                 return Akka.Done.Instance;
             });
         return singleton;

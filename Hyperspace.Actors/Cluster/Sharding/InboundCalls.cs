@@ -91,7 +91,7 @@ internal sealed class InboundCalls(TimeProvider time)
                 if (part is IResponsePart { IsLarge: true })
                 {
                     // A caller that does not acknowledge within this timeout is about to be removed from the cluster.
-                    await ((Task)caller.Ask(new CallEvents.PartSent(begin.CallId, part), ClusterLimits.HeartbeatTimeout)).ConfigureAwait(
+                    await ((Task)caller.AskAsync<object>(new CallEvents.PartSent(begin.CallId, part), ClusterLimits.HeartbeatTimeout)).ConfigureAwait(
                         ConfigureAwaitOptions.SuppressThrowing
                     );
                 }

@@ -4,6 +4,7 @@ using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Cluster.Transport;
 
@@ -39,7 +40,7 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
     public async Task CloseAsync()
     {
         _sendQueue.Writer.TryComplete();
-        await _written.Task.WaitAsync(FlushTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _written.Task.WaitAsync(FlushTimeout, RealTime.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _closed.TrySetResult();
     }
 

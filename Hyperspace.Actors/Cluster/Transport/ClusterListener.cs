@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Akka.Event;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Cluster.Transport;
 
@@ -90,8 +91,7 @@ internal sealed class ClusterListener : IAsyncDisposable
         try
         {
             ClusterConnection.ConfigureSocket(socket);
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
-            limit.CancelAfter(HandshakeTimeout);
+            using var limit = new TimedCancellation(HandshakeTimeout, _time, _closing.Token);
             await tls.AuthenticateAsServerAsync(_tls, limit.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException or OperationCanceledException)

@@ -8,6 +8,7 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 
 namespace Hyperspace.Actors.Cluster.Transport;
@@ -45,13 +46,7 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 
     public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
-        _listener = new ClusterListener(
-            _setup.Endpoint,
-            ClusterCertificate.CreateServerOptions(_setup.Certificate),
-            ServeAsync,
-            TimeProvider.System,
-            System.Log
-        );
+        _listener = new ClusterListener(_setup.Endpoint, ClusterCertificate.CreateServerOptions(_setup.Certificate), ServeAsync, RealTime.Clock, System.Log);
         _self = new Address(SchemeIdentifier, System.Name, _setup.Endpoint.Host, _listener.Port);
         return Task.FromResult((_self, _akka));
     }
@@ -60,7 +55,7 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
     {
         try
         {
-            using var limit = new CancellationTokenSource(ClusterListener.HandshakeTimeout);
+            using var limit = new CancellationTokenSource(ClusterListener.HandshakeTimeout, RealTime.Clock);
             var tls = await ClusterConnection
                 .OpenAsync($"{remoteAddress.Host}:{remoteAddress.Port}", _setup.Certificate, null, limit.Token)
                 .ConfigureAwait(false);

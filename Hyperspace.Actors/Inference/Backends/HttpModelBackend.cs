@@ -7,6 +7,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Inference.Backends;
 
@@ -56,8 +57,7 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
     {
         var (body, error) = ChatBodies.Create(request, address.Kind);
         var (parser, events) = (new ChatStreamParser(request.EstimatedInputTokens), new List<ChatEvent.Output>());
-        using var idle = new CancellationTokenSource(BackendLimits.IdleTimeout, time);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(idle.Token, cancellationToken);
+        using var idle = new TimedCancellation(BackendLimits.IdleTimeout, time, cancellationToken);
         HttpResponseMessage? response = null;
         PipeReader? reader = null;
         try
@@ -66,16 +66,16 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
             {
                 try
                 {
-                    response ??= await SendAsync(IsOllama ? "api/chat" : "v1/chat/completions", body, linked.Token).ConfigureAwait(false);
+                    response ??= await SendAsync(IsOllama ? "api/chat" : "v1/chat/completions", body, idle.Token).ConfigureAwait(false);
                     if (!response.IsSuccessStatusCode)
                     {
-                        error = BackendErrors.From((int)response.StatusCode, await ReadJsonAsync(response, linked.Token).ConfigureAwait(false), address);
+                        error = BackendErrors.From((int)response.StatusCode, await ReadJsonAsync(response, idle.Token).ConfigureAwait(false), address);
                         break;
                     }
 
-                    reader ??= PipeReader.Create(await response.Content.ReadAsStreamAsync(linked.Token).ConfigureAwait(false));
-                    hasMore = ReadLines(reader, await reader.ReadAsync(linked.Token).ConfigureAwait(false), parser, events) && parser.Error is null;
-                    idle.CancelAfter(BackendLimits.IdleTimeout);
+                    reader ??= PipeReader.Create(await response.Content.ReadAsStreamAsync(idle.Token).ConfigureAwait(false));
+                    hasMore = ReadLines(reader, await reader.ReadAsync(idle.Token).ConfigureAwait(false), parser, events) && parser.Error is null;
+                    idle.Restart(BackendLimits.IdleTimeout);
                 }
                 catch (Exception e) when (IsBroken(e, cancellationToken))
                 {

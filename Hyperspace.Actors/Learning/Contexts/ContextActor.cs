@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Persistence;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Journal;
@@ -74,7 +75,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         {
             _pendingPlaybookRequests++;
             _playbook
-                .Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(taskType) { Scope = request.Scope }, PlaybookTimeout)
+                .AskAsync<PlaybookView>(new TrajectoryCommands.GetPlaybook(taskType) { Scope = request.Scope }, PlaybookTimeout)
                 .PipeTo(Self, Sender, view => new PlaybookFetched(request, view), _ => new PlaybookFetched(request, null));
         });
         Command<PlaybookFetched>(OnPlaybookFetched);

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
@@ -201,7 +202,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
         try
         {
-            return await sessions.Ask<object>(new SessionCommands.Get(sessionId), SessionTimeout).ConfigureAwait(false) as Refusal;
+            return await sessions.AskAsync<object>(new SessionCommands.Get(sessionId), SessionTimeout).ConfigureAwait(false) as Refusal;
         }
         catch (AskTimeoutException)
         {

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Exchange;
@@ -117,7 +118,7 @@ internal sealed partial class TrajectoryExchangeActor : HandlerActor
             else
             {
                 var reply = await parent
-                    .Ask<object>(replyTo => new TrajectoryMessages.ReceivedEnvelopes([.. group], replyTo), IngestTimeout, cancellationToken)
+                    .AskAsync<object>(replyTo => new TrajectoryMessages.ReceivedEnvelopes([.. group], replyTo), IngestTimeout, cancellationToken)
                     .ConfigureAwait(false);
                 isStored &= reply is TrajectoryMessages.Ingested;
             }

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.SharedTables;
@@ -299,7 +300,7 @@ internal sealed class TrajectoryStore : ITrajectoryStore
     {
         if (_writes.Writer.TryComplete())
         {
-            await _writeLoop.ConfigureAwait(false);
+            await DiskWork.RunAsync(_writeLoop.GetAwaiter().GetResult).ConfigureAwait(false);
             _writer?.Dispose();
             _mirror?.Dispose();
             ExperienceFile.ClearConnectionPool(_path);
@@ -341,11 +342,13 @@ internal sealed class TrajectoryStore : ITrajectoryStore
     private Task<RunWriteResult> EnqueueAsync(int bytes, Func<TrajectoryStoreWriter, bool> write)
     {
         var pending = new PendingWrite(bytes, write, new TaskCompletionSource<RunWriteResult>(TaskCreationOptions.RunContinuationsAsynchronously));
+        DiskWork.Begin();
         if (Interlocked.Add(ref _queuedBytes, bytes) <= MaxQueuedBytes && _writes.Writer.TryWrite(pending))
         {
             return pending.Completion.Task;
         }
 
+        DiskWork.End();
         Interlocked.Add(ref _queuedBytes, -bytes);
         return Task.FromResult(RunWriteResult.Busy);
     }
@@ -406,6 +409,8 @@ internal sealed class TrajectoryStore : ITrajectoryStore
                 );
                 RollBack();
             }
+
+            DiskWork.End(batch.Count);
         }
     }
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -65,7 +66,9 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
         }
 
         // The call's deadline cancels the token.
-        var reply = await matrix.Ask<object>(new MatrixMessages.SearchForPeer(caller.ToString(), search), cancellationToken).ConfigureAwait(false);
+        var reply = await matrix
+            .AskAsync<object>(new MatrixMessages.SearchForPeer(caller.ToString(), search), System.Threading.Timeout.InfiniteTimeSpan, cancellationToken)
+            .ConfigureAwait(false);
         return reply is MatrixHits found
             ? new MatrixSearchReply { Hits = { found.Hits.Select(RemoteHits.ToWire) } }
             : throw new RpcException(RpcStatus.Unavailable, "The peer's capability index is restarting. Try again later.");

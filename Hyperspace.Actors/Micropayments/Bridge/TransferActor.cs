@@ -78,7 +78,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
     /// <summary>Loads the channel to transfer and checks that the wallet can fund the new channel.</summary>
     private async Task<Reply<Checked>> CheckAsync(TransferCommands.Begin begin)
     {
-        var reply = await _registry.Get<ActorKeys.Channels>().Ask<object>(new GetChannelTotals(), AskTimeout);
+        var reply = await _registry.Get<ActorKeys.Channels>().AskAsync<object>(new GetChannelTotals(), AskTimeout);
         if (reply is not ChannelTotals totals)
         {
             return reply as Refusal ?? new Refusal(ErrorCodes.Internal, "This peer could not load its payment channel list.");
@@ -90,7 +90,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             var needed = channel.Deposit.MicroUnits - channel.Accepted.MicroUnits;
             try
             {
-                using var deadline = new CancellationTokenSource(AskTimeout);
+                using var deadline = new CancellationTokenSource(AskTimeout, _time);
                 var balance = await chain.GetTokenBalanceAsync(_wallet, deadline.Token);
                 if (balance < needed)
                 {
@@ -145,7 +145,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
     {
         var (id, key) = (transfer.Begun.ChannelId, transfer.Begun.ChannelKey);
         var payers = _registry.Get<ActorKeys.PayerChannels>();
-        if (await payers.Ask<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) is not PayerChannelHistory history)
+        if (await payers.AskAsync<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) is not PayerChannelHistory history)
         {
             return new StepEnded(id, null, null, "This peer could not load its payment channels to this payee.");
         }
@@ -159,11 +159,11 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
             transfer.Step == TransferStep.Closing
                 ? new PayerChannelCommands.Close(key, id)
                 : new PayerChannelCommands.Open(key, transfer.Moved, transfer.Begun.ToChainId);
-        var reply = await payers.Ask<object>(step, StepTimeout);
+        var reply = await payers.AskAsync<object>(step, StepTimeout);
         if (reply is Refusal refusal)
         {
             // The step may have succeeded despite the refusal, so check the channels' state.
-            var after = await payers.Ask<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) as PayerChannelHistory;
+            var after = await payers.AskAsync<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) as PayerChannelHistory;
             return new StepEnded(
                 id,
                 transfer.Step,

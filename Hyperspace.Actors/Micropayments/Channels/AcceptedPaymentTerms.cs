@@ -1,10 +1,12 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -66,8 +68,7 @@ internal static class AcceptedPaymentTerms
             return [];
         }
 
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(ChannelLimits.OfferTimeout);
+        using var deadline = new TimedCancellation(ChannelLimits.OfferTimeout, RealTime.Clock, cancellationToken);
         var refusals = await Task.WhenAll(offered.Select(escrow => escrow.VerifyAsync(deadline.Token))).ConfigureAwait(false);
         return [.. offered.Where((_, i) => refusals[i] is null).Select(escrow => GetOffer(escrow, wallet))];
     }

@@ -1,5 +1,6 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 
@@ -17,7 +18,7 @@ public static class ChainCheck
             new LockedWallet(new byte[20]),
             new ChainSubmitter(new ActorRegistry()),
             (_, _, _, _) => throw new InvalidOperationException("Verifying an escrow must not call a peer."),
-            TimeProvider.System,
+            RealTime.Clock,
             new EscrowTimeouts()
         );
         var refusals = await Task.WhenAll(new Escrows(chains, chains, readOnly).All.Select(escrow => escrow.VerifyAsync(cancellationToken)))

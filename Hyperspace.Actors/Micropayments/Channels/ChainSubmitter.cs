@@ -50,7 +50,7 @@ internal sealed class ChainSubmitter(IReadOnlyActorRegistry registry)
         try
         {
             return registry.TryGet<ActorKeys.Chain>(out var chain)
-                ? Reply<ChainIntentView>.FromMessage(await chain.Ask<object>(command, WaitTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false))
+                ? Reply<ChainIntentView>.FromMessage(await chain.AskAsync<object>(command, WaitTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false))
                 : new Refusal(ErrorCodes.Timeout, "The peer is still starting.");
         }
         catch (AskTimeoutException)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -122,7 +123,7 @@ internal sealed partial class ChannelListActor
         var key = new ChannelKey(payer, currency);
         return
             state.PayerKeys.Contains(key)
-            && await _registry.Get<ActorKeys.PayerChannels>().Ask<object>(new PayerChannelCommands.GetHistory(key), ChannelLimits.AskTimeout)
+            && await _registry.Get<ActorKeys.PayerChannels>().AskAsync<object>(new PayerChannelCommands.GetHistory(key), ChannelLimits.AskTimeout)
                 is PayerChannelHistory history
             ? history.Channels.Where(c => !c.OnChain).Aggregate(0UL, (sum, c) => sum + (c.Phase == ChannelPhase.Closed ? c.Settled : c.Accepted).MicroUnits)
             : 0;

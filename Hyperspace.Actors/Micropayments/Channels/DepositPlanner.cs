@@ -115,7 +115,7 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
             return Escrows.NotConfigured(terms).Refusal!;
         }
 
-        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, payer.Time);
         try
         {
             var balance = (ulong)BigInteger.Min(await chain.GetTokenBalanceAsync(Wallet, deadline.Token).ConfigureAwait(false), Amount.MaxMicroUnits);

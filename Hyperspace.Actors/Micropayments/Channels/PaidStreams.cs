@@ -91,7 +91,7 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
 
         try
         {
-            return Reply<T>.FromMessage(await channels.Ask<object>(message, ChannelLimits.AskTimeout).ConfigureAwait(false));
+            return Reply<T>.FromMessage(await channels.AskAsync<object>(message, ChannelLimits.AskTimeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {

@@ -55,9 +55,9 @@ internal sealed partial class PayeeChannelActor
             : Task.FromResult(reading with { Refusal = State.OnChain ? Escrows.NotConfigured(terms!).Refusal : null });
     }
 
-    private static async Task<EscrowReading> ReadAsync(IEscrow escrow, EscrowTarget channel, EscrowReading reading, bool isNew)
+    private async Task<EscrowReading> ReadAsync(IEscrow escrow, EscrowTarget channel, EscrowReading reading, bool isNew)
     {
-        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, _payee.Time);
 
         // A check that fails later, for example after the token changes its domain, must not hide a withdrawal.
         if (isNew && escrow.Domain == ChannelDomain.Batch && await escrow.VerifyAsync(deadline.Token).ConfigureAwait(false) is { } unverified)

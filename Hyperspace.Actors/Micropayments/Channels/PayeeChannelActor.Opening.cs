@@ -140,7 +140,7 @@ internal sealed partial class PayeeChannelActor
     {
         try
         {
-            return await _registry.Get<ActorKeys.Channels>().Ask<object>(admit, ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal refusal
+            return await _registry.Get<ActorKeys.Channels>().AskAsync<object>(admit, ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal refusal
                 ? refusal
                 : admitted;
         }

@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence;
@@ -113,7 +114,7 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         var id = new ChannelId(entity.Id);
         var decision = await registry
             .Get<ActorKeys.Channels>()
-            .Ask<object>(new ChannelListActor.CanExpire(id), ChannelLimits.AskTimeout, cancellationToken)
+            .AskAsync<object>(new ChannelListActor.CanExpire(id), ChannelLimits.AskTimeout, cancellationToken)
             .ConfigureAwait(false);
         return decision is ExpiryDecision { IsExpired: true }
             && await entity

@@ -71,7 +71,7 @@ internal sealed partial class PayerChannelActor
     {
         try
         {
-            var signing = await self.Ask<object>(sign, _payer.Timeouts.QueueTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false);
+            var signing = await self.AskAsync<object>(sign, _payer.Timeouts.QueueTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false);
             if (signing is Refusal { Code: ErrorCodes.DailyLimitExceeded } overLimit)
             {
                 return overLimit;
@@ -98,7 +98,7 @@ internal sealed partial class PayerChannelActor
                 )
                 .ConfigureAwait(false);
             var outcome = reply?.Accepted is not null ? PaymentOutcome.Accepted : PaymentOutcome.Unknown;
-            var status = await self.Ask<object>(new PayerChannelCommands.ReportOutcome(pay.ChannelKey, pay.RequestId, outcome), ChannelLimits.AskTimeout)
+            var status = await self.AskAsync<object>(new PayerChannelCommands.ReportOutcome(pay.ChannelKey, pay.RequestId, outcome), ChannelLimits.AskTimeout)
                 .ConfigureAwait(false);
             return status switch
             {

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -119,7 +120,7 @@ internal sealed partial class PayerChannelActor
     {
         try
         {
-            return await list.Ask<object>(new ChannelListCommands.AddPayer(key), ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal unlisted
+            return await list.AskAsync<object>(new ChannelListCommands.AddPayer(key), ChannelLimits.AskTimeout).ConfigureAwait(false) is Refusal unlisted
                 ? new OpenFailed(unlisted, IsRefusedByPayee: false)
                 : null;
         }

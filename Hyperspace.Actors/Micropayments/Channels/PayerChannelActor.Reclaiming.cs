@@ -148,7 +148,7 @@ internal sealed partial class PayerChannelActor
 
     private async Task<(EscrowChannel? State, Refusal? Refusal)> ReadEscrowAsync(ChannelTerms terms)
     {
-        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, _payer.Time);
         return _payer.Escrows.Find(terms) is { } escrow
             ? await escrow.ReadAsync(EscrowTarget.FromTerms(terms), deadline.Token).ConfigureAwait(false)
             : (null, Escrows.NotConfigured(terms).Refusal);

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -70,7 +71,7 @@ internal sealed partial class PayerChannelActor
         }
 
         // Read escrow deposits from the chain instead of trusting the payee's report.
-        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout);
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, _payer.Time);
         var reported = reply.Channels.Take(ChannelLimits.MaxChannelsReported).ToList();
         reply.Channels.Clear();
         string? closingHash = null;
@@ -113,7 +114,7 @@ internal sealed partial class PayerChannelActor
 
         var listed = await _registry
             .Get<ActorKeys.Channels>()
-            .Ask<object>(new ChannelListCommands.AddPayer(state.ChannelKey), ChannelLimits.AskTimeout)
+            .AskAsync<object>(new ChannelListCommands.AddPayer(state.ChannelKey), ChannelLimits.AskTimeout)
             .ConfigureAwait(false);
         return listed is Refusal refusal
             ? new ChannelsReported(query, null, refusal with { Code = ErrorCodes.PeerUnreachable })

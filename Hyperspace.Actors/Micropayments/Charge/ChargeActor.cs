@@ -3,6 +3,7 @@ using Akka.Cluster.Sharding;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence.Journal;
@@ -110,7 +111,7 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             {
                 _registry
                     .Get<ActorKeys.ChargedPayers>()
-                    .Ask<object>(new ChargedPayerCommands.Add(_state.PayerKey), ListTimeout)
+                    .AskAsync<object>(new ChargedPayerCommands.Add(_state.PayerKey), ListTimeout)
                     .PipeTo(Self, success: reply => new Listed(reply is ChargedPayerListed), failure: _ => new Listed(false));
             }
 

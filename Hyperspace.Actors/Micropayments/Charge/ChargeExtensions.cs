@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -48,5 +49,5 @@ public static class ChargeExtensions
             .AddStartup((_, registry) => options.Chains.Count == 0 ? Task.CompletedTask : ActivateAllAsync(registry.Get<ActorKeys.ChargedPayers>()));
 
     // Startup awaits this task, so the regions are running by the time the peer reports that it is ready.
-    private static Task ActivateAllAsync(IActorRef payers) => payers.Ask<ChargedPayers>(new ChargedPayerCommands.ActivateAll(), ActivationTimeout);
+    private static Task ActivateAllAsync(IActorRef payers) => payers.AskAsync<ChargedPayers>(new ChargedPayerCommands.ActivateAll(), ActivationTimeout);
 }

@@ -116,7 +116,7 @@ internal sealed class ChargeSettler(
     }
 
     private async Task<Reply<ChainIntentView>> AskChainAsync(object command, TimeSpan wait = default) =>
-        Reply<ChainIntentView>.FromMessage(await registry.Get<ActorKeys.Chain>().Ask<object>(command, wait + timeouts.SubmitTimeout));
+        Reply<ChainIntentView>.FromMessage(await registry.Get<ActorKeys.Chain>().AskAsync<object>(command, wait + timeouts.SubmitTimeout));
 
     private static ChainIntentView ToView(ChargePayment payment, ChainIntentStatus status, string? hash = null, string? error = null) =>
         new(payment.IntentId, payment.Authorization.ChainId, status, hash, null, null, null, error);

@@ -76,7 +76,7 @@ internal sealed class HttpCharges(ChargeVerifier verifier, UptoOffers upto, Paye
                 IsSecret = charge.Protocol == PaymentProtocol.Mpp,
                 Tool = product,
             };
-            return Reply<ChargeAccepted>.FromMessage(await registry.Get<ActorKeys.Charges>().Ask<object>(accept, AskTimeout).ConfigureAwait(false));
+            return Reply<ChargeAccepted>.FromMessage(await registry.Get<ActorKeys.Charges>().AskAsync<object>(accept, AskTimeout).ConfigureAwait(false));
         }
         catch (IOException)
         {
@@ -120,7 +120,7 @@ internal sealed class HttpCharges(ChargeVerifier verifier, UptoOffers upto, Paye
     {
         try
         {
-            return Reply<IChargeReply>.FromMessageOrRefuse(await registry.Get<ActorKeys.Charges>().Ask<object>(command, AskTimeout).ConfigureAwait(false));
+            return Reply<IChargeReply>.FromMessageOrRefuse(await registry.Get<ActorKeys.Charges>().AskAsync<object>(command, AskTimeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {

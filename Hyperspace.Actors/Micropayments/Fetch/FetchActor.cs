@@ -271,7 +271,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 
     private async Task ResolveAuthorizationsAsync(IActorRef self, IEnumerable<Authorization> open, DateTimeOffset now)
     {
-        using var deadline = new CancellationTokenSource(_times.ChainTimeout);
+        using var deadline = new CancellationTokenSource(_times.ChainTimeout, _services.Time);
         HttpRequestException? lastError = null;
         foreach (var authorization in open)
         {
@@ -281,7 +281,8 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                     await GetOutcomeAsync(authorization, hasExpired: now >= authorization.ExpiresAt + _times.ExpiryGracePeriod, deadline.Token)
                         .ConfigureAwait(false)
                         is { } evt
-                    && await self.Ask<object>(new PersistFetchEvent(evt), deadline.Token).ConfigureAwait(false) is Authorization { IsOpen: false } known
+                    && await self.AskAsync<object>(new PersistFetchEvent(evt), Timeout.InfiniteTimeSpan, deadline.Token).ConfigureAwait(false)
+                        is Authorization { IsOpen: false } known
                 )
                 {
                     await FetchCall.CommitOrReleaseAsync(_services, known, CreateTraceStep(known, now)).ConfigureAwait(false);

@@ -150,7 +150,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     {
         try
         {
-            return Reply<Authorization>.FromMessageOrRefuse(await journal.Ask<object>(new PersistFetchEvent(evt), JournalTimeout).ConfigureAwait(false));
+            return Reply<Authorization>.FromMessageOrRefuse(await journal.AskAsync<object>(new PersistFetchEvent(evt), JournalTimeout).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {
@@ -161,7 +161,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     private async Task<(T? Answer, string? Failure)> SendAsync<T>(Func<CancellationToken, Task<T>> send)
         where T : class?
     {
-        using var deadline = new CancellationTokenSource(command.Timeout);
+        using var deadline = new CancellationTokenSource(command.Timeout, services.Time);
         try
         {
             return (await send(deadline.Token).ConfigureAwait(false), null);

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -24,7 +25,7 @@ internal sealed partial class LedgerActor
         var (before, replyTo) = (ledger.Queries.GetChannelBooks(), _replyTo);
         _registry
             .Get<ActorKeys.Channels>()
-            .Ask<object>(new GetChannelTotals(), ChannelsTimeout, _stopping.Token)
+            .AskAsync<object>(new GetChannelTotals(), ChannelsTimeout, _stopping.Token)
             .PipeTo(
                 Self,
                 success: reply => new ChannelTotalsReceived(audit, replyTo, before, reply),

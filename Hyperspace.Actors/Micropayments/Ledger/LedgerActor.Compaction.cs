@@ -1,6 +1,7 @@
 using System.Data.Common;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
@@ -19,7 +20,7 @@ internal sealed partial class LedgerActor
     /// <exception cref="IOException">The ledger could not be compacted.</exception>
     public static async Task<long> CompactAsync(IReadOnlyActorRegistry registry, long limit, CancellationToken cancellationToken)
     {
-        var reply = await registry.Get<ActorKeys.Ledger>().Ask<object>(new Compact(limit), CompactionTimeout, cancellationToken).ConfigureAwait(false);
+        var reply = await registry.Get<ActorKeys.Ledger>().AskAsync<object>(new Compact(limit), CompactionTimeout, cancellationToken).ConfigureAwait(false);
         return reply is Compacted compacted ? compacted.Position : throw new IOException(((Refusal)reply).Message);
     }
 

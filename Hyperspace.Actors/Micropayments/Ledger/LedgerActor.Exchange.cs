@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Micropayments.Channels;
@@ -55,7 +56,9 @@ internal sealed partial class LedgerActor
         _connections = _services.Network.Observe(new ConnectionObserver(self));
         _circleSettlements = _services.CircleRecords?.Subscribe("ledger", [EnvelopeTypes.Settlement], async (records, cancellationToken) =>
         {
-            if (await self.Ask<object>(new StoreSettlements(records), ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
+            if (
+                await self.AskAsync<object>(new StoreSettlements(records), ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal
+            )
             {
                 throw new IOException(refusal.Message);
             }

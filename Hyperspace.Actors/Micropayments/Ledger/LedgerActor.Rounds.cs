@@ -93,7 +93,7 @@ internal sealed partial class LedgerActor
     {
         foreach (var message in messages)
         {
-            if (await _registry.Get<ActorKeys.Gossip>().Ask<object>(message, ChannelLimits.AskTimeout, _stopping.Token) is Refusal refusal)
+            if (await _registry.Get<ActorKeys.Gossip>().AskAsync<object>(message, ChannelLimits.AskTimeout, _stopping.Token) is Refusal refusal)
             {
                 return refusal.Message;
             }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
@@ -34,7 +35,7 @@ internal sealed class SettlementReceiver(LedgerServices services, IActorRef ledg
         }
 
         var store = new LedgerActor.StoreSettlements([settlement.Envelope]);
-        if (await ledger.Ask<object>(store, ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) is Refusal)
+        if (await ledger.AskAsync<object>(store, ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) is Refusal)
         {
             throw new RpcException(RpcStatus.ResourceExhausted, "The ledger cannot store the settlement now. Try again later.");
         }

@@ -188,7 +188,7 @@ internal sealed class TokenMeter(
     {
         try
         {
-            return Reply<IVoucherReply>.FromMessageOrRefuse(await channels.Ask<object>(message, timeout, cancellationToken).ConfigureAwait(false));
+            return Reply<IVoucherReply>.FromMessageOrRefuse(await channels.AskAsync<object>(message, timeout, cancellationToken).ConfigureAwait(false));
         }
         catch (AskTimeoutException)
         {

@@ -90,7 +90,7 @@ internal sealed class HttpSessions(MppSessionVerifier verifier, IReadOnlyActorRe
         try
         {
             var channels = registry.Get<ActorKeys.PayeeChannels>();
-            return await channels.Ask<object>(message, wait + ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) switch
+            return await channels.AskAsync<object>(message, wait + ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) switch
             {
                 VoucherRefused { Code: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentOverDeposit } refused => new Refusal(refused.Code, refused.Message),
                 VoucherRefused refused => new Refusal(ErrorCodes.ChannelRefused, refused.Message),

@@ -17,7 +17,7 @@ internal static class WalletExtensions
     public static AkkaConfigurationBuilder WithTokenTransfers(this AkkaConfigurationBuilder builder) =>
         builder
             .WithJournalFormat("hyperspace-wallet", SerializerIds.Wallet, TokenTransferState.Format)
-            .WithLocalSingleton<ActorKeys.TokenTransfers>(TokenTransferActor.Id, (_, registry, resolver) =>
+            .WithLocalSingleton<ActorKeys.TokenTransfers>(TokenTransferActor.Id, (system, registry, resolver) =>
             {
                 var (chains, nodes, time) = (resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>(), resolver.GetService<TimeProvider>());
                 var (identity, directory, rpc) = (resolver.GetService<PeerIdentity>(), resolver.GetService<IPeerDirectory>(), resolver.GetService<IRpc>());
@@ -25,6 +25,6 @@ internal static class WalletExtensions
                 new DebtRpc(chains, nodes, identity, directory, accounts, time).Register(rpc);
                 var sender = new TokenSender(chains, nodes, identity, new ChainSubmitter(registry), time);
                 var debts = new DebtPayer(chains, directory, accounts, rpc);
-                return Supervision.RestartAfterStop(ActorProps.Create(() => new TokenTransferActor(sender, debts)), "wallet", JournalRefusals.Payments);
+                return Supervision.RestartAfterStop(system, ActorProps.Create(() => new TokenTransferActor(sender, debts)), "wallet", JournalRefusals.Payments);
             });
 }

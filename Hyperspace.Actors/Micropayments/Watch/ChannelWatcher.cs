@@ -46,7 +46,7 @@ internal sealed class ChannelWatcher(
         }
 
         var list = await registry.GetAsync<ActorKeys.Channels>(stopping);
-        var open = (await list.Ask<OpenIncomingChannels>(new EarningsCommands.ListOpen(), AskTimeout, stopping)).ChannelIds;
+        var open = (await list.AskAsync<OpenIncomingChannels>(new EarningsCommands.ListOpen(), AskTimeout, stopping)).ChannelIds;
         foreach (var closed in _channels.Keys.Except(open))
         {
             _channels.TryRemove(closed, out _);

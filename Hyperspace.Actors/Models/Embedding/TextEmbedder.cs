@@ -10,13 +10,16 @@ namespace Hyperspace.Actors.Models.Embedding;
 internal sealed class TextEmbedder : IDisposable
 {
     private readonly IEmbeddingModel _model;
+    private readonly TimeProvider _time;
     private readonly IEmbeddingGenerator<string, Embedding<float>>? _generator;
 
     /// <param name="model">The embedding model to use.</param>
+    /// <param name="time">The clock for timeouts.</param>
     /// <param name="getInference">A function that resolves the service that runs a mesh model. Other models do not need it.</param>
-    public TextEmbedder(IEmbeddingModel model, Func<IInference>? getInference = null)
+    public TextEmbedder(IEmbeddingModel model, TimeProvider time, Func<IInference>? getInference = null)
     {
         _model = model;
+        _time = time;
         _generator = ModelEmbedder.CanRun(model, out var reason) ? ModelEmbedder.Create(model, getInference) : null;
         UnavailableReason = reason;
     }
@@ -56,7 +59,7 @@ internal sealed class TextEmbedder : IDisposable
     public async Task<IReadOnlyList<float[]?>> EmbedAsync(IReadOnlyList<string> texts, TimeSpan timeout, Audience? audience = null, ProjectScope? scope = null)
     {
         var generator = _generator ?? throw new ModelResponseException(UnavailableReason);
-        using var timeoutSource = new CancellationTokenSource(timeout);
+        using var timeoutSource = new CancellationTokenSource(timeout, _time);
         var options = new AudienceEmbeddingOptions(audience ?? Audience.Public) { Scope = scope ?? ProjectScope.Unrestricted };
         var embeddings = await generator.GenerateAsync(texts, options, timeoutSource.Token).ConfigureAwait(false);
         return embeddings.Count == texts.Count ? [.. embeddings.Select(m => Normalize(m.Vector.Span))] : [.. texts.Select(_ => (float[]?)null)];

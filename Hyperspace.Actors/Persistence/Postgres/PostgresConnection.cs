@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Npgsql;
 
@@ -110,7 +111,7 @@ internal static class PostgresConnection
     /// <summary>Runs an idempotent operation, and retries it for up to four seconds while the database is unavailable.</summary>
     public static async Task RetryAsync(Func<Task> operation)
     {
-        var started = Environment.TickCount64;
+        var started = RealTime.Clock.GetTimestamp();
         while (true)
         {
             try
@@ -118,9 +119,9 @@ internal static class PostgresConnection
                 await operation().ConfigureAwait(false);
                 return;
             }
-            catch (Exception e) when (IsOutage(e) && Environment.TickCount64 - started < OutageTimeout.TotalMilliseconds)
+            catch (Exception e) when (IsOutage(e) && RealTime.Clock.GetElapsedTime(started) < OutageTimeout)
             {
-                await Task.Delay(RetryDelay).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, RealTime.Clock).ConfigureAwait(false);
             }
         }
     }

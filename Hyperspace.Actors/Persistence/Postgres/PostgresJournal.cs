@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Sql.Journal;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.Journal;
 using Npgsql;
 using static Hyperspace.Actors.Persistence.Postgres.PostgresConnection;
@@ -42,7 +43,7 @@ internal sealed class PostgresJournal(Config config) : SqlWriteJournal(config)
     protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
         // All attempts have the same timestamp, by which the trigger recognizes a retry.
-        var now = DateTime.UtcNow.Ticks;
+        var now = RealTime.Clock.GetUtcNow().UtcDateTime.Ticks;
         var writes = messages
             .Select(write => (IEnumerable<IPersistentRepresentation>)write.Payload)
             .Select(events => new AtomicWrite(events.Select(e => PostgresOutcomes.Attach(e).WithTimestamp(now)).ToImmutableList()))

@@ -77,7 +77,8 @@ internal static class PostgresJournals
             await system.Terminate().ConfigureAwait(false);
         }
 
-        Task AskAsync(IActorRef plugin, Func<IActorRef, object> request) => plugin.Ask<IPersistenceMessage>(request, null, cancellationToken);
+        Task AskAsync(IActorRef plugin, Func<IActorRef, object> request) =>
+            plugin.AskAsync<IPersistenceMessage>(request, Timeout.InfiniteTimeSpan, cancellationToken);
 
         async Task<string> FindIdAsync(string table) =>
             await PostgresConnection.ScalarAsync<string>(connection, $"SELECT max(persistence_id) FROM {table}").ConfigureAwait(false) ?? system.Name;

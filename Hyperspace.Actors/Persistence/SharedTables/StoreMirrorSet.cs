@@ -1,6 +1,6 @@
 using System.Data.Common;
-using System.Diagnostics;
 using System.Globalization;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
@@ -52,7 +52,7 @@ public sealed class StoreMirrorSet
                 }
             }
 
-            await Task.Delay(PollInterval, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, RealTime.Clock, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -124,14 +124,14 @@ public sealed class StoreMirrorSet
     /// <summary>Creates a callback that counts one row per call and periodically logs the total.</summary>
     private Action CreateProgressCounter(string description, CancellationToken cancellationToken)
     {
-        var (rows, sinceLastLog) = (0L, Stopwatch.StartNew());
+        var (rows, loggedAt) = (0L, RealTime.Clock.GetTimestamp());
         return () =>
         {
             cancellationToken.ThrowIfCancellationRequested();
             rows++;
-            if (sinceLastLog.Elapsed >= ProgressInterval)
+            if (RealTime.Clock.GetElapsedTime(loggedAt) >= ProgressInterval)
             {
-                sinceLastLog.Restart();
+                loggedAt = RealTime.Clock.GetTimestamp();
                 _log(string.Create(CultureInfo.InvariantCulture, $"{description}: {rows:N0} rows so far."));
             }
         };

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.Sqlite;
@@ -44,8 +45,8 @@ internal sealed class StoreOutboxWriter : IDisposable
     private long _sent;
     private long _trimmed;
     private long _trimmedAt;
-    private long _comparedAt = Environment.TickCount64;
-    private long _purgedAt = Environment.TickCount64;
+    private long _comparedAt = RealTime.Clock.GetTimestamp();
+    private long _purgedAt = RealTime.Clock.GetTimestamp();
     private long? _failingSince;
     private string? _lastWarning;
 
@@ -213,7 +214,7 @@ internal sealed class StoreOutboxWriter : IDisposable
 
         if (_failingSince is null && _position is { } written && (isLast || HasElapsed(_comparedAt, CompareInterval)))
         {
-            _comparedAt = Environment.TickCount64;
+            _comparedAt = RealTime.Clock.GetTimestamp();
             if (!_table.IsInHistory(written))
             {
                 _position = null;
@@ -224,13 +225,13 @@ internal sealed class StoreOutboxWriter : IDisposable
         var isDue = (isLast || HasElapsed(_trimmedAt, TrimInterval)) && (_trimmed != _sent || _mirror.Position != _position);
         if (isDue && _mirror.TryCommitPosition(_position, _sent))
         {
-            (_trimmed, _trimmedAt) = (_sent, Environment.TickCount64);
+            (_trimmed, _trimmedAt) = (_sent, RealTime.Clock.GetTimestamp());
         }
 
         if (!isLast && _failingSince is null && _position is { } at && HasElapsed(_purgedAt, PurgeInterval))
         {
             var due = _purgedAt;
-            _purgedAt = Environment.TickCount64;
+            _purgedAt = RealTime.Clock.GetTimestamp();
             _purgedAt = _table.Purge(at.Writer, StoreLimits.TombstoneRetention) ? due : _purgedAt;
         }
     }
@@ -247,14 +248,14 @@ internal sealed class StoreOutboxWriter : IDisposable
             }
             catch (Exception e) when (e is not SqliteException && (e is DbException || PostgresConnection.IsOutage(e)))
             {
-                _failingSince ??= Environment.TickCount64;
+                _failingSince ??= RealTime.Clock.GetTimestamp();
                 if (!PostgresConnection.IsOutage(e) || HasElapsed(_failingSince.Value, OutageTimeout) || Volatile.Read(ref _isStopping))
                 {
                     throw PostgresConnection.ToDatabaseException(_url, e);
                 }
             }
 
-            Thread.Sleep(RetryDelay);
+            RealTime.Sleep(RetryDelay);
         }
     }
 
@@ -268,5 +269,5 @@ internal sealed class StoreOutboxWriter : IDisposable
         }
     }
 
-    private static bool HasElapsed(long since, TimeSpan span) => Environment.TickCount64 - since >= span.TotalMilliseconds;
+    private static bool HasElapsed(long since, TimeSpan span) => RealTime.Clock.GetElapsedTime(since) >= span;
 }

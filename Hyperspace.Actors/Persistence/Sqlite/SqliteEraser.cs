@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using Hyperspace.Actors.Common;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
@@ -21,10 +21,10 @@ internal sealed class SqliteEraser : IDisposable
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(1);
 
     private readonly string _path;
-    private readonly Timer _timer;
+    private readonly ITimer _timer;
     private readonly Lock _gate = new();
     private readonly Lock _running = new();
-    private readonly RebuildBudget _budget = new(TimeProvider.System);
+    private readonly RebuildBudget _budget = new(RealTime.Clock);
     private TimeSpan _delay = MinDelay;
     private bool _isScheduled;
     private bool _needsRebuild;
@@ -34,7 +34,7 @@ internal sealed class SqliteEraser : IDisposable
     public SqliteEraser(string path)
     {
         _path = path;
-        _timer = new Timer(_ => Run());
+        _timer = RealTime.Clock.CreateTimer(_ => Run(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Schedules an erasure. Call this method after the deletion is committed.</summary>
@@ -82,11 +82,11 @@ internal sealed class SqliteEraser : IDisposable
                 return;
             }
 
-            var startedAt = Stopwatch.GetTimestamp();
+            var startedAt = RealTime.Clock.GetTimestamp();
             var isDone = TryErase(ref needsRebuild, isLast);
             lock (_gate)
             {
-                var pause = isDone ? Stopwatch.GetElapsedTime(startedAt) * PauseFactor : _delay * 2;
+                var pause = isDone ? RealTime.Clock.GetElapsedTime(startedAt) * PauseFactor : _delay * 2;
                 _delay = TimeSpan.FromTicks(Math.Clamp(pause.Ticks, MinDelay.Ticks, MaxDelay.Ticks));
             }
 

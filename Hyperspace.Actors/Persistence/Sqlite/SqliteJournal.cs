@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.Journal;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
@@ -54,6 +55,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
         AND sequence_number < (SELECT max(sequence_number) FROM journal WHERE persistence_id = $0 AND deleted = 1)
         """;
 
+    private readonly TimeProvider _time = Context.System.GetClock();
     private readonly SqliteStore _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
     private readonly Serialization _serialization = Context.System.Serialization;
     private readonly ActorCell _cell = (ActorCell)Context;
@@ -112,7 +114,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
             }
         }
 
-        var now = DateTime.UtcNow;
+        var now = _time.GetUtcNow().UtcDateTime;
         await _file
             .WriteAsync(
                 file =>

@@ -31,7 +31,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
     // Guarded by its own monitor. A blocking collection spins before it sleeps, which took a thirteenth of a paid call's CPU time.
     private readonly Queue<Write> _queue = [];
     private readonly Lock _writing = new();
-    private readonly TimeProvider _time = time ?? TimeProvider.System;
+    private readonly TimeProvider _time = time ?? RealTime.Clock;
 
     // False before the first commit, because the disk's speed is still unknown.
     private volatile bool _wasLastCommitFast;
@@ -60,6 +60,7 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
             if (!isOnlyWrite || (IsSynced && !_wasLastCommitFast) || _queue.Count > 0 || !_writing.TryEnter())
             {
                 _writer ??= StartWriter();
+                DiskWork.Begin();
                 _queue.Enqueue(write);
                 Monitor.Pulse(_queue);
                 return write.Committed.Task;
@@ -140,7 +141,9 @@ internal sealed class SqliteStore(Func<SqliteStatements> open, bool isSynced = t
             // Dequeue under the lock, so that an inline write cannot overtake the queued writes.
             lock (_writing)
             {
-                Commit(TakeWrites());
+                var writes = TakeWrites();
+                Commit(writes);
+                DiskWork.End(writes.Count);
             }
         }
     }

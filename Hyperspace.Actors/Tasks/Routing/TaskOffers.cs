@@ -57,11 +57,11 @@ internal static class TaskOffers
     public static async Task<IReadOnlyList<T>> CollectBidsAsync<T>(ChannelReader<T> bids, TimeSpan roundTrip, TimeProvider time)
     {
         List<T> received = [];
-        using var timeout = new CancellationTokenSource(roundTrip * BidRoundTrips > MinBidTimeout ? roundTrip * BidRoundTrips : MinBidTimeout, time);
+        using var timeout = new TimedCancellation(roundTrip * BidRoundTrips > MinBidTimeout ? roundTrip * BidRoundTrips : MinBidTimeout, time);
         try
         {
             received.Add(await bids.ReadAsync(timeout.Token).ConfigureAwait(false));
-            timeout.CancelAfter(roundTrip > MinLateBidTimeout ? roundTrip : MinLateBidTimeout);
+            timeout.Restart(roundTrip > MinLateBidTimeout ? roundTrip : MinLateBidTimeout);
             while (received.Count < TargetBids)
             {
                 received.Add(await bids.ReadAsync(timeout.Token).ConfigureAwait(false));

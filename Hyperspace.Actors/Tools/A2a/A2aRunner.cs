@@ -243,9 +243,9 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
     private static bool IsTransportFailure(Exception e, CancellationToken cancellationToken) =>
         FailureReasons.IsHttpFailure(e) || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested);
 
-    private static async Task CancelAsync(A2aClient client, string task)
+    private async Task CancelAsync(A2aClient client, string task)
     {
-        using var limit = new CancellationTokenSource(CancelTimeout);
+        using var limit = new CancellationTokenSource(CancelTimeout, time);
         try
         {
             await client.CancelTaskAsync(task, limit.Token).ConfigureAwait(false);

@@ -72,7 +72,7 @@ internal sealed class AgentCardReader(A2aHttpClients http)
             return new AgentCardReadResult(command, command.Card, inlineProfile, false, refusal);
         }
 
-        using var timeout = new CancellationTokenSource(FetchTimeout);
+        using var timeout = new CancellationTokenSource(FetchTimeout, RealTime.Clock);
         var (json, isUntrusted, reason) = await FetchAsync(url, command.Headers, timeout.Token).ConfigureAwait(false);
         return json is null
             ? Refused($"No agent card was found: {reason}. Pass the card's JSON or its exact URL.")

@@ -204,7 +204,7 @@ internal sealed class ToolDiscovery(
         {
             return (
                 await matrix
-                    .Ask<MatrixMessages.Scores>(new MatrixMessages.Score(query) { Scope = scope }, RankingTimeout, cancellationToken)
+                    .AskAsync<MatrixMessages.Scores>(new MatrixMessages.Score(query) { Scope = scope }, RankingTimeout, cancellationToken)
                     .ConfigureAwait(false)
             ).ById;
         }

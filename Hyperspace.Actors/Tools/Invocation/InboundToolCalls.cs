@@ -221,7 +221,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
     /// <param name="cancellationToken">Cancels the run.</param>
     public async Task<ToolOutcome> RunAsync(RegisteredTool tool, string parameters, CallKey key, PeerId? caller, CancellationToken cancellationToken)
     {
-        var (started, runner) = (Stopwatch.GetTimestamp(), catalog.Runners.GetRunner(tool.Provider));
+        var (started, runner) = (peer.Time.GetTimestamp(), catalog.Runners.GetRunner(tool.Provider));
         var effectiveParameters = runner.WithCaller(parameters.Length == 0 ? "{}" : parameters, caller);
         var call = new PricedCall(key, ToolPrice.From(tool.Definition))
         {
@@ -243,7 +243,7 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
             PeerTelemetry.End(activity, run is null ? ErrorCodes.Timeout : run.Error);
         }
 
-        return run.ToOutcome(Stopwatch.GetElapsedTime(started));
+        return run.ToOutcome(peer.Time.GetElapsedTime(started));
     }
 
     /// <summary>Logs a completed external call and reports it to this peer's observers.</summary>

@@ -7,6 +7,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
@@ -21,9 +22,10 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
     protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
     {
         // With an idempotency key, the tool runs past the deadline so that a retry can get the result.
-        using var runTimeout = CancellationTokenSource.CreateLinkedTokenSource(Command.IdempotencyKey is null ? deadline : stopping);
-        runTimeout.CancelAfter(
-            Services.Catalog.FindForLocalCall(name) is { } tool ? Services.Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration
+        using var runTimeout = new TimedCancellation(
+            Services.Catalog.FindForLocalCall(name) is { } tool ? Services.Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration,
+            Services.Peer.Time,
+            Command.IdempotencyKey is null ? deadline : stopping
         );
         var run = RunAsync(runTimeout.Token);
         if (await Task.WhenAny(run, Aborted).ConfigureAwait(false) != run)

@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Event;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
@@ -21,7 +23,7 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
     private readonly IActorRef _replyTo;
     private readonly TimeSpan _timeout;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly CancellationTokenSource _deadline;
+    private readonly TimedCancellation _deadline;
     private bool _hasResponded;
 
     /// <summary>Creates the actor for one call.</summary>
@@ -30,13 +32,13 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
         _call = call;
         _replyTo = replyTo;
         _timeout = timeout;
-        _deadline = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        _deadline = new TimedCancellation(timeout, Context.System.GetClock(), _stopping.Token);
         Receive<DeadlinePassed>(OnDeadlinePassed);
         Receive<ToolCommands.Abort>(abort =>
         {
             if (_call.TryAbort(abort))
             {
-                _deadline.CancelAfter(TimeSpan.Zero);
+                _deadline.Restart(TimeSpan.Zero);
             }
         });
         Receive<Ended>(ended =>
@@ -56,7 +58,6 @@ internal sealed class ToolInvocationActor : HandlerActor, IWithTimers
     protected override void PreStart()
     {
         Timers.StartSingleTimer(nameof(DeadlinePassed), new DeadlinePassed(0), _timeout);
-        _deadline.CancelAfter(_timeout);
         _call.RunAsync(Respond, _deadline.Token, _stopping.Token).PipeTo(Self, success: () => new Ended(null), failure: e => new Ended(e));
     }
 

@@ -66,7 +66,7 @@ internal abstract class ToolStreamCall(InvocationServices services, ToolCommands
 
         try
         {
-            return await replyTo.Ask<object>(new StreamedTokens(texts, total, cost), AcknowledgmentTimeout, cancellationToken).ConfigureAwait(false)
+            return await replyTo.AskAsync<object>(new StreamedTokens(texts, total, cost), AcknowledgmentTimeout, cancellationToken).ConfigureAwait(false)
                 is TokensAcknowledged;
         }
         catch (AskTimeoutException)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Akka.Hosting;
@@ -105,7 +104,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, PaidStreams stre
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var started = Stopwatch.GetTimestamp();
+        var started = time.GetTimestamp();
         var (total, cost, error, isCostKnown) = (0L, tool.Definition.GetCost(0), (string?)null, true);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var queue = Channel.CreateBounded<string>(new BoundedChannelOptions(ToolLimits.MaxBufferedTokens) { SingleReader = true, SingleWriter = true });
@@ -154,7 +153,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, PaidStreams stre
             await stop.CancelAsync().ConfigureAwait(false);
             var failed = await pump.ConfigureAwait(false);
             error ??= failed;
-            calls.ReportServed(tool.Definition.Name, request.Params, new(caller.ToString()), cost, Stopwatch.GetElapsedTime(started), error, new(0, 0, total));
+            calls.ReportServed(tool.Definition.Name, request.Params, new(caller.ToString()), cost, time.GetElapsedTime(started), error, new(0, 0, total));
         }
 
         if (!isCostKnown)
@@ -171,7 +170,7 @@ internal sealed class ToolStreamHandler(InboundToolCalls calls, PaidStreams stre
                 Error = error ?? "",
                 Total = (ulong)total,
                 CostMicro = cost.MicroUnits,
-                DurationUs = (ulong)Stopwatch.GetElapsedTime(started).TotalMicroseconds,
+                DurationUs = (ulong)time.GetElapsedTime(started).TotalMicroseconds,
                 ServiceReceipt = stream.CreateReceipt(),
             },
         };

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
 using ModelContextProtocol.Authentication;
 using ModelContextProtocol.Client;
@@ -42,7 +43,7 @@ public static class McpAuthorization
                 };
                 var http = new HttpClient(McpServerHandshake.CreateHttpHandler(server)) { Timeout = Timeout.InfiniteTimeSpan };
                 var transport = new InitializeFirstTransport(new HttpClientTransport(settings, http, ownsHttpClient: true));
-                var connection = await McpConnection.OpenAsync(transport, null, TimeProvider.System, _ => { }, finished.Token).ConfigureAwait(false);
+                var connection = await McpConnection.OpenAsync(transport, null, RealTime.Clock, _ => { }, finished.Token).ConfigureAwait(false);
                 await connection.DisposeAsync().ConfigureAwait(false);
                 break;
             }
@@ -72,7 +73,7 @@ public static class McpAuthorization
         public ValueTask StoreTokensAsync(TokenContainer tokens, CancellationToken cancellationToken)
         {
             Tokens = tokens;
-            finished.CancelAfter(TimeSpan.Zero);
+            _ = finished.CancelAsync();
             return ValueTask.CompletedTask;
         }
     }

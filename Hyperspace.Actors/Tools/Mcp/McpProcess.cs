@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts.Tools;
 
@@ -173,7 +174,7 @@ internal sealed class McpProcess : IAsyncDisposable
             // The server already closed its end of the pipe.
         }
 
-        using var grace = new CancellationTokenSource(ExitGracePeriod);
+        using var grace = new CancellationTokenSource(ExitGracePeriod, RealTime.Clock);
         try
         {
             await _process.WaitForExitAsync(grace.Token).ConfigureAwait(false);

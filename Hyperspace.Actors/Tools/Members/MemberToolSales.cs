@@ -122,7 +122,7 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
         {
             using var held = await batch.Locks.AcquireAsync(request.Channel, released).ConfigureAwait(false);
             yield return new ChannelLocked(cluster.Tools.Version);
-            await Task.Delay(Timeout.Infinite, released).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await new TaskCompletionSource().Task.WaitAsync(released).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
@@ -65,12 +64,12 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
         {
             if (await FindReadyToolAsync(run.Header, stop).ConfigureAwait(false) is { } tool && tool.Provider.Configuration == run.Configuration)
             {
-                var (started, call) = (Stopwatch.GetTimestamp(), new PricedCall(run.Header.GetKey(), ToolPrice.From(tool.Definition)) { OnProgress = report });
+                var (started, call) = (peer.Time.GetTimestamp(), new PricedCall(run.Header.GetKey(), ToolPrice.From(tool.Definition)) { OnProgress = report });
                 var result = await catalog
                     .Runners.GetRunner(tool.Provider)
                     .RunAsync(tool.Definition, run.Configuration, run.Parameters, call, stop)
                     .ConfigureAwait(false);
-                yield return new ToolRan(result.ToOutcome(Stopwatch.GetElapsedTime(started)));
+                yield return new ToolRan(result.ToOutcome(peer.Time.GetElapsedTime(started)));
             }
         }
     }

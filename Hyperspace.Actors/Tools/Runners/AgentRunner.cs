@@ -39,7 +39,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
         await registry
             .Get<ActorKeys.Workers>()
-            .Ask<object>(new WorkerCommands.CheckAvailability(GetTaskType(configuration)) { Caller = caller }, Timeout, cancellationToken)
+            .AskAsync<object>(new WorkerCommands.CheckAvailability(GetTaskType(configuration)) { Caller = caller }, Timeout, cancellationToken)
             .ConfigureAwait(false) as Refusal;
 
     public string WithCaller(string parameters, PeerId? caller)
@@ -73,7 +73,7 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         var workers = registry.Get<ActorKeys.Workers>();
         try
         {
-            var done = await workers.Ask<TaskDone>(assign, System.Threading.Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
+            var done = await workers.AskAsync<TaskDone>(assign, System.Threading.Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false);
             return ToResult(done);
         }
         catch (OperationCanceledException)

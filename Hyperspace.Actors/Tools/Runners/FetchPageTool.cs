@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Runners;
 
@@ -75,8 +76,7 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     /// <param name="cancellationToken">Cancels the fetch.</param>
     public async Task<(FetchedPage? Page, Refusal? Refusal)> ReadAsync(Uri url, bool allowPrivate, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(FetchTimeout);
+        using var timeout = new TimedCancellation(FetchTimeout, RealTime.Clock, cancellationToken);
         try
         {
             using var response = await (allowPrivate ? _unrestricted : _publicOnly)

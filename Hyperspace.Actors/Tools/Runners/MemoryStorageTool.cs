@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Akka.Actor;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
@@ -49,7 +50,7 @@ internal sealed class MemoryStorageTool(IReadOnlyActorRegistry registry, TimePro
         var until = time.GetUtcNow().AddDays(configuration.GetClampedInt32("days", DefaultDays, MaxDays));
         var reply = await registry
             .Get<ActorKeys.MemoryHolder>()
-            .Ask<object>(new MemoryCommands.GrantQuota(peer.ToString(), megabytes * 1_048_576L, until), Timeout, cancellationToken)
+            .AskAsync<object>(new MemoryCommands.GrantQuota(peer.ToString(), megabytes * 1_048_576L, until), Timeout, cancellationToken)
             .ConfigureAwait(false);
         return reply is Refusal refusal
             ? ToolRunResult.Failure(refusal.Code, refusal.Message)

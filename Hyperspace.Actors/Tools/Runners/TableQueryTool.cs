@@ -4,6 +4,7 @@ using System.Text.Json;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Runners;
@@ -56,8 +57,7 @@ internal sealed class TableQueryTool(ToolFolders files) : IBuiltinTool
             return ToolRunResult.Failure(ErrorCodes.InvalidParams, reason + allowedFolders.SuggestFiles(Extensions));
         }
 
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(QueryTimeout);
+        using var timeout = new TimedCancellation(QueryTimeout, RealTime.Clock, cancellationToken);
 
         // SQLite has no asynchronous API.
         return await Task.Run(() => Run(path, parameters, timeout.Token, cancellationToken), CancellationToken.None).ConfigureAwait(false);

@@ -15,6 +15,7 @@ using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
@@ -72,8 +73,7 @@ internal sealed partial class HttpBatchSeller(
             return [];
         }
 
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(ChannelLimits.OfferTimeout);
+        using var deadline = new TimedCancellation(ChannelLimits.OfferTimeout, time, cancellationToken);
         var refusals = await Task.WhenAll(candidates.Select(escrow => escrow.VerifyAsync(deadline.Token))).ConfigureAwait(false);
         return [.. candidates.Where((_, i) => refusals[i] is null).Select(escrow => CreateOffer(escrow, price).ToJson())];
     }

@@ -1,8 +1,10 @@
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Client.Api;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Api.Health;
 
@@ -63,8 +65,7 @@ internal static class ChainFindings
 
         async Task<string?> RunAsync(string subject, Func<ChainOptions, CancellationToken, Task<string?>> check)
         {
-            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            deadline.CancelAfter(EscrowTimeout);
+            using var deadline = new TimedCancellation(EscrowTimeout, RealTime.Clock, cancellationToken);
             try
             {
                 return await check(chain, deadline.Token);

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
@@ -87,7 +88,7 @@ internal static class DirectoryFindings
 
         try
         {
-            _ = present.Count == 0 ? null : IdentityStore.LoadOrCreate(directory, TimeProvider.System);
+            _ = present.Count == 0 ? null : IdentityStore.LoadOrCreate(directory, RealTime.Clock);
             return null;
         }
         catch (Exception e) when (e is IdentityStoreException or InvalidDataException or IOException or UnauthorizedAccessException)

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Persistence;
@@ -90,7 +91,7 @@ internal static class HealthChecks
                 key != typeof(ActorKeys.Sessions) ? new HealthProbe()
                 : options.Cluster is null ? new SessionCommands.Get(new SessionId("health"))
                 : GetCurrentRegions.Instance;
-            return await component.Ask<object>(probe, Timeout.InfiniteTimeSpan, stop) switch
+            return await component.AskAsync<object>(probe, Timeout.InfiniteTimeSpan, stop) switch
             {
                 HealthProbeResult { Problem: { } problem } => HealthCheckResult.Degraded(problem),
                 Refusal { Code: not ErrorCodes.SessionNotFound } refusal => HealthCheckResult.Unhealthy(refusal.Message),
@@ -102,7 +103,7 @@ internal static class HealthChecks
     {
         try
         {
-            return await Task.Run(() => JournalAccess.GetWriteError(options, journal), stop).WaitAsync(LockTimeout, stop) is { } reason
+            return await Task.Run(() => JournalAccess.GetWriteError(options, journal), stop).WaitAsync(LockTimeout, RealTime.Clock, stop) is { } reason
                 ? HealthCheckResult.Unhealthy($"The journal is not writable: {reason}")
                 : HealthCheckResult.Healthy();
         }

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Inference;
@@ -33,7 +34,7 @@ internal static class ModelFindings
         using var client = new TcpClient();
         try
         {
-            await client.ConnectAsync(models.Key.IdnHost, models.Key.Port, cancellationToken).AsTask().WaitAsync(Timeout, cancellationToken);
+            await client.ConnectAsync(models.Key.IdnHost, models.Key.Port, cancellationToken).AsTask().WaitAsync(Timeout, RealTime.Clock, cancellationToken);
             return null;
         }
         catch (Exception e) when (e is SocketException or TimeoutException)

@@ -1,10 +1,12 @@
 using Hyperspace.Actors.Cluster.Membership;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Retention;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
@@ -94,12 +96,12 @@ internal sealed class StoppedPeerDiagnosis(
             if (options.Chains.Count > 0 && IdentityStore.Exists(dataDirectory) && DirectoryFindings.CheckKeys(dataDirectory, stores) is null)
             {
                 _checked.Add("chain");
-                var wallet = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).Wallet.Address;
+                var wallet = IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).Wallet.Address;
                 findings.AddRange(await ChainFindings.CheckAsync(options, wallet, cancellationToken));
                 if (options.Database is null)
                 {
                     _checked.Add(EarningsFindings.Name);
-                    findings.AddRange(EarningsFindings.CheckStopped(dataDirectory, TimeProvider.System.GetUtcNow()));
+                    findings.AddRange(EarningsFindings.CheckStopped(dataDirectory, RealTime.Clock.GetUtcNow()));
                 }
             }
         }
@@ -152,11 +154,10 @@ internal sealed class StoppedPeerDiagnosis(
         network.UseRelays();
         await Task.WhenAll(options.Bootstrap.Select(address => DialAsync(network, address, cancellationToken)));
         var connected = network.ConnectedPeers;
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(ClockTimeout);
-        while (network.GetClockSkews().Count < connected.Count && !timeout.IsCancellationRequested)
+        using var timeout = new TimedCancellation(ClockTimeout, RealTime.Clock, cancellationToken);
+        while (network.GetClockSkews().Count < connected.Count && !timeout.Token.IsCancellationRequested)
         {
-            await Task.Delay(PollInterval, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, RealTime.Clock, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         _checked.AddRange([.. network.GetClockSkews().Count == 0 ? [] : (string[])["clock"], .. options.Bootstrap.Count == 0 ? [] : (string[])["bootstrap"]]);
@@ -170,8 +171,7 @@ internal sealed class StoppedPeerDiagnosis(
 
     private static async Task DialAsync(Libp2pSwitch network, Multiaddr address, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(DialTimeout);
+        using var timeout = new TimedCancellation(DialTimeout, RealTime.Clock, cancellationToken);
         try
         {
             await network.DialAsync(address, timeout.Token);

@@ -40,7 +40,7 @@ internal sealed class NdjsonResponse(HttpContext context, CancellationToken stop
             if (!Subscriptions.IsEmpty)
             {
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(Closed, stopping);
-                await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await new TaskCompletionSource().Task.WaitAsync(ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         finally

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
@@ -34,7 +35,7 @@ internal sealed class ActivityMethods(PeerActors actors, ActorSystem system, Pee
             await client.Subscriptions.AddAsync(SubscriptionKey, () => Task.FromResult<IDisposable>(new WatchSubscription(activity, client)));
         }
 
-        return await activity.Ask<Dto.PeerEvents>(new ActivityActor.Watch(client), Timeout, cancellationToken);
+        return await activity.AskAsync<Dto.PeerEvents>(new ActivityActor.Watch(client), Timeout, cancellationToken);
     }
 
     private sealed class WatchSubscription(IActorRef activity, INotificationSink client) : IDisposable

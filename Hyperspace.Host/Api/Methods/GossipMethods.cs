@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Host.Api.JsonRpc;
@@ -51,7 +52,7 @@ internal static class GossipMethods
         var relay = new Relay(system.ActorOf(ActorProps.Create(() => new GossipRelayActor(gossip, topic, client, subscribed))), client.Closed);
         try
         {
-            await subscribed.Task.WaitAsync(SubscribeTimeout, client.Closed);
+            await subscribed.Task.WaitAsync(SubscribeTimeout, system.GetClock(), client.Closed);
             return relay;
         }
         catch (TimeoutException)

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
@@ -51,7 +52,7 @@ internal static class TaskWorkers
             var relay = new Relay(system.ActorOf(ActorProps.Create(() => new WorkerRelay(workers, serve, client, served))), client.Closed);
             try
             {
-                await served.Task.WaitAsync(Timeout, cancellationToken);
+                await served.Task.WaitAsync(Timeout, system.GetClock(), cancellationToken);
                 return relay;
             }
             catch

@@ -1,5 +1,6 @@
 using System.Text;
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
@@ -40,7 +41,7 @@ internal static class ToolStreams
         var receiver = system.ActorOf(ActorProps.Create(() => new StreamReceiverActor(tools, stream, onTokens, ended)));
         try
         {
-            return await ended.Task.WaitAsync(stream.Timeout + TimeoutMargin, cancellationToken) switch
+            return await ended.Task.WaitAsync(stream.Timeout + TimeoutMargin, system.GetClock(), cancellationToken) switch
             {
                 InvocationResult result => new Dto.StreamResult(
                     result.Ok,

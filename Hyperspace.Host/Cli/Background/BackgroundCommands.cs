@@ -1,8 +1,10 @@
 using System.CommandLine;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Background;
 
@@ -35,13 +37,12 @@ internal static class BackgroundCommands
                 }
 
                 // The peer deletes the URL file as the last step of its shutdown.
-                using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-                timeout.CancelAfter(StopTimeout);
+                using var timeout = new TimedCancellation(StopTimeout, RealTime.Clock, cancellationToken);
                 try
                 {
                     while (File.Exists(Path.Combine(data, PeerLocation.UrlFileName)))
                     {
-                        await Task.Delay(PollInterval, timeout.Token);
+                        await Task.Delay(PollInterval, RealTime.Clock, timeout.Token);
                     }
                 }
                 catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -95,7 +96,7 @@ internal static class BackgroundCommands
                     // Rotation truncates the file.
                     file.Position = file.Position > file.Length ? 0 : file.Position;
                     Console.Out.Write(await reader.ReadToEndAsync(cancellationToken));
-                    await Task.Delay(PollInterval, cancellationToken);
+                    await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
                 }
 
                 return 0;

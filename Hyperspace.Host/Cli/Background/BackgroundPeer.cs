@@ -84,7 +84,7 @@ internal static partial class BackgroundPeer
                     : throw new CommandException($"The peer failed to start: {ReadLastLine(log)} (full log: {log})");
             }
 
-            await Task.Delay(PollInterval, cancellationToken);
+            await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
         }
 
         return true;

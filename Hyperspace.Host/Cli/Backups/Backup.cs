@@ -45,7 +45,7 @@ internal static class Backup
             throw new CommandException($"No peer found in {dataDirectory}. Specify the peer's data directory with --data.");
         }
 
-        var manifest = new BackupManifest(Version, GetPeerId(dataDirectory), TimeProvider.System.GetUtcNow());
+        var manifest = new BackupManifest(Version, GetPeerId(dataDirectory), RealTime.Clock.GetUtcNow());
         DeleteAbandonedSnapshots(dataDirectory);
         var snapshotFolder = Directory.CreateDirectory(Path.Combine(dataDirectory, $"{SnapshotFolderPrefix}{Guid.NewGuid():N}"));
         try
@@ -168,7 +168,7 @@ internal static class Backup
         foreach (
             var folder in new DirectoryInfo(dataDirectory)
                 .EnumerateDirectories(SnapshotFolderPrefix + "*")
-                .Where(folder => folder.CreationTimeUtc < DateTime.UtcNow.AddDays(-1))
+                .Where(folder => folder.CreationTimeUtc < RealTime.Clock.GetUtcNow().UtcDateTime.AddDays(-1))
         )
         {
             folder.Delete(recursive: true);
@@ -207,7 +207,7 @@ internal static class Backup
     {
         try
         {
-            return IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString();
+            return IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).PeerId.ToString();
         }
         catch (IdentityStoreException e)
         {

@@ -56,7 +56,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
             select (setting.Name, value.Text);
         return new ClusterKeys(
             CurrentVersion,
-            IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString(),
+            IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).PeerId.ToString(),
             ExportedFiles
                 .Select(file => file.Name)
                 .Where(name => File.Exists(Path.Combine(dataDirectory, name)))
@@ -95,7 +95,7 @@ internal sealed record ClusterKeys(int Version, string PeerId, IReadOnlyDictiona
     {
         if (IdentityStore.Exists(dataDirectory))
         {
-            var existingPeerId = IdentityStore.LoadOrCreate(dataDirectory, TimeProvider.System).PeerId.ToString();
+            var existingPeerId = IdentityStore.LoadOrCreate(dataDirectory, RealTime.Clock).PeerId.ToString();
             throw new CommandException(
                 existingPeerId == PeerId
                     ? $"{dataDirectory} already contains the keys of {PeerId}."

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Host.Cli.Common;
@@ -35,6 +36,6 @@ internal static class IdentityCommand
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         ConfigurationFile.Update(data);
-        return KeyErrors.Translate(() => IdentityStore.LoadOrCreate(data, TimeProvider.System));
+        return KeyErrors.Translate(() => IdentityStore.LoadOrCreate(data, RealTime.Clock));
     }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -82,7 +83,7 @@ internal static class MemoryImportCommand
         var madePrivate = new List<string>();
         foreach (var (line, note) in notes)
         {
-            if (note.ExpiresAt <= TimeProvider.System.GetUtcNow())
+            if (note.ExpiresAt <= RealTime.Clock.GetUtcNow())
             {
                 expired++;
                 continue;

@@ -6,6 +6,7 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
@@ -125,7 +126,7 @@ internal static class ServeCommand
                     await Console.Error.WriteLineAsync($"{Print.EscapeLine(e.Message)} Retrying.");
                 }
 
-                await Task.Delay(RetryDelay, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(RetryDelay, RealTime.Clock, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
 
@@ -217,7 +218,7 @@ internal static class ServeCommand
                 }
                 catch (Exception e) when (IsPeerUnavailable(e))
                 {
-                    await Task.Delay(RetryDelay, cancellationToken);
+                    await Task.Delay(RetryDelay, RealTime.Clock, cancellationToken);
                 }
                 catch (CommandException e) when (error is null && e.Code == ErrorCodes.InvalidParams)
                 {
@@ -326,7 +327,7 @@ internal static class ServeCommand
         async Task WaitForGracePeriodAsync()
         {
             await process.WaitForExitAsync(CancellationToken.None);
-            await Task.Delay(OutputGracePeriod, CancellationToken.None);
+            await Task.Delay(OutputGracePeriod, RealTime.Clock, CancellationToken.None);
         }
     }
 

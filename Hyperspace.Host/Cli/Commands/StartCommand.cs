@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Client;
@@ -59,7 +60,7 @@ internal static class StartCommand
 
                 if (password is not null)
                 {
-                    peerOptions = KeyErrors.Translate(() => IdentityStore.Unlock(peerOptions, password, TimeProvider.System));
+                    peerOptions = KeyErrors.Translate(() => IdentityStore.Unlock(peerOptions, password, RealTime.Clock));
                 }
 
                 using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -172,7 +173,7 @@ internal static class StartCommand
             settings.SaveAll();
             if (parsed.GetValue(CommonOptions.Json))
             {
-                var peerId = IdentityStore.LoadOrCreate(options.DataDirectory, TimeProvider.System).PeerId.ToString();
+                var peerId = IdentityStore.LoadOrCreate(options.DataDirectory, RealTime.Clock).PeerId.ToString();
                 PrintReadyEvent(peerId, api, Path.Combine(options.DataDirectory, PeerLocation.TokenFileName), leader: null);
             }
         }

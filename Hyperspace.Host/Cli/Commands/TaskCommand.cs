@@ -2,10 +2,12 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -222,8 +224,7 @@ internal static class TaskCommand
     {
         while (true)
         {
-            using var pollTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            pollTimeout.CancelAfter(LongPollTimeout);
+            using var pollTimeout = new TimedCancellation(LongPollTimeout, RealTime.Clock, cancellationToken);
             try
             {
                 return await client.CallAsync("recursive.get", new JsonObject { ["taskId"] = taskId, ["wait"] = true }, pollTimeout.Token);

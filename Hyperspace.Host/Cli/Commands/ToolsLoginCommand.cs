@@ -2,11 +2,13 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Web;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -75,8 +77,7 @@ internal static class ToolsLoginCommand
             throw CommandException.Usage("Invalid server URL: expected https://….");
         }
 
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(Timeout);
+        using var deadline = new TimedCancellation(Timeout, RealTime.Clock, cancellationToken);
         var redirected = new TaskCompletionSource<AuthorizationResult?>(TaskCreationOptions.RunContinuationsAsynchronously);
         string? state = null;
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

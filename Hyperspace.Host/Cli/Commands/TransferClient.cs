@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Client;
@@ -59,7 +60,7 @@ internal sealed class TransferClient
             transfer = await CallAsync(client, "wallet.send", request, cancellationToken);
             for (var waited = TimeSpan.Zero; waited < MaxWait && !IsComplete(transfer) && transfer.Status != "failed"; waited += PollInterval)
             {
-                await Task.Delay(PollInterval, cancellationToken);
+                await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
                 transfer = (await CallAsync(client, "wallet.transfers", new WalletTransfers(order.Id), cancellationToken))[0];
             }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -64,7 +65,7 @@ internal static class WalletFundCommand
         {
             while (status.TokenMicro < ChainStatus.MinDepositMicro)
             {
-                await Task.Delay(PollInterval, cancellationToken);
+                await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
                 var previous = status.Problem;
                 status = await ChainStatus.ReadAsync(configured.Chain, wallet, ChainSetup.RpcTimeout, cancellationToken);
                 if (status.Problem is not null && previous is null)

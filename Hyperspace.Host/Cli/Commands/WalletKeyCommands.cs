@@ -34,7 +34,7 @@ internal static class WalletKeyCommands
                 // A cluster process reads the key file again at each failover, and would have no password.
                 using var stopped = DirectoryFindings.HasDatabase(data) ? LockStoppedPeer(data) : null;
                 var password = await WalletPassword.GetNewAsync(GetPasswordFile(parsed, passwordFile), cancellationToken);
-                KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, password, TimeProvider.System));
+                KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, password, RealTime.Clock));
                 return Report(
                     parsed,
                     Describe(wallet, isEncrypted: true),
@@ -61,7 +61,7 @@ internal static class WalletKeyCommands
 
                 var password = await WalletPassword.GetAsync(GetPasswordFile(parsed, passwordFile), "Wallet password: ", cancellationToken);
                 var wallet = KeyErrors.Translate(() => IdentityStore.UnlockWallet(data, password));
-                KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, null, TimeProvider.System));
+                KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, null, RealTime.Clock));
                 return Report(
                     parsed,
                     Describe(wallet, isEncrypted: false),
@@ -142,7 +142,7 @@ internal static class WalletKeyCommands
                     password = await WalletPassword.GetNewAsync(source, cancellationToken);
                 }
 
-                var backup = KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, password, TimeProvider.System));
+                var backup = KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, password, RealTime.Clock));
                 var result = Describe(wallet, password is not null);
                 result["backup"] = backup;
                 return Report(

@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Common;
+
 namespace Hyperspace.Host.Cli.Common;
 
 /// <summary>Shows a progress message with the elapsed time once an operation has taken two seconds. Disposing the indicator erases the line.</summary>
@@ -23,7 +25,7 @@ internal sealed class ProgressIndicator : IDisposable
 
     /// <summary>Starts a progress indicator on stderr, or returns null if stderr is not a terminal.</summary>
     /// <param name="message">The message to show, such as "Starting the peer".</param>
-    public static ProgressIndicator? Start(string message) => Console.IsErrorRedirected ? null : Start(message, Console.Error, TimeProvider.System);
+    public static ProgressIndicator? Start(string message) => Console.IsErrorRedirected ? null : Start(message, Console.Error, RealTime.Clock);
 
     /// <summary>Starts a progress indicator with the specified writer and time provider.</summary>
     internal static ProgressIndicator Start(string message, TextWriter terminal, TimeProvider time) => new(message, terminal, time);

@@ -1,9 +1,11 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Demo;
 
@@ -108,12 +110,11 @@ internal sealed class ChildPeer : IAsyncDisposable
             arguments.AddRange(["--bootstrap", options.Bootstrap]);
         }
 
-        var clock = Stopwatch.StartNew();
+        var started = RealTime.Clock.GetTimestamp();
         File.Delete(GetFaultFile(options));
         var process = Start(options, arguments);
         DrainErrors(process, logFile);
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(options.StartTimeout);
+        using var deadline = new TimedCancellation(options.StartTimeout, RealTime.Clock, cancellationToken);
         try
         {
             string? line;
@@ -126,7 +127,7 @@ internal sealed class ChildPeer : IAsyncDisposable
             } while (ready?["role"]?.GetValue<string>() == "follower");
 
             return ready?["event"]?.GetValue<string>() == "ready"
-                ? new ChildPeer(options, process, ready, clock.Elapsed, logFile)
+                ? new ChildPeer(options, process, ready, RealTime.Clock.GetElapsedTime(started), logFile)
                 : throw new CommandException($"Peer {name} failed to start: {line ?? "the process exited without output"}. Log: {File.ReadAllText(logFile)}");
         }
         catch (Exception e) when (e is OperationCanceledException or JsonException)
@@ -166,7 +167,7 @@ internal sealed class ChildPeer : IAsyncDisposable
         _isDisposed = true;
         Api.Dispose();
         _process.StandardInput.Close();
-        using var deadline = new CancellationTokenSource(StopTimeout);
+        using var deadline = new CancellationTokenSource(StopTimeout, RealTime.Clock);
         try
         {
             await _process.WaitForExitAsync(deadline.Token);

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 
@@ -43,7 +43,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
 
     public async Task<DemoReport> RunAsync(CancellationToken cancellationToken)
     {
-        var total = Stopwatch.StartNew();
+        var started = RealTime.Clock.GetTimestamp();
         await using var b = await RunStepAsync("start", () => StartAsync("B", null, cancellationToken), p => $"B started as process {p.ProcessId}: {p.PeerId}");
         var joining = new[] { StartAsync("A", b.Listen, cancellationToken), StartAsync("C", b.Listen, cancellationToken) };
         await using var a = await RunStepAsync("start", () => joining[0], p => $"A started as process {p.ProcessId} and joins through B: {p.PeerId}");
@@ -112,7 +112,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             before,
             after,
             _latencies,
-            total.Elapsed.TotalSeconds
+            RealTime.Clock.GetElapsedTime(started).TotalSeconds
         );
     }
 
@@ -190,12 +190,12 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
 
     private async Task<JsonNode> DiscoverAsync(ChildPeer peer, CancellationToken cancellationToken)
     {
-        var clock = Stopwatch.StartNew();
+        var started = RealTime.Clock.GetTimestamp();
         var found = await PollUntilAsync(
             "discover docs-search",
             async () =>
             {
-                clock.Restart();
+                started = RealTime.Clock.GetTimestamp();
                 var tools = await peer.Api.CallAsync(
                     "tool.discover",
                     new JsonObject { ["query"] = "search documents", ["capabilities"] = new JsonArray("docs") },
@@ -205,7 +205,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             },
             cancellationToken
         );
-        _latencies[$"tool.discover ({peer.Name})"] = clock.Elapsed.TotalMilliseconds;
+        _latencies[$"tool.discover ({peer.Name})"] = RealTime.Clock.GetElapsedTime(started).TotalMilliseconds;
         return found;
     }
 
@@ -216,7 +216,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         CancellationToken cancellationToken
     )
     {
-        var clock = Stopwatch.StartNew();
+        var started = RealTime.Clock.GetTimestamp();
         var expected = runs.Select(r => r.TrajectoryId).ToHashSet();
         var received = await PollUntilAsync(
             "receive A's runs",
@@ -235,7 +235,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
             },
             cancellationToken
         );
-        _latencies["A's run received by C, after A was done"] = clock.Elapsed.TotalMilliseconds;
+        _latencies["A's run received by C, after A was done"] = RealTime.Clock.GetElapsedTime(started).TotalMilliseconds;
         var context = await PollUntilAsync(
             "receive A's lesson",
             async () =>
@@ -294,15 +294,15 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
     private static async Task<T> PollUntilAsync<T>(string expectation, Func<Task<T?>> poll, CancellationToken cancellationToken)
         where T : class
     {
-        var clock = Stopwatch.StartNew();
-        while (clock.Elapsed < Timeout)
+        var started = RealTime.Clock.GetTimestamp();
+        while (RealTime.Clock.GetElapsedTime(started) < Timeout)
         {
             if (await poll() is { } found)
             {
                 return found;
             }
 
-            await Task.Delay(PollInterval, cancellationToken);
+            await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
         }
 
         throw new CommandException($"Demo failed: timed out after {Timeout.TotalSeconds:0} s waiting for a peer to {expectation}.");
@@ -339,9 +339,9 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
 
     private async Task<T> RunStepAsync<T>(string phase, Func<Task<T>> action, Func<T, string> describe)
     {
-        var clock = Stopwatch.StartNew();
+        var started = RealTime.Clock.GetTimestamp();
         var result = await action();
-        var step = new DemoStep(phase, describe(result), clock.Elapsed.TotalMilliseconds);
+        var step = new DemoStep(phase, describe(result), RealTime.Clock.GetElapsedTime(started).TotalMilliseconds);
         _steps.Add(step);
         onStep(step);
         return result;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -39,7 +40,7 @@ internal static class McpCommand
                 var warmUp = peer.WarmUpAsync(cancellationToken);
                 using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
                 await using var output = Console.OpenStandardOutput();
-                await new McpStdioProxy(input, output, peer, TimeProvider.System).RunAsync(cancellationToken);
+                await new McpStdioProxy(input, output, peer, RealTime.Clock).RunAsync(cancellationToken);
                 return 0;
             }
         );

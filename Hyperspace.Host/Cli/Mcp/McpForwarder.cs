@@ -5,12 +5,14 @@ using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Mcp;
 
@@ -243,8 +245,7 @@ internal sealed class McpForwarder(
                 return cached;
             }
 
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            timeout.CancelAfter(StartTimeout);
+            using var timeout = new TimedCancellation(StartTimeout, RealTime.Clock, cancellationToken);
             while (true)
             {
                 if (await ApiClient.FindReadyPeerAsync(dataDirectory, timeout.Token) is { } found)
@@ -255,7 +256,7 @@ internal sealed class McpForwarder(
 
                 if (!await startPeer(dataDirectory, timeout.Token))
                 {
-                    await Task.Delay(PollInterval, timeout.Token);
+                    await Task.Delay(PollInterval, RealTime.Clock, timeout.Token);
                 }
             }
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 
@@ -75,9 +76,9 @@ internal sealed class NetCommandDispatcher : IDisposable
             throw new NetRequestException($"ma: invalid multiaddr '{request.Ma}'. Use an address such as /ip4/127.0.0.1/tcp/7421/p2p/12D3KooW….");
         }
 
-        var start = Stopwatch.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         var peer = await _peer.Switch.DialAsync(address, cancellationToken);
-        return new DialReply(peer.ToString(), Stopwatch.GetElapsedTime(start).TotalMilliseconds);
+        return new DialReply(peer.ToString(), RealTime.Clock.GetElapsedTime(start).TotalMilliseconds);
     }
 
     private async Task<NetReply> PingAsync(NetRequest request, CancellationToken cancellationToken)
@@ -96,10 +97,16 @@ internal sealed class NetCommandDispatcher : IDisposable
     {
         var bytes = RequireInRange(request.Bytes, "bytes", 32, 0, 1 << 30);
         var count = RequireInRange(request.Count, "count", 1, 1, MaxCount);
-        var start = Stopwatch.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         var rounds = await _peer.Echo.EchoAsync(RequirePeerId(request), bytes, count, cancellationToken);
         var milliseconds = rounds.Select(r => r.TotalMilliseconds).ToList();
-        return new EchoReply(bytes, count, Stopwatch.GetElapsedTime(start).TotalMilliseconds, Percentile(milliseconds, 0.5), Percentile(milliseconds, 0.99));
+        return new EchoReply(
+            bytes,
+            count,
+            RealTime.Clock.GetElapsedTime(start).TotalMilliseconds,
+            Percentile(milliseconds, 0.5),
+            Percentile(milliseconds, 0.99)
+        );
     }
 
     private async Task<NetReply> PerfAsync(NetRequest request, CancellationToken cancellationToken)
@@ -110,9 +117,9 @@ internal sealed class NetCommandDispatcher : IDisposable
 
     private async Task<NetReply> StreamAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var start = Stopwatch.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         await using var stream = await _peer.Switch.OpenStreamAsync(RequirePeerId(request), [Require(request.Protocol, "protocol")], cancellationToken);
-        return new StreamReply(stream.Protocol, Stopwatch.GetElapsedTime(start).TotalMilliseconds);
+        return new StreamReply(stream.Protocol, RealTime.Clock.GetElapsedTime(start).TotalMilliseconds);
     }
 
     private async Task<NetReply> CloseAsync(NetRequest request, CancellationToken cancellationToken)

@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
+using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p.ContentRouting;
 
 namespace Hyperspace.Host.Cli.Net;
@@ -21,16 +21,16 @@ internal sealed class NetDhtCommands(IContentRouting routing)
     {
         var value = request.ValueBase64
             ?? Encoding.UTF8.GetBytes(request.Value ?? throw new NetRequestException("value: either value or valueBase64 is required."));
-        var start = Stopwatch.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         var stored = await routing.PutValueAsync(GetKey(request), value, cancellationToken);
-        return new StoredReply(stored, Stopwatch.GetElapsedTime(start).TotalMilliseconds);
+        return new StoredReply(stored, RealTime.Clock.GetElapsedTime(start).TotalMilliseconds);
     }
 
     public async Task<NetReply> GetAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var start = Stopwatch.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         var value = await routing.GetValueAsync(GetKey(request), cancellationToken);
-        var milliseconds = Stopwatch.GetElapsedTime(start).TotalMilliseconds;
+        var milliseconds = RealTime.Clock.GetElapsedTime(start).TotalMilliseconds;
         return value switch
         {
             null => new ValueReply(false, null, milliseconds, null),
@@ -41,9 +41,9 @@ internal sealed class NetDhtCommands(IContentRouting routing)
 
     public async Task<NetReply> ProvideAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var start = Stopwatch.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         var stored = await routing.ProvideAsync(GetMultihash(request), cancellationToken);
-        return new StoredReply(stored, Stopwatch.GetElapsedTime(start).TotalMilliseconds);
+        return new StoredReply(stored, RealTime.Clock.GetElapsedTime(start).TotalMilliseconds);
     }
 
     public async Task<NetReply> FindProvidersAsync(NetRequest request, CancellationToken cancellationToken)

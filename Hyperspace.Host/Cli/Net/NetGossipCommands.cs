@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
+using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.PubSub;
@@ -77,11 +77,16 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
     public async Task<NetReply> PublishAsync(NetRequest request, CancellationToken cancellationToken)
     {
         var topic = NetCommandDispatcher.Require(request.Topic, "topic");
-        var start = Stopwatch.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         if (request.DataBase64 is not null || request.Data is not null)
         {
             var id = await pubSub.PublishAsync(topic, request.DataBase64 ?? Encoding.UTF8.GetBytes(request.Data!), cancellationToken);
-            return new PublishReply(1, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.GetSubscribers(topic).Count, Convert.ToBase64String(id.Span));
+            return new PublishReply(
+                1,
+                RealTime.Clock.GetElapsedTime(start).TotalMilliseconds,
+                pubSub.GetSubscribers(topic).Count,
+                Convert.ToBase64String(id.Span)
+            );
         }
 
         var size = NetCommandDispatcher.RequireInRange(
@@ -98,7 +103,7 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
         }
 
         await PublishManyAsync(topic, size, count, request.Rate, cancellationToken);
-        return new PublishReply(count, Stopwatch.GetElapsedTime(start).TotalMilliseconds, pubSub.GetSubscribers(topic).Count, null);
+        return new PublishReply(count, RealTime.Clock.GetElapsedTime(start).TotalMilliseconds, pubSub.GetSubscribers(topic).Count, null);
     }
 
     public void Dispose()
@@ -120,12 +125,12 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
     private async Task PublishManyAsync(string topic, int size, int count, double? rate, CancellationToken cancellationToken)
     {
         var data = RandomNumberGenerator.GetBytes(size);
-        var start = Stopwatch.GetTimestamp();
+        var start = RealTime.Clock.GetTimestamp();
         for (var sent = 0; sent < count; sent++)
         {
-            while (rate is { } perSecond && Stopwatch.GetElapsedTime(start).TotalSeconds * perSecond < sent)
+            while (rate is { } perSecond && RealTime.Clock.GetElapsedTime(start).TotalSeconds * perSecond < sent)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(1), cancellationToken);
+                await Task.Delay(TimeSpan.FromMilliseconds(1), RealTime.Clock, cancellationToken);
             }
 
             ReceivedMeter.Stamp(data);

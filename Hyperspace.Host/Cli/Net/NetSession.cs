@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p.PubSub;
 
@@ -47,7 +48,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
 
         if (quit is null && !cancellationToken.IsCancellationRequested)
         {
-            await Task.WhenAny(Task.WhenAll(GetInFlightCommands()), Task.Delay(DrainTimeout, cancellationToken));
+            await Task.WhenAny(Task.WhenAll(GetInFlightCommands()), Task.Delay(DrainTimeout, RealTime.Clock, cancellationToken));
         }
 
         await _stop.CancelAsync();
@@ -185,7 +186,7 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
         // A publish command ends after its last message, so it has no default timeout.
         using var timeout = request is { Cmd: "publish", TimeoutMs: null }
             ? new CancellationTokenSource()
-            : new CancellationTokenSource(request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(Math.Max(ms, 1)) : DefaultTimeout);
+            : new CancellationTokenSource(request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(Math.Max(ms, 1)) : DefaultTimeout, RealTime.Clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stop.Token);
         NetReply reply;
         try

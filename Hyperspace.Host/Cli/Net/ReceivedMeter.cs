@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using System.Diagnostics;
+using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Host.Cli.Net;
@@ -57,5 +57,5 @@ internal sealed class ReceivedMeter
         }
     }
 
-    private static long Nanoseconds() => (long)(Stopwatch.GetTimestamp() * (1e9 / Stopwatch.Frequency));
+    private static long Nanoseconds() => (long)(RealTime.Clock.GetTimestamp() * (1e9 / RealTime.Clock.TimestampFrequency));
 }

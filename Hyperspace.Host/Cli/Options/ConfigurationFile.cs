@@ -171,7 +171,7 @@ internal sealed class ConfigurationFile
             }
             catch (IOException e) when (DataDirectoryLock.IsHeldByAnother(e) && attempt < MaxLockAttempts)
             {
-                Thread.Sleep(LockRetryInterval);
+                RealTime.Sleep(LockRetryInterval);
             }
         }
     }

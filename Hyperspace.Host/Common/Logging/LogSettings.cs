@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
@@ -46,7 +47,7 @@ internal sealed record LogSettings(LogLevel Level, bool IsJson = false)
             // The parent process may not read stderr, and the peer must not block on it.
             console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite;
         });
-        logging.Services.AddSingleton<ConsoleFormatter>(new LogLineFormatter(IsJson, TimeProvider.System));
+        logging.Services.AddSingleton<ConsoleFormatter>(new LogLineFormatter(IsJson, RealTime.Clock));
         if (Level > LogLevel.Trace)
         {
             // Libraries log every request and state change. Keep only their warnings and errors.

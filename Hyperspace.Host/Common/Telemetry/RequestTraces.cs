@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Http;
@@ -17,7 +18,7 @@ internal static class RequestTraces
     public const string Name = "Hyperspace.Http";
 
     private static readonly ActivitySource Activities = new(Name);
-    private static readonly TraceRateLimiter PublicTraceRate = new(TimeProvider.System);
+    private static readonly TraceRateLimiter PublicTraceRate = new(RealTime.Clock);
 
     /// <summary>
     /// Traces a request to the local API, and respects the caller's decision on whether to sample it. Health and metrics probes are not traced because they are

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Libp2p;
@@ -35,7 +36,7 @@ internal static class TelemetryExport
                 traces.AddOtlpExporter(exporter => Configure(exporter, spans));
                 if (!settings.HasConfiguredSampler)
                 {
-                    TraceContext.Rate = new TraceRateLimiter(TimeProvider.System);
+                    TraceContext.Rate = new TraceRateLimiter(RealTime.Clock);
                     traces.SetSampler(new ParentBasedSampler(new RateLimitingSampler(TraceContext.Rate)));
                 }
             });

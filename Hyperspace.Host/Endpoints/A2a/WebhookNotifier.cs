@@ -219,7 +219,7 @@ internal sealed partial class WebhookNotifier : IDisposable
                 return;
             }
 
-            await Task.Delay(backoff, stopping);
+            await Task.Delay(backoff, RealTime.Clock, stopping);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Host.Common;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -55,7 +56,7 @@ internal sealed record ProtocolCall(HttpContext Context, JsonElement Body)
     /// </summary>
     public async Task WaitWithKeepAliveAsync(Task work, string keepAliveText, string contentType)
     {
-        while (await Task.WhenAny(work, Task.Delay(KeepAliveInterval, Aborted)) != work && !Aborted.IsCancellationRequested)
+        while (await Task.WhenAny(work, Task.Delay(KeepAliveInterval, RealTime.Clock, Aborted)) != work && !Aborted.IsCancellationRequested)
         {
             await WriteAsync(keepAliveText, contentType);
         }

@@ -15,7 +15,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <param name="budget">The total budget of all the run's sessions, in USDC.</param>
 /// <param name="api">The peer's API.</param>
 /// <param name="time">The clock, or null for the system clock.</param>
-internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, TimeProvider? time = null)
+internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, TimeProvider time)
 {
     /// <summary>The maximum number of entries in each of a run's caches. A full cache is cleared.</summary>
     private const int MaxCachedEntries = 256;
@@ -23,7 +23,6 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     // Retention deletes an idle session while searches keep its run in the cache.
     private static readonly TimeSpan SessionCheckInterval = TimeSpan.FromHours(1);
 
-    private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly SemaphoreSlim _gate = new(1);
     private readonly ConcurrentDictionary<string, Tool> _discoveredTools = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, string> _idempotencyKeys = new(StringComparer.Ordinal);
@@ -108,9 +107,9 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         await _gate.WaitAsync(cancellationToken);
         try
         {
-            if (_sessionId is null || _time.GetElapsedTime(_sessionCheckedAt) > SessionCheckInterval)
+            if (_sessionId is null || time.GetElapsedTime(_sessionCheckedAt) > SessionCheckInterval)
             {
-                (_sessionId, _sessionCheckedAt) = (await FindOrBeginSessionAsync(cancellationToken), _time.GetTimestamp());
+                (_sessionId, _sessionCheckedAt) = (await FindOrBeginSessionAsync(cancellationToken), time.GetTimestamp());
             }
 
             return _sessionId;

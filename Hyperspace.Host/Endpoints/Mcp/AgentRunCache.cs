@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// A cache of the runs that agents perform on this peer over MCP. If an agent uses the ID of an evicted run, the run is rebuilt from its sessions.
 /// </summary>
 /// <param name="api">The peer's API.</param>
-internal sealed class AgentRunCache(IHyperspaceApi api) : IDisposable
+internal sealed class AgentRunCache(IHyperspaceApi api, TimeProvider time) : IDisposable
 {
     /// <summary>The maximum length of a run ID.</summary>
     public const int MaxIdCharacters = 128;
@@ -38,7 +38,7 @@ internal sealed class AgentRunCache(IHyperspaceApi api) : IDisposable
             return _runs.GetOrCreate((id, budget, partition), entry =>
             {
                 entry.SetSize(1).SetSlidingExpiration(IdleRetention);
-                return new AgentRun(id, budget, api) { Partition = partition };
+                return new AgentRun(id, budget, api, time) { Partition = partition };
             })!;
         }
     }

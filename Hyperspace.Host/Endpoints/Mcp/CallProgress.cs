@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.Methods;
@@ -41,7 +42,7 @@ internal static class CallProgress
         var reports = Channel.CreateBounded<ToolProgress>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
         var call = ToolProgressObserver.ObserveAsync(progress => reports.Writer.TryWrite(progress), execute);
         var (report, last, sent) = (reports.Reader.WaitToReadAsync(CancellationToken.None).AsTask(), (ToolProgress?)null, MinProgress);
-        while (await Task.WhenAny(call, report, Task.Delay(Interval, cancellationToken)) != call && !cancellationToken.IsCancellationRequested)
+        while (await Task.WhenAny(call, report, Task.Delay(Interval, RealTime.Clock, cancellationToken)) != call && !cancellationToken.IsCancellationRequested)
         {
             if (report.IsCompleted)
             {

@@ -1,10 +1,12 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -65,8 +67,7 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
     {
         var started = await BeginAsync(run, arguments, cancellationToken);
         _taskId = started.TaskId;
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(ResultTimeout);
+        using var timeout = new TimedCancellation(ResultTimeout, RealTime.Clock, cancellationToken);
         try
         {
             return TaskReport.ToToolResult(await run.Api.CallAsync(new RecursiveGet(started.TaskId, Wait: true), timeout.Token), Caller.Directory);

@@ -4,12 +4,14 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
 using System.Web;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Telemetry;
+using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Cors.Infrastructure;
 using Microsoft.AspNetCore.Hosting;
@@ -107,7 +109,7 @@ internal sealed class PayServer : IAsyncDisposable
     /// <summary>Closes the listener, and aborts the requests that do not finish within the timeout.</summary>
     public async Task StopAsync(TimeSpan timeout)
     {
-        using var abort = new CancellationTokenSource(timeout);
+        using var abort = new CancellationTokenSource(timeout, RealTime.Clock);
         await _app.StopAsync(abort.Token);
     }
 
@@ -219,8 +221,7 @@ internal sealed class PayServer : IAsyncDisposable
             return;
         }
 
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        timeout.CancelAfter(PayLimits.RequestTimeout);
+        using var timeout = new TimedCancellation(PayLimits.RequestTimeout, RealTime.Clock, context.RequestAborted);
         try
         {
             if (await ReadAsync(context, tool, timeout.Token) is { } request && await handlers.Tool(context, request, timeout.Token) is { } response)
@@ -228,7 +229,7 @@ internal sealed class PayServer : IAsyncDisposable
                 using var inFlight = response.ResponseLease;
                 if (response.Stream is not null)
                 {
-                    timeout.CancelAfter(PayLimits.StreamTimeout);
+                    timeout.Restart(PayLimits.StreamTimeout);
                 }
 
                 await WriteResponseAsync(context, response, timeout.Token);

@@ -82,7 +82,7 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
     /// </summary>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        using var timer = new PeriodicTimer(PollInterval);
+        using var timer = new PeriodicTimer(PollInterval, services.GetRequiredService<TimeProvider>());
         while (await timer.WaitForNextTickAsync(stoppingToken))
         {
             try

@@ -47,7 +47,7 @@ internal sealed class RemoteClientAllowlist(string dataDirectory, DatabaseOption
         {
             if (!File.Exists(path))
             {
-                PrivateFiles.Write(path, SelfSignedCertificate.Create("hyperspace", TimeProvider.System.GetUtcNow()));
+                PrivateFiles.Write(path, SelfSignedCertificate.Create("hyperspace", RealTime.Clock.GetUtcNow()));
             }
 
             return X509CertificateLoader.LoadPkcs12FromFile(path, null);
@@ -100,11 +100,7 @@ internal sealed class RemoteClientAllowlist(string dataDirectory, DatabaseOption
     {
         var clients = Read().ToDictionary();
         using var localCertificate = LoadOrCreateLocalCertificate();
-        using var key = X509CertificateLoader.LoadPkcs12(
-            SelfSignedCertificate.Create(name, TimeProvider.System.GetUtcNow()),
-            null,
-            X509KeyStorageFlags.Exportable
-        );
+        using var key = X509CertificateLoader.LoadPkcs12(SelfSignedCertificate.Create(name, RealTime.Clock.GetUtcNow()), null, X509KeyStorageFlags.Exportable);
         if (!clients.TryAdd(name, key.RawData))
         {
             throw new CommandException(

@@ -71,7 +71,7 @@ public class CallToolTests
 
     private static async Task<CallToolResult> CallAsync(ScriptedApi api)
     {
-        using var runs = new AgentRunCache(api);
+        using var runs = new AgentRunCache(api, TimeProvider.System);
         return await new CallTool(new AgentCaller(runs, new Circles.FakePeerDirectory(), null!, null!, "run")).CallAsync(
             api.Run,
             "peer/tool",
@@ -87,7 +87,8 @@ public class CallToolTests
     {
         private readonly Queue<object> _answers;
 
-        public ScriptedApi(params IEnumerable<object> answers) => (_answers, Run) = (new Queue<object>(answers), new AgentRun("run", 1, this));
+        public ScriptedApi(params IEnumerable<object> answers) =>
+            (_answers, Run) = (new Queue<object>(answers), new AgentRun("run", 1, this, TimeProvider.System));
 
         public AgentRun Run { get; }
 

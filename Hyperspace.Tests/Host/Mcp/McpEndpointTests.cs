@@ -108,7 +108,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
 
         // The remaining budget also survives when the peer no longer has the run in memory, such as after a restart.
         using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = _buyer.DataDirectory });
-        using var others = new AgentRunCache(api);
+        using var others = new AgentRunCache(api, TimeProvider.System);
         var run = others.GetOrCreate(_run, AgentRunCache.DefaultBudget);
         Assert.Equal(0.99m, (await run.Api.CallAsync(new Client.Api.StateGet(await run.GetSessionIdAsync(default)))).Budget.Remaining);
     }
@@ -242,7 +242,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
 
         // Simulate a payment that started before a restart. The 'unfinished' value identifies it, so it is not paid again.
         using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = _buyer.DataDirectory });
-        using var others = new AgentRunCache(api);
+        using var others = new AgentRunCache(api, TimeProvider.System);
         var session = await others.GetOrCreate(_run, AgentRunCache.DefaultBudget).GetSessionIdAsync(default);
         var channel = (await api.CallAsync(new Client.Api.MicropaymentsChannelList())).First(c =>
             c is { Side: "payer", Phase: "open" } && c.PeerId == _seller.PeerId.ToString()

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using ModelContextProtocol.Authentication;
 
@@ -56,7 +57,7 @@ internal sealed class McpLogin(string resource, TokenContainer tokens, Action sa
     private async Task<HttpResponseMessage> RefreshAsync(HttpRequestMessage request, Func<CancellationToken, Task<HttpResponseMessage>> send)
     {
         // The caller cannot cancel the request, because the response holds the only copy of the new refresh token.
-        using var timeout = new CancellationTokenSource(RefreshTimeout);
+        using var timeout = new CancellationTokenSource(RefreshTimeout, RealTime.Clock);
         var sent = System.Web.HttpUtility.ParseQueryString(await request.Content!.ReadAsStringAsync(timeout.Token).ConfigureAwait(false))["refresh_token"];
         await _refreshLock.WaitAsync(timeout.Token).ConfigureAwait(false);
         try

@@ -107,7 +107,7 @@ internal static class SandboxNetwork
 
     private static bool WaitUntilReady(Process process)
     {
-        using var timeout = new CancellationTokenSource(SetupTimeout);
+        using var timeout = new CancellationTokenSource(SetupTimeout, RealTime.Clock);
         using var kill = timeout.Token.Register(() => process.Kill(entireProcessTree: true));
         return process.StandardOutput.BaseStream.ReadByte() >= 0;
     }

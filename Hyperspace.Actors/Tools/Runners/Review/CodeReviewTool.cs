@@ -1,7 +1,9 @@
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Runners.Review;
 
@@ -50,8 +52,7 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
 
     public async Task<ToolRunResult> RunAsync(JsonElement configuration, JsonElement parameters, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(ReviewTimeout);
+        using var timeout = new TimedCancellation(ReviewTimeout, RealTime.Clock, cancellationToken);
         try
         {
             var allowedFolders = files.ForConfiguration(configuration);
