@@ -32,7 +32,7 @@ let targets: (string * string * string list * (unit -> unit)) list =
       "build", "Build the solution with warnings as errors.", [ "restore" ], fun () -> dotnet [ "build"; solution; "--no-restore" ]
       "test", "Run the tests, including the interop tests.", [ "build" ], fun () -> dotnet [ "test"; solution; "--no-build" ]
       "interop", "Run only the interop tests against third-party software.", [ "build" ],
-      fun () -> dotnet [ "test"; solution; "--no-build"; "--filter"; "FullyQualifiedName~Hyperspace.Tests.Interop" ]
+      fun () -> dotnet [ "test"; "Hyperspace.Tests.Interop"; "--no-build" ]
       "format", "Format the code.", [ "restore" ],
       fun () ->
           dotnet [ "format"; "style"; solution; "--no-restore" ]

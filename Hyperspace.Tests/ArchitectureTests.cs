@@ -41,8 +41,12 @@ public partial class ArchitectureTests
         ["Hyperspace.Actors"] = ["Hyperspace.Contracts", "Hyperspace.Libp2p"],
         ["Hyperspace.Host"] = ["Hyperspace.Actors", "Hyperspace.Client"],
         ["Hyperspace.Fuzz"] = ["Hyperspace.Libp2p"],
-        ["Hyperspace.Tests"] = ["Hyperspace.Host", "Hyperspace.Fuzz"],
-        ["Hyperspace.Benchmarks"] = ["Hyperspace.Host"],
+        ["Hyperspace.Tests.Support"] = ["Hyperspace.Host"],
+        ["Hyperspace.Tests"] = ["Hyperspace.Tests.Support", "Hyperspace.Fuzz"],
+        ["Hyperspace.Tests.Interop"] = ["Hyperspace.Tests.Support"],
+        ["Hyperspace.Tests.Libp2p"] = ["Hyperspace.Fuzz"],
+        ["Hyperspace.Tests.Network"] = ["Hyperspace.Tests.Support"],
+        ["Hyperspace.Benchmarks"] = ["Hyperspace.Tests.Support"],
     };
 
     private static readonly string[] Infrastructure =
@@ -216,7 +220,7 @@ public partial class ArchitectureTests
     public void Asynchronous_replies_are_typed()
     {
         var untyped =
-            from project in ProjectArrows.Keys.Except(["Hyperspace.Tests", "Hyperspace.Benchmarks", "Hyperspace.Fuzz"])
+            from project in (string[])[.. Layers.Keys, "Hyperspace.Client", "Hyperspace.Contracts", "Hyperspace.Libp2p"]
             from file in Directory.EnumerateFiles(Path.Combine(Root(), project), "*.cs", SearchOption.AllDirectories)
             let path = Path.GetRelativePath(Root(), file).Replace('\\', '/')
             where !path.Contains("/obj/", StringComparison.Ordinal)

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 
@@ -16,12 +15,12 @@ public partial class PaymentsPageTests
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal))
             .Skip(1)
             .ToList();
-        var tests = typeof(PaymentsPageTests)
-            .Assembly.GetTypes()
-            .SelectMany(type => type.GetMethods())
-            .Where(method => method.GetCustomAttributes<FactAttribute>().Any())
-            .Select(method => method.Name)
-            .ToHashSet(StringComparer.Ordinal);
+        var tests = (
+            from project in Directory.EnumerateDirectories(Root(), "Hyperspace.Tests*")
+            from file in Directory.EnumerateFiles(project, "*.cs", SearchOption.AllDirectories)
+            from match in TestMethod().Matches(File.ReadAllText(file))
+            select match.Groups[1].Value
+        ).ToHashSet(StringComparer.Ordinal);
         Assert.True(rows.Count >= 17);
         Assert.All(rows, row => Assert.NotEmpty(Name().Matches(row.Split('|')[2])));
         Assert.All(rows, row =>
@@ -29,18 +28,11 @@ public partial class PaymentsPageTests
         );
     }
 
-    /// <summary>Returns the client code samples in page order, each with the client name from its first-line comment.</summary>
-    internal static IReadOnlyList<(string Client, string Code)> ClientCode()
-    {
-        var page = File.ReadAllText(Path.Combine(Root(), "docs", "payments.md"));
-        return [.. Code().Matches(page).Select(match => (match.Groups[1].Value, match.Value[6..^3]))];
-    }
-
     private static string Root([CallerFilePath] string thisFile = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(thisFile)!, ".."));
 
     [GeneratedRegex("`([A-Za-z0-9_]+)`")]
     private static partial Regex Name();
 
-    [GeneratedRegex("^```js\n// ([^\n]*)\n.*?^```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex Code();
+    [GeneratedRegex(@"\]\s+public (?:async )?\w+ (\w+)\(")]
+    private static partial Regex TestMethod();
 }

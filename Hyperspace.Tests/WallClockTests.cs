@@ -10,7 +10,8 @@ public sealed partial class WallClockTests
     public void Tests_do_not_assert_on_stopwatch_time()
     {
         var found =
-            from file in Directory.EnumerateFiles(ProjectDirectory(), "*Tests.cs", SearchOption.AllDirectories)
+            from project in Directory.EnumerateDirectories(Path.Combine(ProjectDirectory(), ".."), "Hyperspace.Tests*")
+            from file in Directory.EnumerateFiles(project, "*Tests.cs", SearchOption.AllDirectories)
             from match in ElapsedTimeAssertion().Matches(File.ReadAllText(file))
             select $"{Path.GetFileName(file)}: {match.Value}";
         Assert.True(!found.Any(), $"Use fake time, or set the product's timeout to HangGuard.Never and wait for the event:\n{string.Join('\n', found)}");

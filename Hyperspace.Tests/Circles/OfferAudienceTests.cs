@@ -11,8 +11,7 @@ using Hyperspace.Tests.Tasks;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests that no API method publishes an offer unless the request names the public.</summary>
-[Collection(McpAccountCollection.Name)]
-public sealed class OfferAudienceTests(McpAccountFixture fixture)
+public sealed class OfferAudienceTests(McpAccountFixture fixture) : IClassFixture<McpAccountFixture>
 {
     /// <summary>The methods that have an audience, and a price or a description.</summary>
     public static TheoryData<string> Methods =>

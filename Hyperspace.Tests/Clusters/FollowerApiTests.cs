@@ -62,7 +62,7 @@ public class FollowerApiTests(PostgresServer server)
             foreach (var (number, agent) in agents.Index())
             {
                 // A call that was in flight when the connection broke may fail.
-                await Eventually.TrueWithLogsAsync("the agent's next call succeeds", () => CallsAsync(agent, 10 + number), (first.Name, first));
+                await ChildPeers.UntilAsync("the agent's next call succeeds", () => CallsAsync(agent, 10 + number), (first.Name, first));
                 using var http = new HttpClient { BaseAddress = agent.Address.Url };
                 await Eventually.TrueAsync(async () => (await http.GetAsync("readyz")).IsSuccessStatusCode);
                 agent.Dispose();

@@ -164,7 +164,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     private async Task<List<string>> FoundByOtherAsync(string name)
     {
         List<string> found = [];
-        await Eventually.TrueWithLogsAsync(
+        await ChildPeers.UntilAsync(
             $"the other peer finds {name}",
             async () => (found = Names(await CallAsync(Other, "tool.discover", "{}"))).Contains(name),
             (nameof(Owner), Owner),

@@ -1,4 +1,4 @@
-// Tests the SDK against a fake peer that drops responses, restarts or is absent. See also the tests with real peers in Hyperspace.Tests/Interop.
+// Tests the SDK against a fake peer that drops responses, restarts or is absent. See also the tests with real peers in Hyperspace.Tests.Interop.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { createHash, createHmac } from 'node:crypto'

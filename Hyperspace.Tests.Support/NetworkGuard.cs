@@ -1,0 +1,37 @@
+using System.Diagnostics;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Transport;
+
+namespace Hyperspace.Tests;
+
+/// <summary>Keeps every peer that a test starts away from the real public network, even if the test forgets to listen on loopback.</summary>
+internal static class NetworkGuard
+{
+    /// <summary>The variables for child processes. A closed loopback port replaces the public bootstrap nodes, RPC nodes and facilitators.</summary>
+    public static IReadOnlyDictionary<string, string> Variables { get; } =
+        new Dictionary<string, string>
+        {
+            ["HYPERSPACE_NETWORK"] = "off",
+            [KnownChains.UrlOverrideVariable] = "http://127.0.0.1:1",
+            ["HYPERSPACE_PUBLIC_BOOTSTRAP"] = "/ip4/127.0.0.1/tcp/1/p2p/12D3KooWEGiCKVJDBPRtN8PEPQnQ1Nq6GLbxFcaJxZV8KzCeSvHH",
+        };
+
+    /// <summary>Adds the variables to a child process that does not inherit them.</summary>
+    public static void Apply(ProcessStartInfo start)
+    {
+        foreach (var (name, value) in Variables)
+        {
+            start.Environment[name] = value;
+        }
+    }
+
+    /// <summary>Guards this process and the processes that it starts.</summary>
+    public static void Install()
+    {
+        AppContext.SetSwitch(NetworkLifetime.ForbidBuiltInBootstrapSwitch, true);
+        foreach (var (name, value) in Variables)
+        {
+            Environment.SetEnvironmentVariable(name, value);
+        }
+    }
+}
