@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Tasks;
 
@@ -39,6 +40,7 @@ internal sealed class TaskAgent : IAsyncDisposable
     /// <param name="price">The price per task.</param>
     /// <param name="maxConcurrency">The maximum number of concurrent tasks.</param>
     /// <param name="name">The name that the test uses for the peer.</param>
+    /// <param name="http">The client that connects to the peer, or null to use a socket.</param>
     public static async Task<TaskAgent> ServeAsync(
         Uri api,
         string token,
@@ -46,7 +48,8 @@ internal sealed class TaskAgent : IAsyncDisposable
         Func<TaskAgent, JsonNode, Task<JsonNode?>> work,
         double price = 0,
         int maxConcurrency = 1,
-        string name = ""
+        string name = "",
+        HttpClient? http = null
     )
     {
         var terms = new JsonObject
@@ -57,8 +60,20 @@ internal sealed class TaskAgent : IAsyncDisposable
             ["atOnce"] = maxConcurrency,
             ["audience"] = "public",
         };
-        return await ConnectAsync(api, token, terms, work, name);
+        return await ConnectAsync(api, token, terms, work, name, http);
     }
+
+    /// <summary>Connects to a peer of a test network and serves a task type.</summary>
+    public static Task<TaskAgent> ServeAsync(
+        TestPeer peer,
+        string taskType,
+        Func<TaskAgent, JsonNode, Task<JsonNode?>> work,
+        double price = 0,
+        int maxConcurrency = 1
+    ) =>
+        peer.Network.RunAsync(
+            ServeAsync(peer.Api.Address.Url, peer.Api.Address.Token, taskType, work, price, maxConcurrency, peer.Name, peer.CreateHttpClient())
+        );
 
     /// <summary>The name that the test uses for the agent's peer.</summary>
     public string Name { get; private init; } = "";
@@ -70,11 +85,18 @@ internal sealed class TaskAgent : IAsyncDisposable
         return await ConnectAsync(api, token, _terms, _work, Name);
     }
 
-    private static async Task<TaskAgent> ConnectAsync(Uri api, string token, JsonObject terms, Func<TaskAgent, JsonNode, Task<JsonNode?>> work, string name)
+    private static async Task<TaskAgent> ConnectAsync(
+        Uri api,
+        string token,
+        JsonObject terms,
+        Func<TaskAgent, JsonNode, Task<JsonNode?>> work,
+        string name,
+        HttpClient? http = null
+    )
     {
         var agent = new TaskAgent(work, terms) { Name = name };
         agent._socket.Options.SetRequestHeader("Authorization", "Bearer " + token);
-        await agent._socket.ConnectAsync(new UriBuilder(api) { Scheme = "ws", Path = "/ws" }.Uri, CancellationToken.None);
+        await agent._socket.ConnectAsync(new UriBuilder(api) { Scheme = "ws", Path = "/ws" }.Uri, http, CancellationToken.None);
         agent._reading = agent.ReadAsync();
         await agent.CallAsync("recursive.serve", (JsonObject)terms.DeepClone());
         return agent;

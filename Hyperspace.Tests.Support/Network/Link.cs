@@ -1,0 +1,117 @@
+using System.Collections.Concurrent;
+using System.Threading.Channels;
+using Hyperspace.Libp2p.Transports;
+
+namespace Hyperspace.Tests.Network;
+
+/// <summary>
+/// The path between two machines. Its connections behave like TCP: bytes arrive in order, and during a partition neither end gets an error. Bytes that are sent
+/// during a partition arrive after it, unless the receiver has closed the connection by then.
+/// </summary>
+internal sealed class Link(TimeProvider time, int seed = 0)
+{
+    private readonly ConcurrentDictionary<End, bool> _ends = new();
+    private readonly Random _random = new(seed);
+    private TaskCompletionSource? _healed;
+
+    /// <summary>The minimum one-way delay. Each write takes up to half as long again.</summary>
+    public TimeSpan Delay { get; set; }
+
+    /// <summary>Stops all traffic until <see cref="Heal"/> is called.</summary>
+    public void Cut() => Interlocked.CompareExchange(ref _healed, new(TaskCreationOptions.RunContinuationsAsynchronously), null);
+
+    public void Heal() => Interlocked.Exchange(ref _healed, null)?.SetResult();
+
+    /// <summary>Closes both ends of every connection, and discards the bytes in flight.</summary>
+    public void Reset() => _ends.Keys.ToList().ForEach(end => end.Dispose());
+
+    /// <summary>Waits for one round trip.</summary>
+    public Task HandshakeAsync(CancellationToken cancellationToken) => TravelAsync(Delay * 2, cancellationToken);
+
+    public (End Dialer, End Listener) Connect()
+    {
+        var (dialer, listener) = (new End(this), new End(this));
+        (dialer.Other, listener.Other, _ends[dialer], _ends[listener]) = (listener, dialer, true, true);
+        return (dialer, listener);
+    }
+
+    private TimeSpan Now => time.GetElapsedTime(0);
+
+    private TimeSpan NextArrival()
+    {
+        lock (_random)
+        {
+            return Now + (Delay * (1 + (_random.NextDouble() / 2)));
+        }
+    }
+
+    private async Task TravelAsync(TimeSpan delay, CancellationToken cancellationToken)
+    {
+        await Task.Delay(delay > TimeSpan.Zero ? delay : TimeSpan.Zero, time, cancellationToken).ConfigureAwait(false);
+        await (Volatile.Read(ref _healed)?.Task ?? Task.CompletedTask).WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>One end of a connection.</summary>
+    internal sealed class End(Link link) : DuplexStream
+    {
+        // An empty segment ends the stream.
+        private readonly Channel<(TimeSpan Arrival, byte[] Bytes)> _incoming = Channel.CreateUnbounded<(TimeSpan, byte[])>();
+        private readonly CancellationTokenSource _closed = new();
+        private ReadOnlyMemory<byte> _unread;
+
+        public End Other { get; set; } = null!;
+
+        /// <summary>A token that is canceled when this end is closed.</summary>
+        public CancellationToken Closed => _closed.Token;
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            if (_unread.IsEmpty)
+            {
+                _unread = await ReceiveAsync(cancellationToken).ConfigureAwait(false);
+            }
+
+            var count = Math.Min(buffer.Length, _unread.Length);
+            _unread[..count].CopyTo(buffer);
+            _unread = _unread[count..];
+            return count;
+        }
+
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            if (!buffer.IsEmpty && !_closed.IsCancellationRequested)
+            {
+                Other._incoming.Writer.TryWrite((link.NextArrival(), buffer.ToArray()));
+            }
+
+            return ValueTask.CompletedTask;
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            if (link._ends.TryRemove(this, out _))
+            {
+                _ = _closed.CancelAsync();
+                Other._incoming.Writer.TryWrite((link.NextArrival(), []));
+            }
+
+            base.Dispose(disposing);
+        }
+
+        private async ValueTask<byte[]> ReceiveAsync(CancellationToken cancellationToken)
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Closed);
+            try
+            {
+                await _incoming.Reader.WaitToReadAsync(either.Token).ConfigureAwait(false);
+                _incoming.Reader.TryPeek(out var segment);
+                await link.TravelAsync(segment.Arrival - link.Now, either.Token).ConfigureAwait(false);
+                return segment.Bytes.Length > 0 && _incoming.Reader.TryRead(out _) ? segment.Bytes : [];
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                throw new IOException("The connection was reset.");
+            }
+        }
+    }
+}

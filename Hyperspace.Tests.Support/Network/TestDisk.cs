@@ -1,0 +1,123 @@
+using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
+
+namespace Hyperspace.Tests.Network;
+
+/// <summary>
+/// A data directory whose SQLite writes fail on demand. The failure is injected below SQLite, in its OS interface (sqlite.org/vfs.html), so every store gets the
+/// error of a real full disk. Syncs are skipped: they protect against a power failure, which is not simulated.
+/// </summary>
+internal sealed unsafe class TestDisk : IDisposable
+{
+    private const int SqliteOk = 0;
+    private const int SqliteFull = 13;
+
+    // The positions in sqlite3_io_methods. A patched copy of that table has two more: the original table, and the disk's id.
+    private const int WriteSlot = 3;
+    private const int TruncateSlot = 4;
+    private const int SyncSlot = 5;
+    private const int OriginalSlot = 19;
+    private const int DiskSlot = 20;
+
+    private static readonly ConcurrentDictionary<nint, TestDisk> Disks = new();
+    private static readonly delegate* unmanaged<Vfs*, nint, nint**, int, int*, int> OriginalOpen;
+    private static int _lastId;
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-peer-");
+    private readonly ConcurrentDictionary<nint, nint> _tables = new();
+    private readonly nint _id = Interlocked.Increment(ref _lastId);
+    private long _writesLeft = long.MaxValue;
+    private Action? _onFailure;
+
+    static TestDisk()
+    {
+        var vfs = FindVfs(0);
+        OriginalOpen = vfs->Open;
+        vfs->Open = &Open;
+    }
+
+    public TestDisk() => Disks[_id] = this;
+
+    public string Path => _directory.FullName;
+
+    /// <summary>Makes writes fail until <see cref="Repair"/> is called.</summary>
+    /// <param name="afterWrites">The number of writes that still succeed. A commit makes two writes for each page.</param>
+    /// <param name="onFailure">Runs before each failure is reported.</param>
+    public void Fail(int afterWrites = 0, Action? onFailure = null)
+    {
+        _onFailure = onFailure;
+        Volatile.Write(ref _writesLeft, afterWrites);
+    }
+
+    public void Repair() => Volatile.Write(ref _writesLeft, long.MaxValue);
+
+    public void Dispose()
+    {
+        Disks.TryRemove(_id, out _);
+        _directory.Delete(recursive: true);
+    }
+
+    [DllImport("e_sqlite3", EntryPoint = "sqlite3_vfs_find")]
+    private static extern Vfs* FindVfs(nint name);
+
+    [UnmanagedCallersOnly]
+    private static int Open(Vfs* vfs, nint name, nint** file, int flags, int* usedFlags)
+    {
+        var (result, path) = (OriginalOpen(vfs, name, file, flags, usedFlags), Marshal.PtrToStringUTF8(name) ?? "");
+        if (result == SqliteOk && Disks.Values.FirstOrDefault(disk => path.Contains(disk._directory.Name, StringComparison.Ordinal)) is { } owner)
+        {
+            *file = (nint*)owner._tables.GetOrAdd((nint)(*file), owner.Patch);
+        }
+
+        return result;
+    }
+
+    [UnmanagedCallersOnly]
+    private static int Write(nint** file, nint bytes, int count, long offset) =>
+        MustFail(file) ? SqliteFull : ((delegate* unmanaged<nint**, nint, int, long, int>)GetOriginal(file, WriteSlot))(file, bytes, count, offset);
+
+    [UnmanagedCallersOnly]
+    private static int Truncate(nint** file, long size) =>
+        MustFail(file) ? SqliteFull : ((delegate* unmanaged<nint**, long, int>)GetOriginal(file, TruncateSlot))(file, size);
+
+    [UnmanagedCallersOnly]
+    private static int Sync(nint** file, int flags) => SqliteOk;
+
+    private static nint GetOriginal(nint** file, int slot) => ((nint*)(*file)[OriginalSlot])[slot];
+
+    private static bool MustFail(nint** file)
+    {
+        if (!Disks.TryGetValue((*file)[DiskSlot], out var disk) || Interlocked.Decrement(ref disk._writesLeft) >= 0)
+        {
+            return false;
+        }
+
+        disk._onFailure?.Invoke();
+        return true;
+    }
+
+    // A table is never freed, because a finalizer may close a file after the test.
+    private nint Patch(nint original)
+    {
+        var table = (nint*)NativeMemory.Alloc(DiskSlot + 1, (nuint)sizeof(nint));
+        new Span<nint>((nint*)original, OriginalSlot).CopyTo(new Span<nint>(table, OriginalSlot));
+        table[WriteSlot] = (nint)(delegate* unmanaged<nint**, nint, int, long, int>)&Write;
+        table[TruncateSlot] = (nint)(delegate* unmanaged<nint**, long, int>)&Truncate;
+        table[SyncSlot] = (nint)(delegate* unmanaged<nint**, int, int>)&Sync;
+        (table[OriginalSlot], table[DiskSlot]) = (original, _id);
+        return (nint)table;
+    }
+
+    /// <summary>The first fields of <c>sqlite3_vfs</c>.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private struct Vfs
+    {
+        public int Version;
+        public int FileSize;
+        public int MaxPathLength;
+        public nint Next;
+        public nint Name;
+        public nint AppData;
+        public delegate* unmanaged<Vfs*, nint, nint**, int, int*, int> Open;
+    }
+}

@@ -1,0 +1,210 @@
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Akka.Hosting;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Transport;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Logging;
+using Hyperspace.Host.Process;
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Switch;
+using Hyperspace.Tests.Circles;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Tests.Network;
+
+/// <summary>A machine in a <see cref="TestNetwork"/>. Its address, disk and clock outlive the <see cref="PeerProcess"/> that runs on it.</summary>
+internal sealed class TestPeer
+{
+    // Akka's own threads would be invisible to ProcessIdleness.
+    private const string PoolDispatchers = """
+        akka.actor.internal-dispatcher { type = Dispatcher, executor = default-executor }
+        akka.persistence.dispatchers {
+          default-plugin-dispatcher { type = Dispatcher, executor = default-executor }
+          default-replay-dispatcher { type = Dispatcher, executor = default-executor }
+          default-stream-dispatcher { type = Dispatcher, executor = default-executor }
+        }
+        """;
+
+    private static readonly JsonSerializerOptions RequestJson = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+
+    private readonly Action<IServiceCollection>? _configureServices;
+    private MemoryHttp _http = new();
+    private PeerProcess? _process;
+
+    public TestPeer(TestNetwork network, string name, int number, Action<IServiceCollection>? configureServices)
+    {
+        (Network, Name, Number, Clock, _configureServices) = (network, name, number, new PeerClock(network.Time), configureServices);
+        ListenAddress = Multiaddr.Parse($"/ip4/127.0.1.{number}/tcp/{PeerOptions.DefaultPort}");
+        Options = new PeerOptions
+        {
+            DataDirectory = Disk.Path,
+            DisplayName = name,
+            Listen = [ListenAddress],
+            LocalTools = new LocalToolOptions(),
+        };
+    }
+
+    public TestNetwork Network { get; }
+
+    public string Name { get; }
+
+    public int Number { get; }
+
+    /// <summary>The options for the next start.</summary>
+    public PeerOptions Options { get; set; }
+
+    public Multiaddr ListenAddress { get; }
+
+    public PeerClock Clock { get; }
+
+    public TestDisk Disk { get; } = new();
+
+    public string DataDirectory => Disk.Path;
+
+    /// <summary>The bytes that this peer has received from other peers, over all its runs.</summary>
+    public Wiretap Wiretap { get; } = new();
+
+    /// <summary>The peer id, which is known after the first start.</summary>
+    public string Id { get; private set; } = "";
+
+    /// <summary>The address that other peers dial, with the peer id.</summary>
+    public string Address => $"{ListenAddress}/p2p/{Id}";
+
+    public bool IsRunning => _process is not null;
+
+    public PeerProcess Process => _process ?? throw new InvalidOperationException($"Peer {Name} is not running.");
+
+    /// <summary>A client with the owner's token. Unlike <see cref="CallAsync(string, object?)"/>, it does not let virtual time pass.</summary>
+    public ApiClient Api { get; private set; } = null!;
+
+    public PeerTransport? Transport { get; private set; }
+
+    public T Get<T>()
+        where T : notnull => Process.Services.GetRequiredService<T>();
+
+    /// <summary>Creates a client for the peer's HTTP endpoints, without a token.</summary>
+    public HttpClient CreateHttpClient() =>
+        new(new SocketsHttpHandler { UseProxy = false, ConnectCallback = _http.ConnectAsync })
+        {
+            BaseAddress = Process.Api,
+            Timeout = Timeout.InfiniteTimeSpan,
+        };
+
+    public async Task StartAsync()
+    {
+        Network.History.Add($"{Name} starts");
+        (Transport, _http) = (new PeerTransport(Network, this), new MemoryHttp());
+        _process = await Network.RunAsync(
+            Task.Run(() => PeerProcess.StartAsync(Options, apiPort: 0, LogSettings.FromEnvironment(), default, configureServices: ConfigureServices))
+        );
+        (Id, Api) = (_process.PeerId, new ApiClient(CreateHttpClient(), _process.Api, PeerLocation.Read(DataDirectory)!.Token));
+    }
+
+    /// <summary>Stops the peer gracefully, if it is running.</summary>
+    public async Task StopAsync()
+    {
+        if (Interlocked.Exchange(ref _process, null) is { } process)
+        {
+            Network.History.Add($"{Name} stops");
+            _http.Kill();
+            await Network.RunAsync(Task.Run(() => process.DisposeAsync().AsTask()));
+            Transport!.Kill();
+        }
+    }
+
+    /// <summary>Stops the peer as a crash would: from this moment, no byte reaches a database, another peer or a client.</summary>
+    public async Task KillAsync()
+    {
+        Network.History.Add($"{Name} is killed");
+        Disconnect();
+        Disk.Fail();
+        await StopAsync();
+        Disk.Repair();
+    }
+
+    /// <summary>Makes the peer crash in the middle of a later write. Call <see cref="KillAsync"/> before starting it again.</summary>
+    public void KillAfterWrites(int writes)
+    {
+        Network.History.Add($"{Name} will crash after {writes} writes");
+        Disk.Fail(writes, Disconnect);
+    }
+
+    public async Task RestartAsync()
+    {
+        await StopAsync();
+        await StartAsync();
+    }
+
+    /// <summary>Calls an API method as the peer's owner.</summary>
+    /// <exception cref="CommandException">The peer returned an error or is not running.</exception>
+    public Task<TResult> CallAsync<TResult>(IRequest<TResult> request) => CallAsync(Api, request);
+
+    /// <summary>Calls an API method as the peer's owner, as with <c>--circle all</c>.</summary>
+    public async Task<TResult> CallInAllCirclesAsync<TResult>(IRequest<TResult> request)
+    {
+        var http = CreateHttpClient();
+        http.DefaultRequestHeaders.Add(RequestScope.CircleHeader, RequestScope.AllCircles);
+        using var api = new ApiClient(http, Api.Address.Url, Api.Address.Token);
+        return await CallAsync(api, request);
+    }
+
+    /// <inheritdoc cref="CallAsync{TResult}(IRequest{TResult})"/>
+    public async Task<JsonNode> CallAsync(string method, object? parameters = null) =>
+        (await Network.RunAsync(Api.CallAsync(method, JsonSerializer.SerializeToNode(parameters)?.AsObject())))!;
+
+    public Task ConnectAsync(TestPeer other) => CallAsync(new NodeConnect(other.Address));
+
+    /// <summary>Joins an admin's circle. This also connects the two peers.</summary>
+    public async Task JoinAsync(TestPeer admin, string circle = TestNetwork.CircleName) =>
+        await CallAsync(new CircleJoin((await admin.CallAsync(new CircleInvite(circle))).Ticket));
+
+    public override string ToString() => Name;
+
+    private static void AfterCreating<T>(IServiceCollection services, Action<T> change)
+        where T : class
+    {
+        var create = services.Last(service => service.ServiceType == typeof(T)).ImplementationFactory!;
+        services
+            .RemoveAll<T>()
+            .AddSingleton(provider =>
+            {
+                var service = (T)create(provider);
+                change(service);
+                return service;
+            });
+    }
+
+    private async Task<TResult> CallAsync<TResult>(ApiClient api, IRequest<TResult> request)
+    {
+        var type = request.GetType();
+        var call = api.CallAsync(type.GetCustomAttribute<MethodAttribute>()!.Name, JsonSerializer.SerializeToNode(request, type, RequestJson)!.AsObject());
+        return (await Network.RunAsync(call)).Deserialize<TResult>(ApiJson.Options)!;
+    }
+
+    private void Disconnect()
+    {
+        Transport?.Kill();
+        _http.Kill();
+    }
+
+    private void ConfigureServices(IServiceCollection services)
+    {
+        services.AddSingleton<TimeProvider>(new SteadyClock(Clock));
+        services.AddSingleton(s => Wiretap.Wrap(s.GetRequiredService<NeighborSwitch>()));
+        services.RemoveAll<ILoggerProvider>().AddSingleton(Network.History.CreateLoggers(Name));
+        AfterCreating<Libp2pSwitch>(services, network => network.AddTransport(Transport!));
+        AfterCreating<AkkaConfigurationBuilder>(services, akka => akka.AddHocon(PoolDispatchers, HoconAddMode.Prepend));
+        _http.AddTo(services);
+        _configureServices?.Invoke(services);
+    }
+}
