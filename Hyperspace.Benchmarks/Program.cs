@@ -21,6 +21,7 @@ using Hyperspace.Benchmarks.Speed;
 using Hyperspace.Benchmarks.Strangers;
 using Hyperspace.Benchmarks.Tasks;
 using Hyperspace.Benchmarks.Telemetry;
+using Hyperspace.Benchmarks.Workloads;
 
 BenchmarkCircle.LiftDailyLimits();
 
@@ -138,6 +139,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     LessonsCommand.Create(json),
     churn,
     SoakCommand.Create(json),
+    WorkloadCommand.Create(json),
     ClusterCommand.Create(json, minutes),
     ScaleCommand.Create(json),
     functions,

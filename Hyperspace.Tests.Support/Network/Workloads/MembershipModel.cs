@@ -1,0 +1,112 @@
+using Hyperspace.Client.Api;
+
+namespace Hyperspace.Tests.Network.Workloads;
+
+/// <summary>Two admins admit and remove two other peers, which can also leave. Every peer must end with the member list that these requests produce.</summary>
+internal sealed class MembershipModel(Workload workload, TestPeer member, TestPeer stranger) : IWorkloadModel
+{
+    private const string Circle = TestNetwork.CircleName;
+
+    private readonly HashSet<TestPeer> _members = [.. workload.Admins, member];
+
+    // A peer's membership changes at most once in a round, so that the result does not depend on how concurrent changes are ordered.
+    private readonly HashSet<TestPeer> _changing = [];
+    private readonly Dictionary<TestPeer, Func<Task<bool>>> _unacknowledged = [];
+
+    /// <summary>Raised before a peer tries to join.</summary>
+    public event Action<TestPeer>? Joining;
+
+    /// <summary>Raised before a member tries to leave or is removed.</summary>
+    public event Action<TestPeer>? Leaving;
+
+    public int Weight => 1;
+
+    /// <summary>The members after all requested changes.</summary>
+    public IReadOnlySet<TestPeer> Expected => _members;
+
+    /// <summary>The peers that some member may consider to be members. A removal is not known everywhere until the round has ended.</summary>
+    public IEnumerable<TestPeer> Possible => _members.Union(_changing);
+
+    public async Task CreateAsync()
+    {
+        await workload.Network.CreateCircleAsync([.. workload.Admins, member]);
+        await workload.Admins[0].CallAsync(new CirclePromote(Circle, workload.Admins[1].Id));
+        await Task.WhenAll(_members.Select(stranger.ConnectAsync));
+        await workload.ExpectAsync(CheckAsync);
+    }
+
+    public Task BeginRoundAsync()
+    {
+        _changing.Clear();
+        _unacknowledged.Clear();
+        return Task.CompletedTask;
+    }
+
+    public async Task RunAsync(TestPeer peer, Random random)
+    {
+        var isAdmin = workload.Admins.Contains(peer);
+        var (admin, subject) = isAdmin ? (peer, random.Pick([member, stranger])) : (random.Pick(workload.Admins), peer);
+        if (!_changing.Add(subject))
+        {
+            return;
+        }
+
+        Func<Task<bool>> change;
+        if (_members.Add(subject))
+        {
+            Joining?.Invoke(subject);
+            change = () => JoinAsync(admin, subject);
+        }
+        else
+        {
+            _members.Remove(subject);
+            Leaving?.Invoke(subject);
+            change = isAdmin
+                ? async () => await workload.TryAsync(admin, new CircleRemove(Circle, subject.Id), subject.Name) is not null
+                : async () => await workload.TryAsync(subject, new CircleLeave(Circle), Circle) is not null;
+        }
+
+        if (!await change())
+        {
+            _unacknowledged[subject] = change;
+        }
+    }
+
+    public Task RecoverAsync() => workload.ExpectAsync(RepeatAndCheckAsync);
+
+    public async IAsyncEnumerable<string> CheckAsync()
+    {
+        foreach (var peer in workload.Network.Peers)
+        {
+            var isMember = (await peer.CallAsync(new CircleList())).Any(circle => circle.Role is "admin" or "member");
+            var listed = isMember ? await peer.CallAsync(new CircleMembers(Circle)) : [];
+            var actual = string.Join(", ", listed.Select(m => $"{workload.Network.Peers.Single(known => known.Id == m.PeerId)} ({m.Role})").Order());
+            var expected = string.Join(", ", _members.Select(m => $"{m} ({(workload.Admins.Contains(m) ? "admin" : "member")})").Order());
+            if (actual != (_members.Contains(peer) ? expected : ""))
+            {
+                yield return $"Membership: {peer} lists [{actual}], but the members are [{expected}].";
+            }
+        }
+    }
+
+    // A repeated change fails if the first attempt took effect, so only the member lists decide when to stop repeating.
+    private async IAsyncEnumerable<string> RepeatAndCheckAsync()
+    {
+        foreach (var (subject, change) in _unacknowledged.ToList())
+        {
+            if (await change())
+            {
+                _unacknowledged.Remove(subject);
+            }
+        }
+
+        await foreach (var difference in CheckAsync())
+        {
+            yield return difference;
+        }
+    }
+
+    private async Task<bool> JoinAsync(TestPeer admin, TestPeer peer) =>
+        await workload.TryAsync(admin, new CircleInvite(Circle), peer.Name) is { } invitation
+        && await workload.TryAsync(peer, new CircleJoin(invitation.Ticket), $"through {admin}") is not null;
+}

@@ -1,0 +1,182 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Client.Api;
+using Hyperspace.Tests.Tasks;
+
+namespace Hyperspace.Tests.Network.Workloads;
+
+/// <summary>
+/// Buys the work of the admins' agents, as tool calls and as tasks. The model counts what the agents executed and what the buyers received. Both ledgers must
+/// show the same debt, which must match those counts and stay within the buyers' budgets.
+/// </summary>
+internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
+{
+    private const decimal Price = 0.01m;
+
+    // Small enough that some sessions run out.
+    private const decimal Budget = 0.025m;
+    private const int TaskTimeoutMs = 60_000;
+    private static readonly TimeSpan WorkDuration = TimeSpan.FromMilliseconds(300);
+
+    private readonly List<Order> _orders = [];
+    private readonly List<Account> _accounts = [];
+
+    public int Weight => 9;
+
+    public async Task OnStartedAsync(TestPeer peer)
+    {
+        if (workload.Admins.Contains(peer))
+        {
+            // The agent's connection ends when its peer stops.
+            await TaskAgent.ServeAsync(peer, GetTaskType(peer), (_, task) => WorkAsync(task), (double)Price, maxConcurrency: 8);
+        }
+    }
+
+    public async Task BeginRoundAsync()
+    {
+        // Money flows one way between two peers, so that no error can cancel another.
+        foreach (var (seller, buyer) in workload.Admins.SelectMany(seller => workload.Network.Peers.Where(p => p.Number > seller.Number), ValueTuple.Create))
+        {
+            _accounts.Add(new Account(buyer, seller, (await buyer.CallAsync(new StateBegin(Budget))).Id));
+        }
+    }
+
+    public async Task RunAsync(TestPeer peer, Random random)
+    {
+        var current = _accounts.AsEnumerable().Reverse().DistinctBy(account => (account.Buyer, account.Seller));
+        var account = random.Pick([.. current.Where(account => account.Buyer == peer || account.Seller == peer)]);
+        var (buyer, seller) = (account.Buyer, account.Seller);
+        var isTask = random.Next(3) == 0 && workload.Members.Expected.Contains(buyer);
+        var order = new Order(account, isTask ? workload.Audiences.MarkForCircle(buyer) : workload.Audiences.MarkFor(buyer, seller), isTask);
+        _orders.Add(order);
+        await (isTask ? StartTaskAsync(order) : InvokeAsync(order));
+    }
+
+    // A client repeats a call with its idempotency key to get a result that was lost on the way.
+    public Task RecoverAsync() => Task.WhenAll(_orders.Where(order => order is { IsTask: false, IsDelivered: false }).Select(InvokeAsync));
+
+    public async IAsyncEnumerable<string> CheckAsync()
+    {
+        foreach (var order in _orders.Where(order => order.TaskId is not null))
+        {
+            var task = await order.Account.Buyer.CallInAllCirclesAsync(new RecursiveGet(order.TaskId!));
+            if (task.EndedAt is null || (order.IsDelivered && task.Error is not null))
+            {
+                yield return $"Acknowledged task: {order.Marker} is {task.Status}.";
+            }
+            else if (task.Error is null)
+            {
+                Deliver(order, task.Output?.ToString());
+            }
+        }
+
+        foreach (var order in _orders.Where(order => order is { IsTask: false, Executions: > 1 }))
+        {
+            yield return $"Idempotency: {order.Marker} was executed {order.Executions} times.";
+        }
+
+        foreach (var pair in _accounts.GroupBy(account => (account.Buyer, account.Seller)))
+        {
+            await foreach (var difference in CheckDebtAsync(pair.Key.Buyer, pair.Key.Seller, [.. pair]))
+            {
+                yield return difference;
+            }
+        }
+    }
+
+    private static string GetTaskType(TestPeer seller) => $"work-{seller}";
+
+    private static async Task<decimal> GetPositionAsync(TestPeer peer, TestPeer other) =>
+        (await peer.CallInAllCirclesAsync(new LedgerCredit(other.Id))).Sum(credit => decimal.Parse(credit.Position.Text, CultureInfo.InvariantCulture));
+
+    private static void Deliver(Order order, string? result) =>
+        order.IsDelivered =
+            order.Executions > 0 && result?.Contains($"done {order.Marker}", StringComparison.Ordinal) == true
+                ? true
+                : throw new ViolationException($"Result: {order.Marker} returned '{result}' after {order.Executions} executions.");
+
+    private async IAsyncEnumerable<string> CheckDebtAsync(TestPeer buyer, TestPeer seller, List<Account> accounts)
+    {
+        var (owed, claimed) = (-await GetPositionAsync(buyer, seller), await GetPositionAsync(seller, buyer));
+        if (owed != claimed)
+        {
+            yield return $"Ledgers: {buyer} owes {owed} by its own ledger, and {claimed} by the ledger of {seller}.";
+        }
+
+        var orders = _orders.FindAll(order => accounts.Contains(order.Account));
+        var (delivered, executed) = (orders.Count(order => order.IsDelivered) * Price, orders.Sum(order => order.Executions) * Price);
+        if (claimed < delivered || claimed > executed)
+        {
+            yield return $"Charge: {seller} charged {buyer} {claimed} for work of which {executed} was executed and {delivered} was delivered.";
+        }
+
+        var spent = 0m;
+        foreach (var account in accounts)
+        {
+            var budget = (await buyer.CallInAllCirclesAsync(new StateGet(account.SessionId))).Budget;
+            var received = orders.Count(order => order.Account == account && order.IsDelivered) * Price;
+            spent += budget.Spent;
+            if (received > budget.Spent || budget.Spent > Budget || budget.Reserved != 0)
+            {
+                yield return $"Budget: {buyer} received work for {received} from {seller} in a session with {budget}.";
+            }
+        }
+
+        if (spent != owed)
+        {
+            yield return $"Sessions: {buyer} owes {seller} {owed}, but its sessions spent {spent}.";
+        }
+    }
+
+    private async Task StartTaskAsync(Order order)
+    {
+        var (buyer, seller, session) = order.Account;
+        var task = JsonSerializer.SerializeToElement(order.Marker);
+        var run = new RecursiveRun(task, GetTaskType(seller), SessionId: session, TimeoutMs: TaskTimeoutMs, Wait: false, Audience: TestNetwork.CircleName);
+        order.TaskId = (await workload.TryAsync(buyer, run, $"{order.Marker} at {seller}"))?.TaskId;
+    }
+
+    private async Task InvokeAsync(Order order)
+    {
+        var (buyer, seller, session) = order.Account;
+        var parameters = JsonSerializer.SerializeToElement(new { message = order.Marker });
+        var call = new ToolInvoke(
+            $"{seller.Id}/{WorkerSelector.GetToolName(GetTaskType(seller))}",
+            session,
+            parameters,
+            MaxPrice: Price,
+            IdempotencyKey: order.Marker
+        );
+        switch (await workload.TryAsync(buyer, call, $"{order.Marker} at {seller}"))
+        {
+            case { Ok: true } result:
+                Deliver(order, result.Content);
+                break;
+            case { } result:
+                workload.Network.History.Add($"{order.Marker} failed and cost {result.Cost}: {result.Error}");
+                break;
+        }
+    }
+
+    private async Task<JsonNode?> WorkAsync(JsonNode task)
+    {
+        var marker = AudienceModel.FindMarkers(task.ToJsonString()).First();
+        workload.Network.History.Add($"an agent executes {marker}");
+        _orders.Single(order => order.Marker == marker).Executions++;
+        await Task.Delay(WorkDuration, workload.Network.Time);
+        return $"done {marker}";
+    }
+
+    private sealed record Account(TestPeer Buyer, TestPeer Seller, string SessionId);
+
+    private sealed record Order(Account Account, string Marker, bool IsTask)
+    {
+        public string? TaskId { get; set; }
+
+        public int Executions { get; set; }
+
+        public bool IsDelivered { get; set; }
+    }
+}

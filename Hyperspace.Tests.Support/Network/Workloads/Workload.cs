@@ -1,0 +1,203 @@
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Tests.Network.Workloads;
+
+/// <summary>One feature's operations, and a model of their results. A model records what clients requested and observed, never what a peer reports later.</summary>
+internal interface IWorkloadModel
+{
+    /// <summary>The relative frequency of this model's operations.</summary>
+    int Weight { get; }
+
+    /// <summary>Prepares a round. No fault is active.</summary>
+    Task BeginRoundAsync() => Task.CompletedTask;
+
+    /// <summary>Runs one operation at a peer. Operations overlap with each other and with faults.</summary>
+    Task RunAsync(TestPeer peer, Random random);
+
+    /// <summary>Reconnects clients to a peer that has started.</summary>
+    Task OnStartedAsync(TestPeer peer) => Task.CompletedTask;
+
+    /// <summary>Does what a user would do after an outage, such as repeating a request. No fault is active.</summary>
+    Task RecoverAsync() => Task.CompletedTask;
+
+    /// <summary>Returns the differences between the peers and the model. They must all disappear by themselves.</summary>
+    IAsyncEnumerable<string> CheckAsync();
+}
+
+/// <summary>Runs random operations on four peers under random faults. After each round, the faults end and the models judge the peers.</summary>
+internal sealed class Workload
+{
+    private const int Rounds = 2;
+    private const int StepsPerRound = 30;
+    private const double FaultProbability = 0.25;
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(10);
+
+    private readonly IWorkloadModel[] _models;
+    private int _acknowledged;
+    private int _failed;
+
+    private Workload(TestNetwork network)
+    {
+        Network = network;
+        Admins = [network.Add("alice"), network.Add("bob")];
+        Members = new MembershipModel(this, member: network.Add("carol"), stranger: network.Add("dave"));
+        Audiences = new AudienceModel(this);
+        _models = [Members, new LessonModel(this), new NoteModel(this), new PurchaseModel(this), Audiences];
+    }
+
+    public TestNetwork Network { get; }
+
+    public IReadOnlyList<TestPeer> Admins { get; }
+
+    public MembershipModel Members { get; }
+
+    public AudienceModel Audiences { get; }
+
+    /// <summary>Runs the workload for one seed.</summary>
+    public static async Task<WorkloadResult> RunAsync(int seed)
+    {
+        var network = await TestNetwork.OnVirtualTimeAsync(seed);
+        var (workload, started) = (new Workload(network), network.Time.GetTimestamp());
+        string? failure = null;
+        try
+        {
+            await using (network)
+            {
+                // The models need no locks, because their code never runs in parallel.
+                var serial = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
+                await await serial.StartNew(() => workload.RunRoundsAsync(new Random(seed)));
+            }
+        }
+        catch (Exception e)
+        {
+            failure = e is ViolationException ? e.Message : e.ToString();
+        }
+
+        return new WorkloadResult(seed, workload._acknowledged, workload._failed, network.Time.GetElapsedTime(started), failure, network.History.ToString());
+    }
+
+    /// <summary>Calls a peer and records the call in the history. Returns null if the call failed, in which case it may or may not have taken effect.</summary>
+    public async Task<T?> TryAsync<T>(TestPeer peer, IRequest<T> request, string subject)
+        where T : class
+    {
+        var call = $"{peer} {request.GetType().Name} {subject}";
+        Network.History.Add(call);
+        try
+        {
+            var result = await peer.CallAsync(request);
+            Network.History.Add($"{call}: acknowledged");
+            _acknowledged++;
+            return result;
+        }
+        catch (CommandException e)
+        {
+            Network.History.Add($"{call}: failed, {e.Code} {e.Message}");
+            _failed++;
+            return null;
+        }
+    }
+
+    /// <summary>Starts a peer and its clients.</summary>
+    public async Task StartAsync(TestPeer peer)
+    {
+        await peer.StartAsync();
+        await ForEachModelAsync(model => model.OnStartedAsync(peer));
+    }
+
+    /// <summary>Lets time pass until a check finds no differences.</summary>
+    /// <exception cref="ViolationException">Differences remain.</exception>
+    public async Task ExpectAsync(Func<IAsyncEnumerable<string>> check)
+    {
+        var started = Network.Time.GetTimestamp();
+        for (var pause = TimeSpan.FromSeconds(2); await ListAsync(check()) is { Count: > 0 } differences; pause *= 2)
+        {
+            if (Network.Time.GetElapsedTime(started) > RecoveryTimeout)
+            {
+                throw new ViolationException(string.Join('\n', differences));
+            }
+
+            await Network.PassAsync(pause);
+        }
+    }
+
+    private static async Task<List<string>> ListAsync(IAsyncEnumerable<string> check)
+    {
+        List<string> differences = [];
+        try
+        {
+            await foreach (var difference in check)
+            {
+                differences.Add(difference);
+            }
+        }
+        catch (CommandException e)
+        {
+            differences.Add($"Availability: a read failed with {e.Code} {e.Message}");
+        }
+
+        return differences;
+    }
+
+    private async Task RunRoundsAsync(Random random)
+    {
+        await Task.WhenAll(Network.Peers.Select(StartAsync));
+        await Members.CreateAsync();
+        var faults = new FaultInjector(this);
+        IWorkloadModel[] choices = [.. _models.SelectMany(model => Enumerable.Repeat(model, model.Weight))];
+        for (var round = 1; round <= Rounds; round++)
+        {
+            Network.History.Add($"round {round}");
+            await ForEachModelAsync(model => model.BeginRoundAsync());
+            List<Task> steps = [];
+            for (var i = 0; i < StepsPerRound; i++)
+            {
+                // Each step has its own generator, so that its outcome cannot change the later steps.
+                var (step, peer) = (new Random(random.Next()), random.Pick(Network.Peers));
+                if (random.NextDouble() < FaultProbability)
+                {
+                    steps.Add(faults.InjectAsync(peer, new Random(random.Next())));
+                }
+
+                steps.Add(random.Pick(choices).RunAsync(peer, step));
+                await Network.PassAsync(random.NextDuration(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(20)));
+            }
+
+            await Network.RunAsync(Task.WhenAll(steps));
+            Network.History.Add("all faults have ended");
+            await ForEachModelAsync(model => model.RecoverAsync());
+            await ForEachModelAsync(model => ExpectAsync(model.CheckAsync));
+        }
+
+        // Text and money that a peer holds only in memory must not pass.
+        await Task.WhenAll(Network.Peers.Select(peer => peer.KillAsync()));
+        Audiences.CheckDisks();
+        await Task.WhenAll(Network.Peers.Select(StartAsync));
+        await ForEachModelAsync(model => ExpectAsync(model.CheckAsync));
+    }
+
+    private async Task ForEachModelAsync(Func<IWorkloadModel, Task> action)
+    {
+        foreach (var model in _models)
+        {
+            await action(model);
+        }
+    }
+}
+
+/// <summary>The peers broke a rule. Each line of the message starts with the rule's name.</summary>
+internal sealed class ViolationException(string message) : Exception(message);
+
+/// <summary>The result of one seed. <paramref name="Failure"/> is null if the peers broke no rule.</summary>
+internal sealed record WorkloadResult(int Seed, int AcknowledgedCalls, int FailedCalls, TimeSpan VirtualTime, string? Failure, string History)
+{
+    public string Report => $"Seed {Seed} failed:\n{Failure}\nRepeat it with: dotnet fsi build.fsx -- bench workload --first {Seed} --seeds 1\nHistory:\n{History}";
+}
+
+internal static class RandomExtensions
+{
+    public static T Pick<T>(this Random random, IReadOnlyList<T> items) => items[random.Next(items.Count)];
+
+    /// <summary>Returns a duration from a log-uniform distribution, in which every order of magnitude is equally likely.</summary>
+    public static TimeSpan NextDuration(this Random random, TimeSpan min, TimeSpan max) => min * Math.Pow(max / min, random.NextDouble());
+}
