@@ -191,7 +191,9 @@ internal sealed class ViolationException(string message) : Exception(message);
 /// <summary>The result of one seed. <paramref name="Failure"/> is null if the peers broke no rule.</summary>
 internal sealed record WorkloadResult(int Seed, int AcknowledgedCalls, int FailedCalls, TimeSpan VirtualTime, string? Failure, string History)
 {
-    public string Report => $"Seed {Seed} failed:\n{Failure}\nRepeat it with: dotnet fsi build.fsx -- bench workload --first {Seed} --seeds 1\nHistory:\n{History}";
+    public string Report =>
+        $"Seed {Seed} failed:\n{Failure}\n"
+        + $"Repeat it with: dotnet run --project Hyperspace.Benchmarks -- workload --first {Seed} --seeds 1\nHistory:\n{History}";
 }
 
 internal static class RandomExtensions
