@@ -44,10 +44,10 @@ public class ConnectionGuardianTests : LongTimeoutTestKit
         await using var local = await TestSwitch.StartAsync();
         await using var remote = await TestSwitch.StartAsync();
         var connections = Connections(local.Switch);
-        await local.Switch.DialAsync(remote.Address);
-        await local.UntilIdentifiedAsync(remote.PeerId);
         connections.Tell(new ConnectionCommands.Subscribe());
-        await ExpectMsgAsync<ConnectionsSubscribed>(m => Assert.Single(m.Peers), Timeout);
+        await ExpectMsgAsync<ConnectionsSubscribed>(Timeout);
+        await local.Switch.DialAsync(remote.Address);
+        await ExpectMsgAsync<PeerUp>(Timeout);
 
         Sys.ActorSelection("/user/connections/*").Tell(Kill.Instance);
 
