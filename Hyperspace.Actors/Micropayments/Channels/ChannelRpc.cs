@@ -159,11 +159,11 @@ internal sealed partial class ChannelRpc(
     /// Refunds a paid call that the payer abandoned, or that was interrupted when this peer's process stopped. The payer's status query triggers the
     /// refund. A payer sends that query only if it received no result, so the call is treated as failed.
     /// </summary>
-    private async Task<ChannelStanding> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
+    private async Task<Reply<ChannelStanding>> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {
         var now = new HybridTime((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), 0);
         var record = RefundRecords.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, view.RequestCost, receipt: null, now);
-        await AskAsync<CallRefunded>(
+        var refund = await AskAsync<CallRefunded>(
                 new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, view.RequestCost, record.Bytes.ToArray())
                 {
                     IsAbandoned = !view.RequestLost,
@@ -171,11 +171,15 @@ internal sealed partial class ChannelRpc(
                 CancellationToken.None
             )
             .ConfigureAwait(false);
-        return
-            await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(view.ChannelId, query.RequestId), cancellationToken).ConfigureAwait(false)
-                is { Value: { } after }
-            ? ToStanding(after)
-            : ToStanding(view);
+
+        // The payer treats a status without the refund as final, but repeats a query that failed.
+        if (refund.Refusal is { Code: ErrorCodes.JournalFailed } unwritten)
+        {
+            return unwritten;
+        }
+
+        var after = await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Get(view.ChannelId, query.RequestId), cancellationToken).ConfigureAwait(false);
+        return after.IsRefused ? after.Refusal : ToStanding(after.Value);
     }
 
     // Ignores the call's cancellation: the voucher may already be persisted, so its outcome must be reported.

@@ -18,6 +18,8 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// <content>Refunds calls that failed or were lost when an earlier process of this peer exited.</content>
 internal sealed partial class ToolInvokeHandler
 {
+    private static readonly TimeSpan RefundRetryInterval = TimeSpan.FromSeconds(5);
+
     private async Task<(ToolOutcome? Outcome, bool IsConflict)> FindPaidAsync(CallKey call, string fingerprint)
     {
         try
@@ -143,7 +145,15 @@ internal sealed partial class ToolInvokeHandler
         };
         try
         {
-            var reply = await registry.Get<ActorKeys.PayeeChannels>().AskEntityAsync<CallRefunded>(refund, ChannelLimits.AskTimeout).ConfigureAwait(false);
+            var reply = await AskAsync().ConfigureAwait(false);
+
+            // A run that ends without its refund is recorded as served, so the run waits until the refund can be written.
+            while (reply.Refusal is { Code: ErrorCodes.JournalFailed } && paidRuns.IsRunning(key))
+            {
+                await Task.Delay(RefundRetryInterval, time).ConfigureAwait(false);
+                reply = await AskAsync().ConfigureAwait(false);
+            }
+
             switch (reply.ToMessage())
             {
                 case CallRefunded refunded:
@@ -160,5 +170,7 @@ internal sealed partial class ToolInvokeHandler
         }
 
         return (failed, false);
+
+        Task<Reply<CallRefunded>> AskAsync() => registry.Get<ActorKeys.PayeeChannels>().AskEntityAsync<CallRefunded>(refund, ChannelLimits.AskTimeout);
     }
 }
