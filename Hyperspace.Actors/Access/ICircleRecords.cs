@@ -11,9 +11,16 @@ public interface ICircleRecords
     /// <summary>
     /// Stores one of this peer's records and sends it to the connected members of its <see cref="SignedEnvelope.Audience"/>. Other members fetch it when they
     /// connect. The record is stored before this method returns, so the task does not have to be awaited. The task never fails.
+    /// If the disk is full, the record is published when space is available again.
     /// </summary>
     /// <returns>The number of members that confirmed storing the record, including this peer. 0 if this peer is not a member or could not store it.</returns>
     Task<int> PublishAsync(SignedEnvelope record);
+
+    /// <summary>
+    /// Publishes one of this peer's earlier records if its circle has neither that record nor a later version, and returns whether it did. A feature stores a
+    /// record before it publishes the record, so a crash can come in between. It therefore calls this method for its records when it loads them.
+    /// </summary>
+    bool PublishIfMissing(SignedEnvelope record);
 
     /// <summary>
     /// Delivers the records of all circles, including this peer's own records, to a handler. Records arrive in batches, in storage order, at least once. If

@@ -131,7 +131,16 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private MemoryDecision Decide(MemoryCommands.Forget forget) =>
         ExpandId(forget.Id, out var id) is { } refusal ? new([], refusal) : _notes.Decide(forget with { Id = id });
 
-    private LocalNotes ReadNotes() => new(_services.Identity, _services.Clock, _services.Encryption, _services.Tokenizer, _services.Store.Load(null));
+    private LocalNotes ReadNotes()
+    {
+        var own = _services.Store.Load(null);
+        foreach (var record in own)
+        {
+            _services.Circles.PublishIfMissing(record);
+        }
+
+        return new(_services.Identity, _services.Clock, _services.Encryption, _services.Tokenizer, own);
+    }
 
     private Task DeliverAsync(IReadOnlyList<SignedEnvelope> envelopes, CancellationToken cancellationToken)
     {

@@ -14,7 +14,7 @@ internal sealed class RecordReplicator(MemoryServices services)
 
     private static readonly Refusal NotPublished = new(
         ErrorCodes.JournalFailed,
-        "The note is stored on this peer but was not shared with the circle. Check the membership with circle.list, and see the log for disk errors."
+        "The note is stored on this peer but has not reached the circle yet. Check the membership with circle.list, and see the log for disk errors."
     );
 
     /// <summary>The result of replicating records.</summary>

@@ -8,14 +8,29 @@ internal sealed class RecordingCircleRecords(ICircleRecords inner, IPeerDirector
 {
     public Task<int> PublishAsync(SignedEnvelope record)
     {
-        if (directory.FindCircle(record.Audience) is { } circle)
+        Record(record);
+        return inner.PublishAsync(record);
+    }
+
+    public bool PublishIfMissing(SignedEnvelope record)
+    {
+        var isPublished = inner.PublishIfMissing(record);
+        if (isPublished)
         {
-            log.Record(new Route(Medium.Circle, record.Type, Recipient.ForCircle(circle.Name)), record.Bytes.Span);
+            Record(record);
         }
 
-        return inner.PublishAsync(record);
+        return isPublished;
     }
 
     public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler) =>
         inner.Subscribe(consumer, types, handler);
+
+    private void Record(SignedEnvelope record)
+    {
+        if (directory.FindCircle(record.Audience) is { } circle)
+        {
+            log.Record(new Route(Medium.Circle, record.Type, Recipient.ForCircle(circle.Name)), record.Bytes.Span);
+        }
+    }
 }

@@ -143,6 +143,8 @@ internal sealed class LearningPeer : IAsyncDisposable
             return Task.FromResult(1);
         }
 
+        public bool PublishIfMissing(SignedEnvelope record) => false;
+
         public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler) =>
             new CancellationTokenSource();
     }

@@ -81,6 +81,28 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
         }
     }
 
+    /// <summary>Returns the key under which a record replaces its author's earlier versions.</summary>
+    public static string GetSlot(SignedEnvelope record) => record.Slot.Length > 0 ? "/" + record.Slot : record.Id;
+
+    /// <summary>Returns whether a circle record was never stored: the store has no such or later version, and cannot have evicted one.</summary>
+    public bool IsMissing(SignedEnvelope record)
+    {
+        lock (_gate)
+        {
+            var sql = "SELECT id FROM records WHERE circle = $circle AND author = $author AND slot = $slot AND (wall_ms, counter) >= ($wall, $counter)";
+            (string, object)[] author = [("$circle", record.Audience.CircleId!), ("$author", record.Author.ToString()), ("$wall", (long)record.Time.WallMs)];
+            if (Query(sql, Blob(0), [.. author, ("$slot", GetSlot(record)), ("$counter", record.Time.Counter)]) is not [])
+            {
+                return false;
+            }
+
+            // Only a large circle has evicted records, and it evicts an author's oldest first.
+            var usage = GetUsage(record.Audience.CircleId!);
+            return (usage.Bytes < maxBytes / 2 && usage.Count < CircleLimits.MaxRecords / 2)
+                || Query("SELECT id FROM records WHERE circle = $circle AND author = $author AND wall_ms < $wall LIMIT 1", Blob(0), author) is not [];
+        }
+    }
+
     /// <summary>Returns the IDs of a circle's stored records.</summary>
     public IdSet GetIds(string circleId)
     {
@@ -184,12 +206,7 @@ internal sealed class CircleRecordStore(string path, long maxBytes = CircleLimit
     private bool Put(string circleId, SignedEnvelope record, Usage usage, bool isJustSigned)
     {
         var id = Convert.FromHexString(record.Id);
-        (string, object)[] slot =
-        [
-            ("$circle", circleId),
-            ("$author", record.Author.ToString()),
-            ("$slot", record.Slot.Length > 0 ? "/" + record.Slot : record.Id),
-        ];
+        (string, object)[] slot = [("$circle", circleId), ("$author", record.Author.ToString()), ("$slot", GetSlot(record))];
         (string, object)[] version = [("$wall", (long)record.Time.WallMs), ("$counter", record.Time.Counter), ("$id", id)];
         var count = usage.Count;
         Delete(

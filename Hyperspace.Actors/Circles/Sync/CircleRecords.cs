@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
@@ -33,11 +34,15 @@ internal sealed partial class CircleRecords(
     // Further records are left to the sync that a skipped push requests.
     private const int MaxConcurrentPushes = 192;
 
+    // Further records are published when their feature loads them again.
+    private const int MaxUnstoredRecords = 1024;
+
     // A backlog crosses limited circuits in small portions, one per sync. Larger records wait for a path without limits.
     private const int MaxLimitedSyncRecords = 256;
     private const int MaxLimitedSyncBytes = 32 * 1024;
     private const int MaxLimitedRecordBytes = 16 * 1024;
     private static readonly TimeSpan PushTimeout = TimeSpan.FromSeconds(3);
+    private readonly ConcurrentDictionary<string, SignedEnvelope> _unstored = new();
     private ImmutableList<CircleRecordFeed> _feeds = [];
     private int _activePushes;
 
@@ -57,16 +62,48 @@ internal sealed partial class CircleRecords(
     }
 
     /// <inheritdoc/>
-    public async Task<int> PublishAsync(SignedEnvelope record)
+    public Task<int> PublishAsync(SignedEnvelope record) => PublishAsync(record, isJustSigned: true);
+
+    /// <inheritdoc/>
+    public bool PublishIfMissing(SignedEnvelope record)
+    {
+        try
+        {
+            if (!circles.State.Active.Any(circle => circle.Id == record.Audience.CircleId) || IsExpired(record) || !store.IsMissing(record))
+            {
+                return false;
+            }
+        }
+        catch (Exception e) when (IsStoreFailure(e))
+        {
+            RetryLater(record);
+            return false;
+        }
+
+        _ = PublishAsync(record, isJustSigned: false);
+        return true;
+    }
+
+    /// <summary>Tries again to publish this peer's records that could not be stored.</summary>
+    public void RetryUnstored()
+    {
+        foreach (var (_, record) in _unstored.ToArray().Where(_unstored.TryRemove))
+        {
+            PublishIfMissing(record);
+        }
+    }
+
+    private async Task<int> PublishAsync(SignedEnvelope record, bool isJustSigned)
     {
         var state = circles.State;
-        if (
-            record.Audience.CircleId is not { } circleId
-            || state.Find(circleId) is not { } circle
-            || !state.IsActive(circle)
-            || !Store(circleId, [record], isJustSigned: true)
-        )
+        if (record.Audience.CircleId is not { } circleId || state.Find(circleId) is not { } circle || !state.IsActive(circle))
         {
+            return 0;
+        }
+
+        if (!Store(circleId, [record], isJustSigned))
+        {
+            RetryLater(record);
             return 0;
         }
 
@@ -79,9 +116,7 @@ internal sealed partial class CircleRecords(
     /// <inheritdoc/>
     public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler)
     {
-        bool IsDeliverable(SignedEnvelope record) =>
-            directory.GetRelation(record.Author.ToString()) != PeerRelation.Blocked
-            && (record.ExpiresMs == 0 || record.ExpiresMs > (ulong)time.GetUtcNow().ToUnixTimeMilliseconds());
+        bool IsDeliverable(SignedEnvelope record) => directory.GetRelation(record.Author.ToString()) != PeerRelation.Blocked && !IsExpired(record);
 
         var feed = new CircleRecordFeed(store, consumer, types, (batch, ct) => handler([.. batch.Where(IsDeliverable)], ct), time, logger);
         ImmutableInterlocked.Update(ref _feeds, feeds => feeds.RemoveAll(old => old.IsStopped).Add(feed));
@@ -128,6 +163,20 @@ internal sealed partial class CircleRecords(
         }
 
         return remainingBytes > 0 ? error : null;
+    }
+
+    private static bool IsStoreFailure(Exception e) => e is SqliteException or IOException or UnauthorizedAccessException or ObjectDisposedException;
+
+    private bool IsExpired(SignedEnvelope record) => record.ExpiresMs != 0 && record.ExpiresMs <= (ulong)time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    // Only the latest version waits, so that text which is deleted in the meantime is never sent.
+    private void RetryLater(SignedEnvelope record)
+    {
+        var slot = $"{record.Audience.CircleId} {CircleRecordStore.GetSlot(record)}";
+        if (_unstored.Count < MaxUnstoredRecords || _unstored.ContainsKey(slot))
+        {
+            _unstored.AddOrUpdate(slot, record, (_, waiting) => waiting.Time.CompareTo(record.Time) > 0 ? waiting : record);
+        }
     }
 
     private async Task<bool> PushAsync(string circleId, PeerId member, SignedEnvelope record)
@@ -219,7 +268,7 @@ internal sealed partial class CircleRecords(
 
             return true;
         }
-        catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException or ObjectDisposedException)
+        catch (Exception e) when (IsStoreFailure(e))
         {
             LogStoreFailed(logger, records.Count, e.Message);
             return false;

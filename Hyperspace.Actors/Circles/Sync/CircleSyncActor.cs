@@ -198,6 +198,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             }
         }
 
+        _services.Records.RetryUnstored();
         PublishProfile();
         UpdateRendezvous();
     }

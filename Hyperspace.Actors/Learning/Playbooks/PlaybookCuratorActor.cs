@@ -57,7 +57,15 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
                 .Aggregate(_state, (state, envelope) => state.Add(envelope, out _))
                 .WithReflected(snapshot.Reflected);
         });
-        Recover<RecoveryCompleted>(_ => OnStateChanged());
+        Recover<RecoveryCompleted>(_ =>
+        {
+            foreach (var own in _state.Envelopes.Where(envelope => envelope.Author == services.Trajectories.Identity.PeerId))
+            {
+                Access.Circles.PublishIfMissing(own);
+            }
+
+            OnStateChanged();
+        });
 
         Command<TrajectoryCommands.Reflect>(OnReflect);
         Command<TrajectoryCommands.GetPlaybook>(get =>
