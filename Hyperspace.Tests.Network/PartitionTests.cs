@@ -13,7 +13,7 @@ public sealed class PartitionTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public async Task Circle_converges_within_two_minutes_after_a_partition_of_one_hour(int seed)
+    public async Task Circle_converges_within_six_minutes_after_a_partition_of_one_hour(int seed)
     {
         await using var network = await TestNetwork.OnVirtualTimeAsync(seed);
         var (alice, bob, carol) = (await network.StartAsync("alice"), await network.StartAsync("bob"), await network.StartAsync("carol"));
@@ -29,8 +29,9 @@ public sealed class PartitionTests
         Assert.Equal([Right], await ListLessonsAsync(carol));
         Assert.Empty(await carol.CallAsync(new NodePeers()));
 
+        // After a long outage, a peer without connections dials its last neighbors every five minutes.
         network.Heal();
-        await network.PassAsync(TimeSpan.FromMinutes(2));
+        await network.PassAsync(TimeSpan.FromMinutes(6));
         foreach (var peer in network.Peers)
         {
             var members = await peer.CallAsync(new CircleMembers(TestNetwork.CircleName));

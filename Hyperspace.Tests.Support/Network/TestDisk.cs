@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Hyperspace.Tests.Network;
 
 /// <summary>
-/// A data directory whose SQLite writes fail on demand. The failure is injected below SQLite, in its OS interface (sqlite.org/vfs.html), so every store gets the
-/// error of a real full disk. Syncs are skipped: they protect against a power failure, which is not simulated.
+/// A data directory whose SQLite writes fail on demand. The failure is injected below SQLite, in its OS interface (sqlite.org/vfs.html), so every store gets
+/// the error of a real full disk. Syncs are skipped: they protect against a power failure, which is not simulated.
 /// </summary>
 internal sealed unsafe class TestDisk : IDisposable
 {
@@ -28,6 +28,7 @@ internal sealed unsafe class TestDisk : IDisposable
     private readonly nint _id = Interlocked.Increment(ref _lastId);
     private long _writesLeft = long.MaxValue;
     private Action? _onFailure;
+    private int _failures;
 
     static TestDisk()
     {
@@ -39,6 +40,9 @@ internal sealed unsafe class TestDisk : IDisposable
     public TestDisk() => Disks[_id] = this;
 
     public string Path => _directory.FullName;
+
+    /// <summary>The number of writes that have failed.</summary>
+    public int Failures => Volatile.Read(ref _failures);
 
     /// <summary>Makes writes fail until <see cref="Repair"/> is called.</summary>
     /// <param name="afterWrites">The number of writes that still succeed. A commit makes two writes for each page.</param>
@@ -92,6 +96,7 @@ internal sealed unsafe class TestDisk : IDisposable
             return false;
         }
 
+        Interlocked.Increment(ref disk._failures);
         disk._onFailure?.Invoke();
         return true;
     }

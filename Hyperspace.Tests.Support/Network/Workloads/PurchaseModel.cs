@@ -16,9 +16,10 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
     private const decimal Price = 0.01m;
 
     // Small enough that some sessions run out.
-    private const decimal Budget = 0.025m;
+    private const decimal Budget = 0.035m;
     private const int TaskTimeoutMs = 60_000;
     private static readonly TimeSpan WorkDuration = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan DeliveryWriteDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly List<Order> _orders = [];
     private readonly List<Account> _accounts = [];
@@ -106,7 +107,7 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         }
 
         var orders = _orders.FindAll(order => accounts.Contains(order.Account));
-        var (delivered, executed) = (orders.Count(order => order.IsDelivered) * Price, orders.Sum(order => order.Executions) * Price);
+        var (delivered, executed) = (orders.Count(order => order.MustBePaid) * Price, orders.Sum(order => order.Executions) * Price);
         if (claimed < delivered || claimed > executed)
         {
             yield return $"Charge: {seller} charged {buyer} {claimed} for work of which {executed} was executed and {delivered} was delivered.";
@@ -116,7 +117,7 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         foreach (var account in accounts)
         {
             var budget = (await buyer.CallInAllCirclesAsync(new StateGet(account.SessionId))).Budget;
-            var received = orders.Count(order => order.Account == account && order.IsDelivered) * Price;
+            var received = orders.Count(order => order.Account == account && order.MustBePaid) * Price;
             spent += budget.Spent;
             if (received > budget.Spent || budget.Spent > Budget || budget.Reserved != 0)
             {
@@ -124,7 +125,7 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
             }
         }
 
-        if (spent != owed)
+        if (spent < owed || spent > owed + (orders.Count(order => order is { IsDelivered: true, MayBeFree: true }) * Price))
         {
             yield return $"Sessions: {buyer} owes {seller} {owed}, but its sessions spent {spent}.";
         }
@@ -164,9 +165,19 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
     {
         var marker = AudienceModel.FindMarkers(task.ToJsonString()).First();
         workload.Network.History.Add($"an agent executes {marker}");
-        _orders.Single(order => order.Marker == marker).Executions++;
+        var order = _orders.Single(order => order.Marker == marker);
+        order.Executions++;
+        _ = WatchDiskAsync(order);
         await Task.Delay(WorkDuration, workload.Network.Time);
         return $"done {marker}";
+    }
+
+    // A seller records a delivery after it has sent the result. If that write fails, the doubt is resolved in the buyer's favor (ADR-0057).
+    private async Task WatchDiskAsync(Order order)
+    {
+        var failures = order.Account.Seller.Disk.Failures;
+        await Task.Delay(WorkDuration + DeliveryWriteDelay, workload.Network.Time);
+        order.MayBeFree |= order.Account.Seller.Disk.Failures > failures;
     }
 
     private sealed record Account(TestPeer Buyer, TestPeer Seller, string SessionId);
@@ -178,5 +189,9 @@ internal sealed class PurchaseModel(Workload workload) : IWorkloadModel
         public int Executions { get; set; }
 
         public bool IsDelivered { get; set; }
+
+        public bool MayBeFree { get; set; }
+
+        public bool MustBePaid => IsDelivered && !MayBeFree;
     }
 }

@@ -3,7 +3,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests.Network.Workloads;
 
-/// <summary>One feature's operations, and a model of their results. A model records what clients requested and observed, never what a peer reports later.</summary>
+/// <summary>One feature's operations, and a model of their results. A model records what clients requested and observed, not a peer's own view.</summary>
 internal interface IWorkloadModel
 {
     /// <summary>The relative frequency of this model's operations.</summary>
@@ -142,6 +142,11 @@ internal sealed class Workload
     private async Task RunRoundsAsync(Random random)
     {
         await Task.WhenAll(Network.Peers.Select(StartAsync));
+        foreach (var link in Network.Peers.SelectMany(_ => Network.Peers, Network.GetLink))
+        {
+            link.Delay = random.NextDuration(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(60));
+        }
+
         await Members.CreateAsync();
         var faults = new FaultInjector(this);
         IWorkloadModel[] choices = [.. _models.SelectMany(model => Enumerable.Repeat(model, model.Weight))];
