@@ -30,6 +30,9 @@ internal sealed class TestNetwork : IAsyncDisposable
 
     public int Seed { get; }
 
+    /// <summary>Whether the peers use real TCP on loopback, so that they can reach a relay or a raw switch. Links then have no effect.</summary>
+    public bool UsesTcp { get; private init; }
+
     public History History { get; }
 
     public IReadOnlyList<TestPeer> Peers => _peers;
@@ -45,7 +48,7 @@ internal sealed class TestNetwork : IAsyncDisposable
     }
 
     /// <summary>Creates a network on the system clock, for peers that wait for a socket or another program. Such networks can run in parallel.</summary>
-    public static TestNetwork OnRealTime() => new(TimeProvider.System, seed: 0);
+    public static TestNetwork OnRealTime(bool usesTcp = false) => new(TimeProvider.System, seed: 0) { UsesTcp = usesTcp };
 
     /// <summary>Adds a peer with default settings, without starting it.</summary>
     public TestPeer Add(string name, Func<PeerOptions, PeerOptions>? configure = null, Action<IServiceCollection>? configureServices = null)

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -13,7 +14,9 @@ using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Circles;
 using Microsoft.Extensions.DependencyInjection;
@@ -44,7 +47,7 @@ internal sealed class TestPeer
     public TestPeer(TestNetwork network, string name, int number, Action<IServiceCollection>? configureServices)
     {
         (Network, Name, Number, Clock, _configureServices) = (network, name, number, new PeerClock(network.Time), configureServices);
-        ListenAddress = Multiaddr.Parse($"/ip4/127.0.1.{number}/tcp/{PeerOptions.DefaultPort}");
+        ListenAddress = Multiaddr.Parse(network.UsesTcp ? "/ip4/127.0.0.1/tcp/0" : $"/ip4/127.0.1.{number}/tcp/{PeerOptions.DefaultPort}");
         Options = new PeerOptions
         {
             DataDirectory = Disk.Path,
@@ -78,7 +81,12 @@ internal sealed class TestPeer
     public string Id { get; private set; } = "";
 
     /// <summary>The address that other peers dial, with the peer id.</summary>
-    public string Address => $"{ListenAddress}/p2p/{Id}";
+    public string Address => Network.UsesTcp ? Process.Listen[0] : $"{ListenAddress}/p2p/{Id}";
+
+    public PeerId PeerId => PeerId.Parse(Id);
+
+    /// <summary>The RPC service of the current run.</summary>
+    public RpcTap Rpc => (RpcTap)Get<IRpc>();
 
     public bool IsRunning => _process is not null;
 
@@ -162,6 +170,11 @@ internal sealed class TestPeer
     public async Task<JsonNode> CallAsync(string method, object? parameters = null) =>
         (await Network.RunAsync(Api.CallAsync(method, JsonSerializer.SerializeToNode(parameters)?.AsObject())))!;
 
+    /// <summary>Sends a message to the actor that is registered under <typeparamref name="TKey"/>, and returns the reply.</summary>
+    public Task<TReply> AskAsync<TKey, TReply>(object message) => Network.RunAsync(Get<ActorRegistry>().Get<TKey>().Ask<TReply>(message, HangGuard.Timeout));
+
+    public Task TrustAsync(string peerId) => CallAsync(new TrustSet(peerId));
+
     public Task ConnectAsync(TestPeer other) => CallAsync(new NodeConnect(other.Address));
 
     /// <summary>Joins an admin's circle. This also connects the two peers.</summary>
@@ -202,7 +215,13 @@ internal sealed class TestPeer
         services.AddSingleton<TimeProvider>(new SteadyClock(Clock));
         services.AddSingleton(s => Wiretap.Wrap(s.GetRequiredService<NeighborSwitch>()));
         services.RemoveAll<ILoggerProvider>().AddSingleton(Network.History.CreateLoggers(Name));
-        AfterCreating<Libp2pSwitch>(services, network => network.AddTransport(Transport!));
+        var createRpc = services.Last(service => service.ServiceType == typeof(IRpc)).ImplementationFactory!;
+        services.AddSingleton<IRpc>(s => new RpcTap((IRpc)createRpc(s)));
+        if (!Network.UsesTcp)
+        {
+            AfterCreating<Libp2pSwitch>(services, network => network.AddTransport(Transport!));
+        }
+
         AfterCreating<AkkaConfigurationBuilder>(services, akka => akka.AddHocon(PoolDispatchers, HoconAddMode.Prepend));
         _http.AddTo(services);
         _configureServices?.Invoke(services);
