@@ -10,8 +10,8 @@ using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Remoting;
 using Hyperspace.Host.Process;
 using Hyperspace.Tests.CommandLine;
+using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Loop;
-using Hyperspace.Tests.Reputation;
 using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Clusters;
@@ -207,7 +207,7 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
         {
             using var api = ApiClient.ForDataDirectory(options.DataDirectory);
             session = (await api.CallAsync("state.begin", JsonNode.Parse("""{"budget":{"max":3}}""")!.AsObject()))!["id"]!.GetValue<string>();
-            await api.CallAsync("ledger.limit", new JsonObject { ["peer"] = RatingsTests.CreateIdentity(1).PeerId.ToString(), ["limit"] = 1 });
+            await api.CallAsync("ledger.limit", new JsonObject { ["peer"] = GoldenKeys.CreateIdentity(1).PeerId.ToString(), ["limit"] = 1 });
         }
 
         using (var payments = SqliteFile.Open(Path.Combine(options.DataDirectory, "payments.db")))

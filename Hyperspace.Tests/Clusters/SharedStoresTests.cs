@@ -13,7 +13,7 @@ using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
-using Hyperspace.Tests.Reputation;
+using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Clusters;
 
@@ -242,7 +242,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
                 "matrix.feedback",
                 new JsonObject
                 {
-                    ["id"] = $"{RatingsTests.CreateIdentity(1).PeerId}/tides",
+                    ["id"] = $"{GoldenKeys.CreateIdentity(1).PeerId}/tides",
                     ["query"] = "when is high tide",
                     ["vote"] = 1,
                 }

@@ -5,7 +5,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
-using Hyperspace.Tests.Reputation;
+using Hyperspace.Tests.Identity;
 using SimpleBase;
 
 namespace Hyperspace.Tests.Loop;
@@ -87,7 +87,7 @@ public sealed class RatedCallTests(PaidPairFixture fixture) : IClassFixture<Paid
         // A rating that a third party signs with an intercepted receipt is also rejected.
         var receipt = Rating.Parser.ParseFrom(SignedEnvelope.Open(envelope, DateTimeOffset.UtcNow, out _)!.Payload.Span).Receipt;
         var forged = Ratings.Seal(
-            RatingsTests.CreateIdentity(7),
+            GoldenKeys.CreateIdentity(7),
             Ratings.ReadReceipt(receipt.Memory, out _)!,
             1,
             new HybridTime((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), 0)

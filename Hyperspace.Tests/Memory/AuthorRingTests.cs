@@ -9,7 +9,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Tests.Reputation;
+using Hyperspace.Tests.Identity;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Memory;
@@ -125,7 +125,7 @@ public class AuthorRingTests
     [Fact]
     public async Task Note_from_the_former_global_ring_is_served_until_its_author_has_a_ring_and_is_then_handed_over()
     {
-        var (author, clock) = (RatingsTests.CreateIdentity(99), new HybridClock(TimeProvider.System));
+        var (author, clock) = (GoldenKeys.CreateIdentity(99), new HybridClock(TimeProvider.System));
         var notes = new LocalNotes(author, clock, MemoryPeer.Key(), MemoryPeer.Words, []);
         var note = notes.Decide(new MemoryCommands.Store("", Note, Audience.Public), MemoryPeer.Now).Records[0];
         await using var mesh = await MemoryMesh.StartAsync(4, FrequentChecks, prepare: WriteOldFilesAsync);
@@ -149,7 +149,7 @@ public class AuthorRingTests
     [Fact]
     public async Task Ring_of_a_stranger_cannot_make_a_replica_send_notes_beyond_the_daily_budget()
     {
-        var (author, clock) = (RatingsTests.CreateIdentity(99), new HybridClock(TimeProvider.System));
+        var (author, clock) = (GoldenKeys.CreateIdentity(99), new HybridClock(TimeProvider.System));
         var notes = new LocalNotes(author, clock, MemoryPeer.Key(), MemoryPeer.Words, []);
         var note = notes.Decide(new MemoryCommands.Store("", Note, Audience.Public), MemoryPeer.Now).Records[0];
         await using var mesh = await MemoryMesh.StartAsync(2, FrequentChecks with { MaxStrangerBytes = 1 }, prepare: WriteNoteAsync);

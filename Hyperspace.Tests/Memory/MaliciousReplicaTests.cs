@@ -5,7 +5,7 @@ using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
-using Hyperspace.Tests.Reputation;
+using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Memory;
 
@@ -70,7 +70,7 @@ public class MaliciousReplicaTests
             ExpiresMs = expiresMs,
             Open = new MemoryContent { Text = "Tomorrow." },
         };
-        var envelope = SignedEnvelope.Seal(RatingsTests.CreateIdentity(1).Keys, EnvelopeTypes.Memory, item.ToByteArray(), new HybridTime(1, 1));
+        var envelope = SignedEnvelope.Seal(GoldenKeys.CreateIdentity(1).Keys, EnvelopeTypes.Memory, item.ToByteArray(), new HybridTime(1, 1));
         Assert.Equal(isNote, MemoryRecord.Open(envelope.Bytes, out _) is not null);
     }
 

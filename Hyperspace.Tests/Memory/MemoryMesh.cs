@@ -19,6 +19,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Learning;
 using Hyperspace.Tests.Reputation;
@@ -128,7 +129,7 @@ internal sealed class MemoryMesh : IAsyncDisposable
             Func<string, Task> prepare
         )
         {
-            var identity = RatingsTests.CreateIdentity(peer);
+            var identity = GoldenKeys.CreateIdentity(peer);
             var member = new Member(mesh._network.Join(identity.PeerId)) { Index = new MeshIndex(mesh.Index) };
             member.Engine = await EngineFixture.StartAsync(
                 builder =>

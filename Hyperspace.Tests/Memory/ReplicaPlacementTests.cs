@@ -9,9 +9,9 @@ using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Learning;
-using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
@@ -92,7 +92,7 @@ public class ReplicaPlacementTests
     [Fact]
     public async Task Publisher_sends_only_changed_records_and_renews_all_daily()
     {
-        var (index, identity, ring) = (new InMemoryIndex(_time, RingRecords.RingKind, RingRecords.TermsKind), RatingsTests.CreateIdentity(1), Ring(1, 2));
+        var (index, identity, ring) = (new InMemoryIndex(_time, RingRecords.RingKind, RingRecords.TermsKind), GoldenKeys.CreateIdentity(1), Ring(1, 2));
         var publisher = new RingPublisher(identity, new HybridClock(_time), index, MemoryPeer.Words);
         List<string> notes = [];
         int Publish()
@@ -126,7 +126,7 @@ public class ReplicaPlacementTests
     [Fact]
     public void Ring_record_is_rejected_if_it_is_too_large_outdated_or_on_another_authors_topic()
     {
-        var (author, clock) = (RatingsTests.CreateIdentity(1), new HybridClock(_time));
+        var (author, clock) = (GoldenKeys.CreateIdentity(1), new HybridClock(_time));
         var (older, newer) = (RingRecords.SealRing(author, [Peer(1)], clock.Next()), RingRecords.SealRing(author, [Peer(2)], clock.Next()));
         var cache = new RingCache(new InMemoryIndex(_time), _time, TimeSpan.FromHours(1));
         cache.Add(newer);

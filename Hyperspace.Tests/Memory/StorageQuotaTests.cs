@@ -13,7 +13,7 @@ using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Circles;
-using Hyperspace.Tests.Reputation;
+using Hyperspace.Tests.Identity;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Memory;
@@ -93,7 +93,7 @@ public class StorageQuotaTests
         Enumerable
             .Range(100, 10)
             .ToList()
-            .ForEach(seed => replica.Directory.Set(RatingsTests.CreateIdentity((byte)seed).PeerId.ToString(), PeerRelation.Stranger));
+            .ForEach(seed => replica.Directory.Set(GoldenKeys.CreateIdentity((byte)seed).PeerId.ToString(), PeerRelation.Stranger));
         var deletions = await Task.WhenAll(Enumerable.Range(100, 10).Select(seed => Task.Run(() => FloodAsync((byte)seed))));
 
         long GetFileBytes() => new DirectoryInfo(replica.Engine.Options.DataDirectory).GetFiles(NoteStore.FileName + "*").Sum(file => file.Length);
@@ -113,7 +113,7 @@ public class StorageQuotaTests
 
         async Task<IReadOnlyList<MemoryRecord>> FloodAsync(byte seed)
         {
-            var identity = RatingsTests.CreateIdentity(seed);
+            var identity = GoldenKeys.CreateIdentity(seed);
             var notes = new LocalNotes(identity, new HybridClock(TimeProvider.System), MemoryPeer.Key(seed), MemoryPeer.Words, []);
             var store = new MemoryCommands.Store("", new string('x', noteLength));
             IReadOnlyList<MemoryRecord> batch;

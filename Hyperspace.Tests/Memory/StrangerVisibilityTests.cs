@@ -9,7 +9,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
-using Hyperspace.Tests.Reputation;
+using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Memory;
 
@@ -100,7 +100,7 @@ public class StrangerVisibilityTests
             Seq = 1,
             Open = new MemoryContent { Text = text },
         };
-        var note = SignedEnvelope.Seal(RatingsTests.CreateIdentity(1).Keys, EnvelopeTypes.Memory, item.ToByteArray(), new HybridTime(1, 1));
+        var note = SignedEnvelope.Seal(GoldenKeys.CreateIdentity(1).Keys, EnvelopeTypes.Memory, item.ToByteArray(), new HybridTime(1, 1));
         await using var mesh = await MemoryMesh.StartAsync(3, isStranger: i => i == 2, prepare: WriteOldFileAsync);
         var (author, member, stranger) = (mesh.Members[0], mesh.Members[1], mesh.Members[2]);
 

@@ -12,6 +12,7 @@ using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Clusters;
+using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Reputation;
 
@@ -19,8 +20,8 @@ namespace Hyperspace.Tests.Reputation;
 public sealed class CircleReputationTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly PeerIdentity Me = RatingsTests.CreateIdentity(1);
-    private static readonly PeerIdentity Shop = RatingsTests.CreateIdentity(2);
+    private static readonly PeerIdentity Me = GoldenKeys.CreateIdentity(1);
+    private static readonly PeerIdentity Shop = GoldenKeys.CreateIdentity(2);
     private static readonly string ShopId = Shop.PeerId.ToString();
     private readonly FakePeerDirectory _directory = new(Me.PeerId.ToString(), PeerRelation.Stranger);
 
@@ -130,7 +131,7 @@ public sealed class CircleReputationTests
         await using var peer = await CirclePeer.StartAsync("peer");
         var (registry, now) = (peer.Get<Akka.Hosting.ActorRegistry>(), DateTimeOffset.UtcNow);
         var (reputation, ledger) = (registry.Get<ActorKeys.Reputation>(), registry.Get<ActorKeys.Ledger>());
-        var strangers = Enumerable.Range(10, 10).Select(i => RatingsTests.CreateIdentity((byte)i)).ToList();
+        var strangers = Enumerable.Range(10, 10).Select(i => GoldenKeys.CreateIdentity((byte)i)).ToList();
 
         await peer.CallAsync("ledger.settlements");
         var before = GetDiskBytes();

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
+using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Reputation;
 
@@ -11,7 +12,7 @@ namespace Hyperspace.Tests.Reputation;
 public sealed class RatingBudgetTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly PeerId Me = RatingsTests.CreateIdentity(1).PeerId;
+    private static readonly PeerId Me = GoldenKeys.CreateIdentity(1).PeerId;
 
     [Theory]
     [InlineData(RatingScope.Automatic, RatingScope.OfCall, ReputationLimits.MaxAutomaticRatingsPerDay)]

@@ -3,6 +3,7 @@ using FsCheck.Xunit;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Reputation;
 
@@ -10,8 +11,8 @@ namespace Hyperspace.Tests.Reputation;
 public sealed class RatingScopeTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly PeerIdentity Payer = RatingsTests.CreateIdentity(1);
-    private static readonly PeerIdentity Payee = RatingsTests.CreateIdentity(2);
+    private static readonly PeerIdentity Payer = GoldenKeys.CreateIdentity(1);
+    private static readonly PeerIdentity Payee = GoldenKeys.CreateIdentity(2);
 
     // A call in a session, or an explicit rating of the session, of one of its calls, or of the peer.
     private readonly record struct Statement(RatingScope Scope, string Session, string Request, double Value);

@@ -17,8 +17,8 @@ public sealed class RatingsTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
     private static readonly ulong Stamp = Ratings.EncodeStamp(new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 1));
-    private static readonly PeerIdentity Payer = CreateIdentity(1);
-    private static readonly PeerIdentity Payee = CreateIdentity(2);
+    private static readonly PeerIdentity Payer = GoldenKeys.CreateIdentity(1);
+    private static readonly PeerIdentity Payee = GoldenKeys.CreateIdentity(2);
 
     [Fact]
     public void Rating_with_a_receipt_is_accepted_only_on_the_ratee_topic()
@@ -36,7 +36,7 @@ public sealed class RatingsTests
     [Fact]
     public void Rating_not_signed_by_both_payer_and_payee_is_rejected()
     {
-        var stranger = CreateIdentity(3);
+        var stranger = GoldenKeys.CreateIdentity(3);
         Assert.Null(Ratings.Read(Ratings.Seal(stranger, Receipt(), 1, Time(1)).Bytes, Now, out var reason));
         Assert.Contains("different payer", reason, StringComparison.Ordinal);
         Assert.Null(Ratings.Read(Ratings.Seal(Payee, Receipt(), 1, Time(1)).Bytes, Now, out _));
@@ -158,7 +158,7 @@ public sealed class RatingsTests
     [Fact]
     public void Invalid_receipts_and_receipts_of_other_peers_are_not_stored()
     {
-        var state = ReputationState.Empty(CreateIdentity(3).PeerId.ToString(), 2);
+        var state = ReputationState.Empty(GoldenKeys.CreateIdentity(3).PeerId.ToString(), 2);
         Assert.Null(state.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, Paid(Receipt())), Now)!.Receipt);
         var payer = ReputationState.Empty(Payer.PeerId.ToString(), 2);
         Assert.Null(payer.Decide(new ReputationCommands.CallCompleted("another", true, Paid(Receipt())), Now)!.Receipt);
@@ -166,9 +166,6 @@ public sealed class RatingsTests
             payer.Decide(new ReputationCommands.CallCompleted(Payee.PeerId.ToString(), true, new PaidCall(Amount.MicroUsdc(1), Now, [1, 2])), Now)!.Receipt
         );
     }
-
-    internal static PeerIdentity CreateIdentity(byte seed) =>
-        new(KeyPair.FromSeed([.. Enumerable.Repeat(seed, 32)]), GoldenKeys.Wallet, new Contracts.Wire.IdentityBinding());
 
     [Theory]
     [InlineData(250_000, 0, false, true)]
@@ -229,7 +226,7 @@ public sealed class RatingsTests
         Assert.Equal(expected == Validation.Accept, Ratings.Read(rating.Bytes, time.GetUtcNow(), out _) is not null);
 
         // A forged rating is rejected regardless of its timestamp.
-        var forged = Ratings.Seal(CreateIdentity(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
+        var forged = Ratings.Seal(GoldenKeys.CreateIdentity(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
         Assert.Equal(Validation.Reject, Ratings.Topic.CreateValidator(time)(Message(Topics.ReputationFor(Payee.PeerId.ToString()), forged)));
     }
 

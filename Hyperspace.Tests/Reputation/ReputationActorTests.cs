@@ -12,6 +12,7 @@ using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Learning;
 using Microsoft.Extensions.DependencyInjection;
@@ -22,8 +23,8 @@ namespace Hyperspace.Tests.Reputation;
 public sealed class ReputationActorTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly PeerIdentity Me = RatingsTests.CreateIdentity(1);
-    private static readonly PeerIdentity Shop = RatingsTests.CreateIdentity(2);
+    private static readonly PeerIdentity Me = GoldenKeys.CreateIdentity(1);
+    private static readonly PeerIdentity Shop = GoldenKeys.CreateIdentity(2);
     private static readonly string ShopId = Shop.PeerId.ToString();
     private readonly FakeTimeProvider _time = new(Now);
     private readonly Channel<object> _gossip = Channel.CreateUnbounded<object>();
@@ -131,7 +132,7 @@ public sealed class ReputationActorTests
     [Fact]
     public async Task Public_rating_is_also_a_circle_record_and_a_members_key_is_never_used()
     {
-        var member = RatingsTests.CreateIdentity(5);
+        var member = GoldenKeys.CreateIdentity(5);
         var (memberId, circle) = (member.PeerId.ToString(), _directory.AddCircle("team", member.PeerId.ToString()));
         await using var engine = await StartAsync();
         foreach (var payee in new[] { member, Shop })
@@ -153,7 +154,7 @@ public sealed class ReputationActorTests
     public async Task Ratings_of_the_best_candidates_are_fetched_once_in_the_background_and_updated_by_the_local_index()
     {
         var available = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _index.Publish(Rated(RatingsTests.CreateIdentity(3), -1));
+        _index.Publish(Rated(GoldenKeys.CreateIdentity(3), -1));
         _index.Available = available.Task;
         await using var engine = await StartAsync();
         var trust = engine.Services.GetRequiredService<ITrust>();
@@ -163,7 +164,7 @@ public sealed class ReputationActorTests
 
         available.SetResult();
         await Eventually.TrueAsync(() => trust.GetReputation(ShopId) < MinReputationFilter.Unknown);
-        var friend = RatingsTests.CreateIdentity(4);
+        var friend = GoldenKeys.CreateIdentity(4);
         _directory.Set(friend.PeerId.ToString(), PeerRelation.Trusted);
         _index.Publish(Rated(friend, 1, "r-10"));
         _index.Publish(Rated(friend, 1, "r-11"));
@@ -187,14 +188,14 @@ public sealed class ReputationActorTests
     [Fact]
     public async Task Ratings_by_trusted_authors_are_found_although_free_identities_fill_the_payees_key()
     {
-        var rater = RatingsTests.CreateIdentity(3);
+        var rater = GoldenKeys.CreateIdentity(3);
         var honest = Rated(rater, -1);
         _index.Publish(honest);
         _index.Publish(Ratings.SealAuthorCopy(rater, honest));
         _time.Advance(TimeSpan.FromMinutes(1));
         for (var i = 0; i < ReputationLimits.MaxRatingsPerKey; i++)
         {
-            _index.Publish(Rated(RatingsTests.CreateIdentity((byte)(100 + i)), 1));
+            _index.Publish(Rated(GoldenKeys.CreateIdentity((byte)(100 + i)), 1));
         }
 
         Assert.DoesNotContain(honest.Id, (await _index.GetAsync(new IndexQuery([Ratings.GetPayeeKey(ShopId)], 1 << 20), default)).Items.Select(r => r.Id));
@@ -215,9 +216,9 @@ public sealed class ReputationActorTests
         actor.Tell(new ReputationCommands.CallCompleted(ShopId, true));
         Assert.Equal(topic, (await NextGossipAsync<GossipCommands.Subscribe>()).Topic);
 
-        actor.Tell(new GossipReceived(topic, "", Rated(RatingsTests.CreateIdentity(3), -1).Bytes.ToArray()));
+        actor.Tell(new GossipReceived(topic, "", Rated(GoldenKeys.CreateIdentity(3), -1).Bytes.ToArray()));
         actor.Tell(new GossipReceived(topic, "", new byte[ReputationLimits.MaxTopicBytesPerDay]));
-        actor.Tell(new GossipReceived(topic, "", Rated(RatingsTests.CreateIdentity(4), 1).Bytes.ToArray()));
+        actor.Tell(new GossipReceived(topic, "", Rated(GoldenKeys.CreateIdentity(4), 1).Bytes.ToArray()));
         Assert.Equal(topic, (await NextGossipAsync<GossipCommands.Unsubscribe>()).Topic);
         Assert.Contains((await Get(engine, ShopId)).Reasons, r => r is { Kind: "ratings", For: 0, Against: 0.25 });
     }
@@ -252,7 +253,7 @@ public sealed class ReputationActorTests
         foreach (var order in new[] { published, Enumerable.Reverse(published) })
         {
             _index = new InMemoryIndex(_time, Ratings.IndexKind);
-            await using var listener = await StartAsync(RatingsTests.CreateIdentity(4));
+            await using var listener = await StartAsync(GoldenKeys.CreateIdentity(4));
             var actor = listener.Get<ActorKeys.Reputation>();
             actor.Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay(Me.PeerId.ToString(), 60, 10)]));
             foreach (var rating in order)

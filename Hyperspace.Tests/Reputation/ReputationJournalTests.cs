@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Reputation;
+using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Reputation;
 
@@ -8,7 +9,7 @@ namespace Hyperspace.Tests.Reputation;
 public class ReputationJournalTests
 {
     private static readonly DateTimeOffset At = DateTimeOffset.FromUnixTimeSeconds(1_800_000_000);
-    private static readonly VerifiedReceipt Receipt = RatingsTests.ReceiptOf(RatingsTests.CreateIdentity(2), RatingsTests.CreateIdentity(1), "r-1", At) with
+    private static readonly VerifiedReceipt Receipt = RatingsTests.ReceiptOf(GoldenKeys.CreateIdentity(2), GoldenKeys.CreateIdentity(1), "r-1", At) with
     {
         SessionId = "s",
     };

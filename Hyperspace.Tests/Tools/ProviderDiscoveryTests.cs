@@ -18,6 +18,7 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.Time.Testing;
@@ -44,7 +45,7 @@ public sealed class ProviderDiscoveryTests
     {
         _index = new InMemoryIndex(_time, ProviderIndex.Records, ProviderIndex.Digests, ProviderIndex.TermLists);
         var options = new PeerOptions { DataDirectory = "", Bootstrap = [Multiaddr.Parse("/ip4/127.0.0.1/tcp/1")] };
-        var identity = RatingsTests.CreateIdentity(1);
+        var identity = GoldenKeys.CreateIdentity(1);
         var peer = new PeerServices(identity, options, _network, _network, _index, new HybridClock(_time), _time, new FixedTrust(_ => 1), _directory);
         _store = new CapabilityStore(_time, _directory);
         _fetcher = new CapabilityFetcher(peer, _store);
@@ -273,7 +274,7 @@ public sealed class ProviderDiscoveryTests
     private static ToolCatalog CreateCatalog(PeerId id) => new(id, new ToolRunners([]), new SchemaCache()) { State = ToolRegistryState.Empty };
 
     private Provider CreateProvider() =>
-        new(new ProviderServices(RatingsTests.CreateIdentity(++_seed), new PeerOptions { DataDirectory = "" }, new HybridClock(_time), _time, _directory));
+        new(new ProviderServices(GoldenKeys.CreateIdentity(++_seed), new PeerOptions { DataDirectory = "" }, new HybridClock(_time), _time, _directory));
 
     private Provider Publish(ToolDefinition tool)
     {
@@ -333,7 +334,7 @@ public sealed class ProviderDiscoveryTests
 
         public bool IsExhausted => false;
 
-        public PeerId LocalPeer { get; } = RatingsTests.CreateIdentity(1).PeerId;
+        public PeerId LocalPeer { get; } = GoldenKeys.CreateIdentity(1).PeerId;
 
         public IReadOnlyList<Multiaddr> ListenAddresses => [];
 

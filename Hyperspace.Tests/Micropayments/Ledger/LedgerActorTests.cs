@@ -16,10 +16,10 @@ using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Engine;
+using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Libp2p;
 using Hyperspace.Tests.Micropayments.Channels;
-using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
@@ -199,7 +199,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
     [Fact]
     public async Task Delivered_settlement_is_stored_only_if_it_is_by_the_caller_and_about_this_peer()
     {
-        var (payer, other) = (_network.Join(ChannelPair.Payer.PeerId), RatingsTests.CreateIdentity(9));
+        var (payer, other) = (_network.Join(ChannelPair.Payer.PeerId), GoldenKeys.CreateIdentity(9));
         var round = _time.GetUtcNow().ToUnixTimeSeconds() * 1000;
         Task PutAsync(ReadOnlyMemory<byte> record) => payer.CallUnaryAsync(ChannelPair.Payee.PeerId, RpcMethods.SettlementPut, record, EngineFixture.Timeout);
         foreach (var invalid in new[] { Seal(other, ChannelPair.Payee, round).Bytes, Seal(ChannelPair.Payer, other, round).Bytes, new byte[3] })
@@ -220,7 +220,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
         await TakeAsync(1);
         var round = RoundState.Parse((await AskAsync<SettlementView>(new LedgerCommands.CloseRound())).Round)!.Value;
         await Eventually.TrueAsync(() => _network.Calls == 1);
-        var other = RatingsTests.CreateIdentity(9);
+        var other = GoldenKeys.CreateIdentity(9);
         _index.Publish(Seal(ChannelPair.Payer, ChannelPair.Payee, round));
         _index.Publish(Seal(other, ChannelPair.Payer, round));
 

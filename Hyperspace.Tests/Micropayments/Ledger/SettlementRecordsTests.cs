@@ -7,8 +7,8 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Micropayments.Channels;
-using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;
@@ -123,7 +123,7 @@ public class SettlementRecordsTests
     [Fact]
     public void Excerpt_has_only_the_counterpartys_lines_and_never_replaces_the_full_record()
     {
-        var other = RatingsTests.CreateIdentity(9).PeerId.ToString();
+        var other = GoldenKeys.CreateIdentity(9).PeerId.ToString();
         var round = new LedgerEvents.RoundClosed(Round, 9, [new RoundLine(B, "USDC", 5, 5), new RoundLine(other, "USDC", 7, 7)]);
         var full = SettlementRecords.Read(SettlementRecords.Seal(ChannelPair.Payer, round, new HybridClock(Time)).Single(), Now, out _)!;
         var excerpt = SettlementRecords.Read(SettlementRecords.SealExcerpt(ChannelPair.Payer, full, B), Now, out _)!;
@@ -134,7 +134,7 @@ public class SettlementRecordsTests
         using var ledger = LedgerStore.Open(journal.Options, B, out _);
         ledger.Settlements.Store([excerpt, full, excerpt], _ => false);
         Assert.Equal(2, ledger.Settlements.Read(Round, other).Received.Single().Lines.Count);
-        Assert.Empty(ledger.Settlements.Read(Round, RatingsTests.CreateIdentity(10).PeerId.ToString()).Received);
+        Assert.Empty(ledger.Settlements.Read(Round, GoldenKeys.CreateIdentity(10).PeerId.ToString()).Received);
     }
 
     [Fact]
@@ -167,7 +167,7 @@ public class SettlementRecordsTests
     [Fact]
     public void Lines_about_circle_members_are_sealed_for_their_circle_only()
     {
-        var (directory, stranger) = (new FakePeerDirectory(A), RatingsTests.CreateIdentity(9).PeerId.ToString());
+        var (directory, stranger) = (new FakePeerDirectory(A), GoldenKeys.CreateIdentity(9).PeerId.ToString());
         var circle = directory.AddCircle("team", B);
         var round = new LedgerEvents.RoundClosed(Round, 9, [new RoundLine(B, "USDC", 5, 5), new RoundLine(stranger, "USDC", 7, 7)]);
         var parts = SettlementRecords.Seal(ChannelPair.Payer, round, new HybridClock(Time), directory);

@@ -3,7 +3,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Tests.Reputation;
+using Hyperspace.Tests.Identity;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Tools.Invocation;
@@ -11,8 +11,8 @@ namespace Hyperspace.Tests.Tools.Invocation;
 public class StreamReceiptsTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
-    private static readonly PeerIdentity Payer = RatingsTests.CreateIdentity(1);
-    private static readonly PeerIdentity Payee = RatingsTests.CreateIdentity(2);
+    private static readonly PeerIdentity Payer = GoldenKeys.CreateIdentity(1);
+    private static readonly PeerIdentity Payee = GoldenKeys.CreateIdentity(2);
 
     [Fact]
     public void Receipt_with_the_highest_amount_is_retained_in_any_order()
@@ -32,8 +32,8 @@ public class StreamReceiptsTests
     {
         var receipts = Receipts();
         receipts.Add(Sealed(Payee, Payer, "req", 10));
-        receipts.Add(Sealed(RatingsTests.CreateIdentity(3), Payer, "req", 20));
-        receipts.Add(Sealed(Payee, RatingsTests.CreateIdentity(3), "req", 20));
+        receipts.Add(Sealed(GoldenKeys.CreateIdentity(3), Payer, "req", 20));
+        receipts.Add(Sealed(Payee, GoldenKeys.CreateIdentity(3), "req", 20));
         receipts.Add(Sealed(Payee, Payer, "another", 20));
         receipts.Add(Sealed(Payee, Payer, "req", 101));
         receipts.Add(Sealed(Payee, Payer, "req", 20, "EUR"));

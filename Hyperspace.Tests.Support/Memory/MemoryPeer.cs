@@ -3,7 +3,7 @@ using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Search;
-using Hyperspace.Tests.Reputation;
+using Hyperspace.Tests.Identity;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
@@ -19,7 +19,7 @@ internal static class MemoryPeer
     /// <summary>Creates a peer's collection of local notes.</summary>
     /// <param name="stored">The envelopes that are already stored.</param>
     public static LocalNotes Notes(params IReadOnlyList<SignedEnvelope> stored) =>
-        new(RatingsTests.CreateIdentity(1), new HybridClock(new FakeTimeProvider(Now)), Key(), Words, stored);
+        new(GoldenKeys.CreateIdentity(1), new HybridClock(new FakeTimeProvider(Now)), Key(), Words, stored);
 
     /// <summary>Creates an empty set of shared records.</summary>
     public static MemorySet Set() => new(Words, item => item.Item.Open, new MemoryIndex());
