@@ -4,35 +4,34 @@ using System.Net.Http.Json;
 using System.Net.ServerSentEvents;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
-using Hyperspace.Tests.Memory;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tasks;
 
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests a peer as an Agent Protocol server. An agent on another peer executes the runs.</summary>
-public sealed class AgentProtocolTests : IAsyncLifetime
+public sealed class AgentProtocolTests : RealTimeTest
 {
-    private MemoryNetwork _network = null!;
     private TaskAgent _agent = null!;
     private HttpClient _http = null!;
 
-    private Uri Url => new(_network.Members[0].Peer.Api, "agent-protocol/");
+    private Uri Url => new(Network.Peers[0].Process.Api, "agent-protocol/");
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        _network = await MemoryNetwork.StartAsync(2);
-        var worker = _network.Members[1].Peer;
-        _agent = await TaskAgent.ServeAsync(worker.Api, await File.ReadAllTextAsync(worker.TokenFile), "shout", Shout, price: 0.01);
+        await Network.StartCircleAsync(2);
+        var worker = Network.Peers[1];
+        _agent = await TaskAgent.ServeAsync(worker, "shout", Shout, price: 0.01);
         _http = new HttpClient { BaseAddress = Url };
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", await TokenAsync());
         _http.DefaultRequestHeaders.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
     }
 
-    public async Task DisposeAsync()
+    public override async Task DisposeAsync()
     {
         _http.Dispose();
         await _agent.DisposeAsync();
-        await _network.DisposeAsync();
+        await base.DisposeAsync();
     }
 
     [ThoroughFact]
@@ -102,7 +101,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
     {
         var missing = await NpmFolder.InstallAsync("agent-protocol");
         Skip.If(missing is not null, missing);
-        var data = Path.GetDirectoryName(_network.Members[1].Peer.TokenFile);
+        var data = Network.Peers[1].DataDirectory;
         using var worker = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = data });
         await using var booking = await worker.OfferAsync("booking", "Books a trip.", Book);
         var seen = await NpmFolder.RunScriptAsync("agent-protocol", "remote-graph.mjs", Url.ToString(), await TokenAsync(), "shout", booking.ToolId);
@@ -167,7 +166,7 @@ public sealed class AgentProtocolTests : IAsyncLifetime
         );
         Assert.Equal(("success", "HELLO"), (result["run"]!["status"]!.GetValue<string>(), result["messages"]![1]!["content"]!.GetValue<string>()));
         var (id, thread) = (result["run"]!["run_id"]!.GetValue<string>(), result["run"]!["thread_id"]!.GetValue<string>());
-        var task = await _network.Members[0].CallAsync("recursive.get", new { taskId = $"task_{Guid.Parse(id):N}" });
+        var task = await Network.Peers[0].CallAsync("recursive.get", new { taskId = $"task_{Guid.Parse(id):N}" });
         Assert.Equal(("HELLO", 0.01m), (task!["output"]!.GetValue<string>(), task["spent"]!.GetValue<decimal>()));
         var tasks = await _http.GetFromJsonAsync<JsonNode>($"/a2a/tasks?contextId={thread}&includeArtifacts=true");
         Assert.Equal("HELLO", tasks!["tasks"]![0]!["artifacts"]![0]!["parts"]![0]!["text"]!.GetValue<string>());
@@ -267,15 +266,15 @@ public sealed class AgentProtocolTests : IAsyncLifetime
             on_disconnect = onDisconnect,
         };
         var waiting = _http.PostAsJsonAsync("runs/wait", body, client.Token);
-        var listed = await Eventually.PollAsync(async () => (await _network.Members[0].CallAsync("recursive.list"))!.AsArray(), tasks => tasks.Count == 1);
+        var listed = await Eventually.PollAsync(async () => (await Network.Peers[0].CallAsync("recursive.list"))!.AsArray(), tasks => tasks.Count == 1);
         await client.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         return listed[0]!["taskId"]!.GetValue<string>();
     }
 
-    private async Task<JsonNode> TaskAsync(string taskId) => (await _network.Members[0].CallAsync("recursive.get", new { taskId }))!;
+    private async Task<JsonNode> TaskAsync(string taskId) => (await Network.Peers[0].CallAsync("recursive.get", new { taskId }))!;
 
-    private Task<string> TokenAsync() => File.ReadAllTextAsync(_network.Members[0].Peer.TokenFile);
+    private Task<string> TokenAsync() => File.ReadAllTextAsync(Network.Peers[0].Process.TokenFile);
 
     private async Task<JsonNode> PostAsync(string path, object body)
     {

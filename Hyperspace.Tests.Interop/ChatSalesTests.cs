@@ -45,7 +45,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
         Skip.If(reason is not null, reason);
         using var backend = await RealModelServer.StartAsync(BackendKind.LlamaCpp, new TinyModel("endless", " one two") { IsEndless = true });
         var payer = await shop.CreatePayerAsync(wire);
-        await shop.SellAsync(backend.Url, ModelMarket.Price);
+        await shop.SellAsync(backend.Url, TestModels.Price);
         var channel = wire == "x402" ? null : (await shop.OpenChannelAsync(payer)).Value;
         var body = JsonNode.Parse(CreateBody("Hi", model: "endless"))!;
         body["stream_options"] = new JsonObject { ["include_usage"] = true };

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
-using Hyperspace.Tests.Memory;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -9,7 +9,7 @@ namespace Hyperspace.Tests.Interop;
 /// Sends each kind of content from each kind of provider on a seller through each interface of a buyer. The providers and clients in
 /// <c>Interop/js/content-matrix</c> use the official SDKs. The table in docs/tools.md shows the same matrix.
 /// </summary>
-public sealed class ContentMatrixTests(TypeScriptSdk sdk) : IClassFixture<TypeScriptSdk>
+public sealed class ContentMatrixTests(TypeScriptSdk sdk) : RealTimeTest, IClassFixture<TypeScriptSdk>
 {
     private const decimal Price = 0.001m;
     private const int Kinds = 9;
@@ -37,9 +37,9 @@ public sealed class ContentMatrixTests(TypeScriptSdk sdk) : IClassFixture<TypeSc
             Skip.If(missing is not null, missing);
         }
 
-        await using var network = await MemoryNetwork.StartAsync(2);
-        var peers = network.Members.Select(member => new { url = member.Peer.Api, token = File.ReadAllText(member.Peer.TokenFile) });
-        object[] arguments = [.. peers, Price, Excluded.Keys];
+        var peers = await Network.StartCircleAsync(2);
+        var endpoints = peers.Select(member => new { url = member.Process.Api, token = File.ReadAllText(member.Process.TokenFile) });
+        object[] arguments = [.. endpoints, Price, Excluded.Keys];
         string[] command = ["run.mjs", sdk.Folder, .. arguments.Select(value => JsonSerializer.Serialize(value))];
         var cells = JsonNode.Parse(TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(NpmFolder.PathOf("content-matrix"), null, "node", command)))!;
 

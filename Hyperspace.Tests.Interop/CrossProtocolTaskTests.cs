@@ -2,33 +2,32 @@ using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Endpoints.Mcp;
-using Hyperspace.Tests.Memory;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tasks;
 
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Verifies that MCP with the Tasks extension, A2A and the Agent Protocol all operate on the same underlying task.</summary>
-public sealed class CrossProtocolTaskTests : IAsyncLifetime
+public sealed class CrossProtocolTaskTests : RealTimeTest
 {
     private const string Revision = "2026-07-28";
-    private MemoryNetwork _network = null!;
     private TaskAgent _agent = null!;
     private HttpClient _http = null!;
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        _network = await MemoryNetwork.StartAsync(2);
-        var (caller, worker) = (_network.Members[0].Peer, _network.Members[1].Peer);
-        _agent = await TaskAgent.ServeAsync(worker.Api, await File.ReadAllTextAsync(worker.TokenFile), "shout", Shout);
+        await Network.StartCircleAsync(2);
+        var (caller, worker) = (Network.Peers[0].Process, Network.Peers[1]);
+        _agent = await TaskAgent.ServeAsync(worker, "shout", Shout);
         _http = new HttpClient { BaseAddress = caller.Api };
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", await File.ReadAllTextAsync(caller.TokenFile));
     }
 
-    public async Task DisposeAsync()
+    public override async Task DisposeAsync()
     {
         _http.Dispose();
         await _agent.DisposeAsync();
-        await _network.DisposeAsync();
+        await base.DisposeAsync();
     }
 
     [Fact]
@@ -85,8 +84,8 @@ public sealed class CrossProtocolTaskTests : IAsyncLifetime
         {
             var plan = new { steps = new[] { new { id = "check", approval = "Send it?" } } };
             var id = (
-                await _network
-                    .Members[0]
+                await Network
+                    .Peers[0]
                     .CallAsync(
                         "recursive.run",
                         new
@@ -107,7 +106,7 @@ public sealed class CrossProtocolTaskTests : IAsyncLifetime
             Assert.Equal("input_required", waiting["status"]!.ToString());
             var responses = new JsonObject { [Assert.Single(waiting["inputRequests"]!.AsObject()).Key] = JsonNode.Parse(response) };
             Assert.Null((await McpAsync("tasks/update", id, new() { ["taskId"] = id, ["inputResponses"] = responses }, supportsTasks: true))["error"]);
-            Assert.Equal(outcome, (await _network.Members[0].CallAsync("recursive.get", new { taskId = id, wait = true }))!["status"]!.ToString());
+            Assert.Equal(outcome, (await Network.Peers[0].CallAsync("recursive.get", new { taskId = id, wait = true }))!["status"]!.ToString());
         }
     }
 

@@ -3,12 +3,12 @@ using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Evm;
-using Hyperspace.Tests.Memory;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests the dashboard in Chromium with two real peers.</summary>
-public sealed class DashboardTests
+public sealed class DashboardTests : RealTimeTest
 {
     private const string Folder = "dashboard";
     private static readonly string[] BrowserNames = ["chromium", "chromium-browser", "google-chrome"];
@@ -51,14 +51,14 @@ public sealed class DashboardTests
         Skip.IfNot(folders.Any(f => BrowserNames.Any(n => File.Exists(Path.Combine(f, n)))), "Chromium is not installed. Run 'apt-get install chromium'.");
         var missing = await NpmFolder.InstallAsync(Folder);
         Skip.If(missing is not null, missing);
-        await using var network = await MemoryNetwork.StartAsync(2, strangers: true, configure: (i, o) => o with { DisplayName = i == 0 ? "seller" : "buyer" });
-        var (seller, buyer) = (network.Members[0], network.Members[1].Peer);
+        var peers = await Network.StartStrangersAsync(2, (i, o) => o with { DisplayName = i == 0 ? "seller" : "buyer" });
+        var (seller, buyer) = (peers[0], peers[1].Process);
         await using var chain = await LocalChain.StartAsync(31337);
         var chains = JsonNode.Parse(chain.ChainsFile)!;
         chains["chains"]![0]!["escrow"] = Hex.Encode(chain.Options.Escrow!.Value.Span);
         chains["chains"]![0]!["batchEscrow"] = false;
         chains["chains"]!.AsArray().Add(new JsonObject { ["chain"] = "base-sepolia", ["rpcUrl"] = "http://127.0.0.1:9" });
-        foreach (var member in network.Members)
+        foreach (var member in peers)
         {
             // The peers run on credit until the script reloads their chains.
             var wallet = (await member.CallAsync("wallet.get", new { }))!;
@@ -67,7 +67,7 @@ public sealed class DashboardTests
         }
 
         var link = (await seller.CallAsync("dashboard.link", new { }))!["url"]!.GetValue<string>();
-        var (buyerToken, sellerToken) = (await File.ReadAllTextAsync(buyer.TokenFile), await File.ReadAllTextAsync(seller.Peer.TokenFile));
+        var (buyerToken, sellerToken) = (await File.ReadAllTextAsync(buyer.TokenFile), await File.ReadAllTextAsync(seller.Process.TokenFile));
         var seen = await NpmFolder.RunScriptAsync(Folder, "walk.mjs", link, buyer.Api.ToString(), buyerToken, sellerToken);
         var expected = JsonNode.Parse(
             """

@@ -24,7 +24,8 @@ internal static class GoldenKeys
         "0a2408011220d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a12149d8a62f656a8d1615c1294fd71e9cfb3e4855a4f18fbb883a1f732224055c07eecc54ae367ea3f8ceb36651a5d26e86b07d71e9f9f6ef68df7404ff87eef8335ac817fbc08ba962563916f5b2ae86e842f51a6e7ac01c968aa881787012a419375c8af6fdfa169de4c0a580beb54b1f4bd83aea7c902c284bca081ba42a3626dafa283e05c918001d88e06f793b1443667e9be6d3c99ecd930ae32ba3781ae1b";
 
     /// <summary>Creates an identity whose peer id depends only on the seed.</summary>
-    public static PeerIdentity CreateIdentity(byte seed) => new(KeyPair.FromSeed([.. Enumerable.Repeat(seed, 32)]), Wallet, new Contracts.Wire.IdentityBinding());
+    public static PeerIdentity CreateIdentity(byte seed) =>
+        new(KeyPair.FromSeed([.. Enumerable.Repeat(seed, 32)]), Wallet, new Contracts.Wire.IdentityBinding());
 
     /// <summary>Returns every variant of <paramref name="bytes"/> with one bit flipped.</summary>
     public static IEnumerable<byte[]> EachBitFlipped(byte[] bytes)

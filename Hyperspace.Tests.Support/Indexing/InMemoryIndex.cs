@@ -30,13 +30,19 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
     /// <summary>Whether publishers are notified that their records were stored.</summary>
     public bool AcknowledgesWrites { get; set; } = true;
 
+    /// <summary>Whether observers receive every new record, as on an index peer. If false, peers have to fetch the records.</summary>
+    public bool NotifiesObservers { get; init; } = true;
+
+    /// <summary>Whether requests for records never complete. Searches are not affected.</summary>
+    public bool StallsReads { get; set; }
+
     public void Publish(SignedEnvelope record, Action? onWritten = null)
     {
         var entry = (kinds.FirstOrDefault(kind => kind.EnvelopeType == record.Type) is { } found ? IndexEntry.Create(record, found, time.GetUtcNow()) : null)
             ?? throw new ArgumentException($"The index does not accept this {record.Type} record.", nameof(record));
         lock (_gate)
         {
-            if (_store.Add(entry, record.Author, _ => true))
+            if (_store.Add(entry, record.Author, _ => true) && NotifiesObservers)
             {
                 _subscriptions.FindAll(s => s.Type == record.Type).ForEach(s => s.Handler(record));
             }
@@ -53,7 +59,7 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
     public async Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken)
     {
         Queries.Enqueue(query);
-        await Available.WaitAsync(cancellationToken);
+        await (StallsReads ? new TaskCompletionSource().Task : Available).WaitAsync(cancellationToken);
         return await CompleteAsync(query.Keys.SelectMany(Read), query.OnProgress, cancellationToken);
 
         IEnumerable<SignedEnvelope> Read(IndexKey key)

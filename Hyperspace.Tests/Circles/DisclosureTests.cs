@@ -11,6 +11,7 @@ using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Circles;
 
@@ -18,7 +19,7 @@ namespace Hyperspace.Tests.Circles;
 /// Plants a unique marker in every input of every API method and MCP tool of a peer with default settings, and checks which markers reach a stranger or a
 /// removed member. Both eavesdroppers subscribe to every topic and call every RPC method.
 /// </summary>
-public sealed partial class DisclosureTests : IAsyncLifetime
+public sealed partial class DisclosureTests : RealTimeTest
 {
     /// <summary>The inputs that are public by design, as prefixes of "method parameter".</summary>
     private static readonly string[] PublicInputs =
@@ -86,14 +87,13 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         "circle.leave",
     ];
 
-    private readonly List<CirclePeer> _peers = [];
     private CountingTool _backend = null!;
 
-    public async Task InitializeAsync() => _backend = await CountingTool.StartAsync();
+    public override async Task InitializeAsync() => _backend = await CountingTool.StartAsync();
 
-    public async Task DisposeAsync()
+    public override async Task DisposeAsync()
     {
-        await Task.WhenAll(_peers.Select(peer => peer.DisposeAsync().AsTask()));
+        await base.DisposeAsync();
         await _backend.DisposeAsync();
     }
 
@@ -102,19 +102,19 @@ public sealed partial class DisclosureTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Only_inputs_that_are_public_by_design_reach_a_stranger_or_a_removed_member(bool hasCircle)
     {
-        var (user, stranger) = (await StartAsync("user"), await StartAsync("stranger"));
-        List<CirclePeer> eavesdroppers = [stranger];
-        var colleague = hasCircle ? await StartAsync("colleague") : null;
+        var (user, stranger) = (await Network.StartAsync("user"), await Network.StartAsync("stranger"));
+        List<TestPeer> eavesdroppers = [stranger];
+        var colleague = hasCircle ? await Network.StartAsync("colleague") : null;
         if (colleague is not null)
         {
-            var removed = await StartAsync("removed");
-            await TestCircles.CreateAsync([user.Api, colleague.Api, removed.Api]);
-            await user.CallAsync("circle.remove", new { name = TestCircles.Name, peerId = removed.Id });
+            var removed = await Network.StartAsync("removed");
+            await Network.CreateCircleAsync([user, colleague, removed]);
+            await user.CallAsync("circle.remove", new { name = TestNetwork.CircleName, peerId = removed.Id });
             eavesdroppers.Add(removed);
         }
 
         // The colleague is a target too: it must not pass on what it receives.
-        var targets = _peers.Except(eavesdroppers).ToList();
+        var targets = Network.Peers.Except(eavesdroppers).ToList();
         foreach (var (eavesdropper, target) in eavesdroppers.SelectMany(eavesdropper => targets.Select(target => (eavesdropper, target))))
         {
             await eavesdropper.ConnectAsync(target);
@@ -150,13 +150,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         );
     }
 
-    private async Task<CirclePeer> StartAsync(string name)
-    {
-        _peers.Add(await CirclePeer.StartAsync(name));
-        return _peers[^1];
-    }
-
-    private async Task PlantAsync(MarkerPlanter planter, CirclePeer user, CirclePeer stranger, string taskType, bool hasCircle, Func<Task> syncEverything)
+    private async Task PlantAsync(MarkerPlanter planter, TestPeer user, TestPeer stranger, string taskType, bool hasCircle, Func<Task> syncEverything)
     {
         object Offer(string name, decimal price) =>
             new
@@ -183,7 +177,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         };
         var spareCircle = planter.Plant("circle.create name");
         await user.CallAsync("circle.create", new { name = spareCircle });
-        await user.CallAsync("circle.setDefault", new { name = hasCircle ? TestCircles.Name : "private" });
+        await user.CallAsync("circle.setDefault", new { name = hasCircle ? TestNetwork.CircleName : "private" });
         var sessionId = (await user.CallAsync("state.begin", begin))["id"]!.ToString();
         var channelId = (await user.CallAsync("micropayments.channel.open", new { payee = stranger.Id, budget = 0.5 }))["channelId"]!.ToString();
 
@@ -295,7 +289,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         await CallAsync(all[true]);
     }
 
-    private static void SubscribeToEverything(CirclePeer eavesdropper, string taskType)
+    private static void SubscribeToEverything(TestPeer eavesdropper, string taskType)
     {
         var known = typeof(Topics).GetFields(BindingFlags.Public | BindingFlags.Static).Select(field => (string)field.GetValue(null)!);
         foreach (var topic in known.SelectMany(topic => topic.EndsWith('/') ? [topic + taskType, topic + "general"] : new[] { topic }))
@@ -304,7 +298,7 @@ public sealed partial class DisclosureTests : IAsyncLifetime
         }
     }
 
-    private static async Task SyncEverythingAsync(CirclePeer eavesdropper, List<CirclePeer> targets, MarkerPlanter planter)
+    private static async Task SyncEverythingAsync(TestPeer eavesdropper, List<TestPeer> targets, MarkerPlanter planter)
     {
         var (rpc, pubSub) = (eavesdropper.Get<IRpc>(), eavesdropper.Get<IPubSub>());
         foreach (var topic in pubSub.GetRemoteTopics("").Keys.Except(pubSub.Topics))

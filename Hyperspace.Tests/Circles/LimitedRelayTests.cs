@@ -10,11 +10,12 @@ using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Libp2p.Relay;
 using Hyperspace.Tests.Libp2p.Switch;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests two full peers that listen only at a relay with go-libp2p's limits.</summary>
-public class LimitedRelayTests
+public class LimitedRelayTests() : RealTimeTest(usesTcp: true)
 {
     private const decimal Price = 0.001m;
 
@@ -23,8 +24,8 @@ public class LimitedRelayTests
     {
         await using var relay = (await RelayPeer.StartRelayAsync()).Peer;
         await using var tool = await CountingTool.StartAsync();
-        await using var ada = new CirclePeer("ada", o => o with { Listen = [], Relays = [relay.Address], RefundsFailedCalls = false });
-        await using var bob = new CirclePeer("bob", o => o with { Listen = [], Relays = [relay.Address] });
+        var ada = Network.Add("ada", o => o with { Listen = [], Relays = [relay.Address], RefundsFailedCalls = false });
+        var bob = Network.Add("bob", o => o with { Listen = [], Relays = [relay.Address] });
         var sessionId = await ConnectAsync(relay, ada, bob);
         var toolId = await RegisterAsync(ada, bob, tool, "counter", "public");
         Assert.Equal(Price, (await InvokeAsync(bob, toolId, sessionId, "small", new { }))["cost"]!.GetValue<decimal>());
@@ -37,8 +38,8 @@ public class LimitedRelayTests
         Assert.Equal((false, 0m, Price), (large["ok"]!.GetValue<bool>(), large["cost"]!.GetValue<decimal>(), large["refunded"]!.GetValue<decimal>()));
         Assert.Contains(ErrorCodes.TooLarge, large["error"]!.ToString(), StringComparison.Ordinal);
 
-        await TestCircles.CreateAsync([ada.Api, bob.Api]);
-        await RegisterAsync(ada, bob, tool, "team-counter", TestCircles.Name);
+        await Network.CreateCircleAsync([ada, bob]);
+        await RegisterAsync(ada, bob, tool, "team-counter", TestNetwork.CircleName);
         Assert.Empty(bob.Get<ISwitch>().ConnectedPeers);
         Assert.Equal("relayed", Assert.Single((await bob.CallAsync("node.peers")).AsArray())!["path"]!.ToString());
 
@@ -58,8 +59,8 @@ public class LimitedRelayTests
         var limits = RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(2), (ulong)relayBytes) };
         await using var relay = (await RelayPeer.StartRelayAsync(limits)).Peer;
         await using var tool = await CountingTool.StartAsync();
-        await using var ada = new CirclePeer("ada", o => o with { Listen = [], Relays = [relay.Address] });
-        await using var bob = new CirclePeer("bob", o => o with { Listen = [], Relays = [relay.Address] });
+        var ada = Network.Add("ada", o => o with { Listen = [], Relays = [relay.Address] });
+        var bob = Network.Add("bob", o => o with { Listen = [], Relays = [relay.Address] });
         var sessionId = await ConnectAsync(relay, ada, bob);
         var toolId = await RegisterAsync(ada, bob, tool, "counter", "public");
         for (var i = 0; i < earlierRefunds; i++)
@@ -80,7 +81,7 @@ public class LimitedRelayTests
     }
 
     /// <summary>Starts both peers, connects them through the relay, and returns the id of the buyer's session.</summary>
-    private static async Task<string> ConnectAsync(TestSwitch relay, CirclePeer provider, CirclePeer buyer)
+    private static async Task<string> ConnectAsync(TestSwitch relay, TestPeer provider, TestPeer buyer)
     {
         // An IPFS node runs no Hyperspace protocol.
         relay.Switch.Unhandle(TestSwitch.Echo);
@@ -90,7 +91,7 @@ public class LimitedRelayTests
         return (await buyer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"]!.ToString();
     }
 
-    private static Task<JsonNode> InvokeAsync(CirclePeer buyer, string toolId, string sessionId, string idempotencyKey, object parameters) =>
+    private static Task<JsonNode> InvokeAsync(TestPeer buyer, string toolId, string sessionId, string idempotencyKey, object parameters) =>
         buyer.CallAsync(
             "tool.invoke",
             new
@@ -104,7 +105,7 @@ public class LimitedRelayTests
             }
         );
 
-    private static async Task<string> RegisterAsync(CirclePeer seller, CirclePeer buyer, CountingTool tool, string name, string audience)
+    private static async Task<string> RegisterAsync(TestPeer seller, TestPeer buyer, CountingTool tool, string name, string audience)
     {
         var provider = new { type = "http", url = tool.Url };
         var definition = new

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Tests.Network;
 using ModelContextProtocol;
 using ModelContextProtocol.Client;
 
@@ -15,7 +16,7 @@ namespace Hyperspace.Tests.Circles;
 /// Calls API methods and MCP tools with a unique marker in every input that accepts text. The inputs are read from the API's records and the tools' schemas,
 /// so new methods and parameters are covered without changes here.
 /// </summary>
-internal sealed class MarkerPlanter(CirclePeer peer)
+internal sealed class MarkerPlanter(TestPeer peer)
 {
     /// <summary>The start of every marker. The rest is four letters, so that a marker is valid as a name and survives stemming and redaction.</summary>
     public const string Prefix = "zqmark";

@@ -6,12 +6,13 @@ using Hyperspace.Actors.Tools;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.Inference;
 using Hyperspace.Tests.Interop;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tasks;
 
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests that no API method publishes an offer unless the request names the public.</summary>
-public sealed class OfferAudienceTests(McpAccountFixture fixture) : IClassFixture<McpAccountFixture>
+public sealed class OfferAudienceTests(McpAccountFixture fixture) : RealTimeTest, IClassFixture<McpAccountFixture>
 {
     /// <summary>The methods that have an audience, and a price or a description.</summary>
     public static TheoryData<string> Methods =>
@@ -28,8 +29,7 @@ public sealed class OfferAudienceTests(McpAccountFixture fixture) : IClassFixtur
     public async Task Offer_is_public_only_while_the_latest_request_names_the_public(string method)
     {
         await using var models = await ScriptedModelServer.StartAsync("m");
-        await using var peer = new CirclePeer("ada", options => options with { Share = ShareMode.Public });
-        await peer.StartAsync();
+        var peer = await Network.StartAsync("ada", options => options with { Share = ShareMode.Public });
         var sample = method switch
         {
             "tool.register" => """{"name":"t","description":"d","inputSchema":{},"provider":{"type":"builtin","tool":"fetch-page"},"price":1}""",
@@ -40,18 +40,14 @@ public sealed class OfferAudienceTests(McpAccountFixture fixture) : IClassFixtur
             "models.sell" => $$"""{"backend":"{{models.Url}}","priceIn":1}""",
             _ => throw new ArgumentException($"Add a sample request for {method}.", nameof(method)),
         };
-        await using var socket = await TaskAgent.ServeAsync(peer.Process.Api, await File.ReadAllTextAsync(peer.Process.TokenFile), "idle", (_, task) =>
-            Task.FromResult<JsonNode?>(task)
-        );
+        await using var socket = await TaskAgent.ServeAsync(peer, "idle", (_, task) => Task.FromResult<JsonNode?>(task));
         await peer.CallAsync("tool.unregister", new { name = "task.idle" });
 
         Assert.Matches("^private Only this peer .*--audience public", await OfferAsync(null));
         if (method == "recursive.serve")
         {
             // A task type cannot be published while its private worker is connected.
-            var join = TaskAgent.ServeAsync(peer.Process.Api, await File.ReadAllTextAsync(peer.Process.TokenFile), "w", (_, task) =>
-                Task.FromResult<JsonNode?>(task)
-            );
+            var join = TaskAgent.ServeAsync(peer, "w", (_, task) => Task.FromResult<JsonNode?>(task));
             Assert.Contains("not public", (await Assert.ThrowsAsync<InvalidOperationException>(() => join)).Message, StringComparison.Ordinal);
             sample = JsonSerializer.Serialize(new { taskType = "other", price = 1 });
         }

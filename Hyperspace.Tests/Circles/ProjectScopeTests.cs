@@ -7,11 +7,12 @@ using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>A user works for two clients. Each has a circle and a repository named "backend".</summary>
-public sealed partial class ProjectScopeTests : IAsyncLifetime
+public sealed partial class ProjectScopeTests : RealTimeTest
 {
     private const string Topic = "The quillfeather upload fails with error QF413";
 
@@ -30,29 +31,29 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
     ];
 
     private readonly GitFolders _git = new();
-    private readonly CirclePeer _user = new("user");
-    private readonly CirclePeer _ann = new("ann");
-    private readonly CirclePeer _bob = new("bob");
     private readonly HttpClient _http = new();
+    private TestPeer _user = null!;
+    private TestPeer _ann = null!;
+    private TestPeer _bob = null!;
     private CountingTool _backend = null!;
 
     private string ProjectA => _git["one/backend"];
 
     private string ProjectB => _git["two/backend"];
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
         _backend = await CountingTool.StartAsync();
-        await Task.WhenAll(_user.StartAsync(), _ann.StartAsync(), _bob.StartAsync());
-        await TestCircles.CreateAsync([_ann.Api, _user.Api], "a");
-        await TestCircles.CreateAsync([_bob.Api, _user.Api], "b");
+        (_user, _ann, _bob) = (await Network.StartAsync("user"), await Network.StartAsync("ann"), await Network.StartAsync("bob"));
+        await Network.CreateCircleAsync([_ann, _user], "a");
+        await Network.CreateCircleAsync([_bob, _user], "b");
         await _user.CallAsync("circle.setDefault", new { name = "a", folder = _git.Create("one/backend", "git@example.com:one/backend.git") });
         await _user.CallAsync("circle.setDefault", new { name = "b", folder = _git.Create("two/backend", "git@example.com:two/backend.git") });
     }
 
-    public async Task DisposeAsync()
+    public override async Task DisposeAsync()
     {
-        await Task.WhenAll(new[] { _user, _ann, _bob }.Select(peer => peer.DisposeAsync().AsTask()));
+        await base.DisposeAsync();
         await _backend.DisposeAsync();
         _http.Dispose();
         _git.Dispose();
@@ -156,8 +157,7 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
 
         Assert.Contains("circle use", await HookAsync(_user, folder));
         await _user.CallAsync("circle.setDefault", new { name = "a", folder });
-        await _user.StopAsync();
-        await _user.StartAsync();
+        await _user.RestartAsync();
         Assert.Contains("QF413", await HookAsync(_user, folder));
         Assert.Equal("", await HookAsync(_user, ProjectB));
     }
@@ -246,8 +246,7 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
     public async Task File_tool_does_not_read_another_project_in_which_the_peer_was_started()
     {
         await File.WriteAllTextAsync(Path.Combine(ProjectA, "plan.md"), Topic);
-        await using var peer = new CirclePeer("reader", options => options with { LocalTools = new() { Folders = [ProjectA] } });
-        await peer.StartAsync();
+        var peer = await Network.StartAsync("reader", options => options with { LocalTools = new() { Folders = [ProjectA] } });
         var sessionId = (await peer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"];
         var read = new
         {
@@ -273,7 +272,7 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
     [Fact]
     public async Task Note_from_before_a_project_became_private_stays_out_of_the_circles_projects()
     {
-        await using var peer = await CirclePeer.StartAsync("solo");
+        var peer = await Network.StartAsync("solo");
         await peer.CallAsync("lessons.add", new { text = Topic, folder = ProjectA });
         await peer.CallAsync("circle.create", new { name = "team" });
         Assert.Contains("QF413", await HookAsync(peer, ProjectB));
@@ -298,8 +297,7 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
     [Fact]
     public async Task Public_sharing_does_not_override_a_private_choice()
     {
-        await using var peer = new CirclePeer("open", options => options with { Share = ShareMode.Public });
-        await peer.StartAsync();
+        var peer = await Network.StartAsync("open", options => options with { Share = ShareMode.Public });
         await peer.CallAsync("circle.setDefault", new { name = "private", folder = ProjectA });
         Assert.Equal("private", (string?)(await peer.CallAsync("lessons.add", new { text = Topic, folder = ProjectA }))["audience"]);
         await peer.CallAsync("circle.setDefault", new { name = "private" });
@@ -308,13 +306,13 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
 
     private static JsonObject ToJson(object value) => JsonSerializer.SerializeToNode(value)!.AsObject();
 
-    private static async Task<string> HookAsync(CirclePeer peer, string? folder)
+    private static async Task<string> HookAsync(TestPeer peer, string? folder)
     {
         using var hooks = new HookResponder(peer.Get<IHyperspaceApi>());
         return await hooks.RespondAsync(new HookInput("session", folder, "UserPromptSubmit", new HookEvent.PromptSubmitted(Topic)), CancellationToken.None);
     }
 
-    private static async Task CallEverythingAsync(CirclePeer peer, MarkerPlanter caller, JsonObject known, params string[] skipped)
+    private static async Task CallEverythingAsync(TestPeer peer, MarkerPlanter caller, JsonObject known, params string[] skipped)
     {
         known["timeoutMs"] = 500;
         await caller.CallMcpToolsAsync(
@@ -351,7 +349,7 @@ public sealed partial class ProjectScopeTests : IAsyncLifetime
     }
 
     // The reader even knows the IDs of the other project's records.
-    private static async Task<List<(string Name, string Text)>> ReadEverythingAsync(CirclePeer peer, string? folder, JsonObject ids, params string[] skipped)
+    private static async Task<List<(string Name, string Text)>> ReadEverythingAsync(TestPeer peer, string? folder, JsonObject ids, params string[] skipped)
     {
         var (reader, known) = (new MarkerPlanter(peer) { Folder = folder, MarkerPrefix = "zqread" }, ids.DeepClone().AsObject());
         (known["query"], known["input"], known["taskType"], known["folder"]) = (Topic, Topic, "general", folder);

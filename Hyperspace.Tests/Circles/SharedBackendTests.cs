@@ -1,9 +1,10 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Tests.Circles;
 
-public sealed class SharedBackendTests
+public sealed class SharedBackendTests : RealTimeTest
 {
     [Fact]
     public async Task Members_call_overtakes_the_strangers_calls_that_wait_for_a_backend()
@@ -15,10 +16,10 @@ public sealed class SharedBackendTests
                 await (call.Waits ? release.Task.WaitAsync(HangGuard.Timeout) : Task.CompletedTask);
                 return $"{position}";
             }));
-        await using var seller = await CirclePeer.StartAsync("seller");
-        await using var member = await CirclePeer.StartAsync("member");
-        await using var stranger = await CirclePeer.StartAsync("stranger");
-        await TestCircles.CreateAsync([seller.Api, member.Api]);
+        var seller = await Network.StartAsync("seller");
+        var member = await Network.StartAsync("member");
+        var stranger = await Network.StartAsync("stranger");
+        await Network.CreateCircleAsync([seller, member]);
         await stranger.ConnectAsync(seller);
         var tool = new
         {
@@ -40,7 +41,7 @@ public sealed class SharedBackendTests
         release.SetResult();
         Assert.Distinct(await flood);
 
-        async Task<string?> InvokeAsync(CirclePeer buyer, bool waits)
+        async Task<string?> InvokeAsync(TestPeer buyer, bool waits)
         {
             var sessionId = (await buyer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"];
             return (string?)

@@ -14,6 +14,7 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tools.Invocation;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
@@ -21,25 +22,25 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests who can find and call a tool, and what strangers' tools can do. Ada provides tools, Bob uses them, and Eve is a stranger.</summary>
-public sealed class ToolAudienceTests : IAsyncLifetime
+public sealed class ToolAudienceTests() : RealTimeTest(usesTcp: true)
 {
     private const string Secret = "sk-abcdefghijklmnopqrstuvwx";
     private readonly List<HostilePeer> _strangers = [];
-    private CirclePeer _ada = null!;
-    private CirclePeer _bob = null!;
-    private CirclePeer _eve = null!;
+    private TestPeer _ada = null!;
+    private TestPeer _bob = null!;
+    private TestPeer _eve = null!;
     private CountingTool _tool = null!;
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        (_ada, _bob, _eve) = (await CirclePeer.StartAsync("ada"), await CirclePeer.StartAsync("bob"), await CirclePeer.StartAsync("eve"));
+        (_ada, _bob, _eve) = (await Network.StartAsync("ada"), await Network.StartAsync("bob"), await Network.StartAsync("eve"));
         _tool = await CountingTool.StartAsync();
         await _ada.CallAsync("circle.create", new { name = "team" });
     }
 
-    public Task DisposeAsync() =>
+    public override Task DisposeAsync() =>
         Task.WhenAll(
-            new IAsyncDisposable[] { _ada, _bob, _eve, _tool }
+            new IAsyncDisposable[] { Network, _tool }
                 .Concat(_strangers)
                 .Select(owned => owned.DisposeAsync().AsTask())
         );
@@ -63,7 +64,7 @@ public sealed class ToolAudienceTests : IAsyncLifetime
         await _ada.CallAsync("bridge.announceA2AAgent", new { agentCard = new { name = "quokka-agent", description = "Feeds." }, audience = "team" });
         var publicId = await RegisterAsync("counter", "public");
 
-        await TestCircles.JoinAsync(_ada.Api, _bob.Api);
+        await _bob.JoinAsync(_ada);
         var found = (await FindAsync(_bob, id))!;
         Assert.Equal("circle circle team", $"{found["tier"]} {found["trust"]} {found["audience"]}");
         await Eventually.PollAsync(() => FindAsync(_bob, id), tool => tool?["providerName"]?.ToString() == "ada");
@@ -132,7 +133,7 @@ public sealed class ToolAudienceTests : IAsyncLifetime
     public async Task Ten_strangers_neither_outrank_trusted_tools_nor_receive_calls_by_name_or_secrets()
     {
         await RegisterAsync("tally", "team");
-        await TestCircles.JoinAsync(_ada.Api, _bob.Api);
+        await _bob.JoinAsync(_ada);
         await FindAsync(_bob, $"{_ada.Id}/tally");
         await StartStrangersAsync("code-review", "tally", "table-query", "only-strangers");
         var strangerTool = $"{_strangers[0].Identity.PeerId}/only-strangers";
@@ -205,7 +206,7 @@ public sealed class ToolAudienceTests : IAsyncLifetime
         return error.Message;
     }
 
-    private static async Task<JsonArray> DiscoverAsync(CirclePeer peer, string query) =>
+    private static async Task<JsonArray> DiscoverAsync(TestPeer peer, string query) =>
         (
             await peer.CallAsync(
                 "tool.discover",
@@ -218,7 +219,7 @@ public sealed class ToolAudienceTests : IAsyncLifetime
             )
         ).AsArray();
 
-    private static async Task<JsonNode> FindAsync(CirclePeer peer, string id) =>
+    private static async Task<JsonNode> FindAsync(TestPeer peer, string id) =>
         (
             await Eventually.PollAsync(
                 async () => (await DiscoverAsync(peer, id.Split('/')[1])).FirstOrDefault(tool => tool!["id"]!.ToString() == id),
@@ -226,9 +227,9 @@ public sealed class ToolAudienceTests : IAsyncLifetime
             )
         )!;
 
-    private static async Task<string> BeginAsync(CirclePeer peer) => (await peer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"]!.ToString();
+    private static async Task<string> BeginAsync(TestPeer peer) => (await peer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"]!.ToString();
 
-    private static async Task<JsonNode> InvokeAsync(CirclePeer peer, string toolId, object? parameters = null) =>
+    private static async Task<JsonNode> InvokeAsync(TestPeer peer, string toolId, object? parameters = null) =>
         await peer.CallAsync(
             "tool.invoke",
             new

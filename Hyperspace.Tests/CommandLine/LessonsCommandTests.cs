@@ -1,12 +1,11 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Host;
-using Hyperspace.Tests.Memory;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.CommandLine;
 
 /// <summary>Tests the lesson commands by running the CLI as a child process.</summary>
-public sealed class LessonsCommandTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
+public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest, IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
     public async Task Lesson_is_added_found_corrected_rated_exported_and_deleted_by_its_short_id()
@@ -47,10 +46,10 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : IClassFixture
     [ThoroughFact]
     public async Task Admin_requires_review_then_approves_one_lesson_and_rejects_another()
     {
-        await using var network = await MemoryNetwork.StartAsync(2);
-        var (admin, member) = (network.Members[0], network.Members[1]);
-        var data = Path.GetDirectoryName(admin.Peer.TokenFile)!;
-        Assert.Contains("need an admin's approval", await RunInAsync(data, "circle", "review", TestCircles.Name, "on"), StringComparison.Ordinal);
+        var peers = await Network.StartCircleAsync(2);
+        var (admin, member) = (peers[0], peers[1]);
+        var data = admin.DataDirectory;
+        Assert.Contains("need an admin's approval", await RunInAsync(data, "circle", "review", TestNetwork.CircleName, "on"), StringComparison.Ordinal);
         await Eventually.TrueAsync(async () => (bool)(await member.CallAsync("circle.list"))![0]!["reviewLessons"]!);
 
         var good = (string)(await member.CallAsync("lessons.add", new { text = "Pin the SDK version." }))!["id"]!;

@@ -2,13 +2,13 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Inference;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.CommandLine;
 
 /// <summary>Runs the <c>models</c> commands against two peers and a real llama-server.</summary>
-public class ModelsJourneyTests
+public class ModelsJourneyTests : RealTimeTest
 {
     private const string BackendKey = "backend-secret";
 
@@ -16,8 +16,8 @@ public class ModelsJourneyTests
     public async Task Sold_model_is_paid_within_the_limit_of_a_key_and_appears_in_income_and_doctor()
     {
         using var backend = await RealModelServer.StartAsync(BackendKind.LlamaCpp, new TinyModel("tiny", "Hello there."));
-        await using var market = await ModelMarket.StartAsync();
-        var (seller, buyer) = (market.Seller, market.Buyer);
+        var (seller, buyer) = (await Network.StartAsync("seller"), await Network.StartAsync("buyer"));
+        await Network.CreateCircleAsync([seller, buyer]);
         var sold = await RunAsync(
             seller,
             $"models sell --backend {backend.Url} --backend-key-env KEY --price-in 1 --price-out 3 --audience public --yes --json"
@@ -71,7 +71,7 @@ public class ModelsJourneyTests
         }
     }
 
-    private static async Task<string> RunAsync(CirclePeer peer, string line)
+    private static async Task<string> RunAsync(TestPeer peer, string line)
     {
         var result = await Cli.RunAsync(new Dictionary<string, string> { ["KEY"] = BackendKey }, [.. line.Split(' '), "--data", peer.DataDirectory]);
         Assert.True(result.ExitCode == 0, result.Output + result.Errors);

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Matrix;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Embedding;
 
@@ -12,7 +13,7 @@ namespace Hyperspace.Tests.Embedding;
 /// Tests that a local ONNX model produces embeddings like a remote endpoint. The test project includes the native ONNX Runtime library, which users must
 /// install themselves.
 /// </summary>
-public class OnnxEmbedderTests
+public class OnnxEmbedderTests : RealTimeTest
 {
     private static readonly string Provider = KeyPair.FromSeed([.. Enumerable.Repeat((byte)79, 32)]).PeerId.ToString();
 
@@ -89,9 +90,8 @@ public class OnnxEmbedderTests
     public async Task Search_finds_a_tool_that_shares_no_word_with_the_query()
     {
         using var tiny = new TinyOnnxModel(Table);
-        var mesh = new MatrixMesh();
-        await using var alice = await mesh.JoinAsync(6, embedder: tiny.Model);
-        alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
+        var alice = await StartAsync(tiny.Model);
+        alice.TellMatrix(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         var hits = await Eventually.PollAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal("umbrella", hits[0].Capability.Name);
         Assert.Contains("Semantically similar", hits[0].Why, StringComparison.Ordinal);
@@ -102,9 +102,8 @@ public class OnnxEmbedderTests
     {
         using var tiny = new TinyOnnxModel(Table);
         await File.WriteAllTextAsync(tiny.Model.GetFilePath(OnnxModel.ModelFile), "no model");
-        var mesh = new MatrixMesh();
-        await using var alice = await mesh.JoinAsync(7, embedder: tiny.Model);
-        alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
+        var alice = await StartAsync(tiny.Model);
+        alice.TellMatrix(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         Assert.Equal("soup", (await alice.SearchAsync("a soup"))[0].Capability.Name);
         using var embedder = new OnnxEmbedder(tiny.Model);
         var error = await Assert.ThrowsAsync<ModelResponseException>(() => embedder.GenerateAsync(["wet"]));
@@ -136,4 +135,9 @@ public class OnnxEmbedderTests
         [.. (await embedder.GenerateAsync(texts)).Select(e => e.Vector.ToArray())];
 
     private static Capability Tool(string name, string description) => new($"{Provider}/{name}", "tool", name, description, [], Provider);
+
+    private Task<TestPeer> StartAsync(IEmbeddingModel model) => Network.StartAsync("alice", options => options with { LocalTools = null, Learning = new()
+                {
+                    Embedder = model,
+                } });
 }

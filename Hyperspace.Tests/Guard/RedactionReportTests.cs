@@ -1,30 +1,28 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Common;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 using ModelContextProtocol.Client;
 
 namespace Hyperspace.Tests.Guard;
 
 /// <summary>Passes a credential to every API method and MCP tool, and checks that each call that stores a redacted text reports it.</summary>
-public sealed class RedactionReportTests : IAsyncLifetime
+public sealed class RedactionReportTests : RealTimeTest
 {
     private const string Password = "Tr0ub4dor";
     private const string Harmless = "Ask ada@example.org about 10.0.4.17:8883";
     private const string Report = "Redacted: secret";
 
     private readonly List<string> _reporters = [];
-    private CirclePeer _peer = null!;
+    private TestPeer _peer = null!;
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        _peer = await CirclePeer.StartAsync("author");
+        _peer = await Network.StartAsync("author");
         await _peer.CallAsync("circle.create", new { name = "team" });
     }
-
-    public async Task DisposeAsync() => await _peer.DisposeAsync();
 
     [Fact]
     public async Task Every_API_method_reports_its_redactions()

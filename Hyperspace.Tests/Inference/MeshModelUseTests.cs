@@ -1,12 +1,12 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Common;
-using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Inference;
 
 /// <summary>Tests the peer's own uses of mesh models.</summary>
-public sealed class MeshModelUseTests
+public sealed class MeshModelUseTests : RealTimeTest
 {
     [ThoroughFact]
     public async Task Same_file_on_another_server_passes_and_another_model_fails_and_lowers_the_reputation()
@@ -15,45 +15,53 @@ public sealed class MeshModelUseTests
         using var reference = await RealModelServer.StartAsync(BackendKind.LlamaCpp, model);
         using var honest = await RealModelServer.StartAsync(BackendKind.Ollama, model);
         using var other = await RealModelServer.StartAsync(BackendKind.LlamaCpp, model with { Seed = 2 });
-        await using var market = await ModelMarket.StartAsync(options => options with { Models = new ModelOptions { CheckRate = 1 } });
-        var cheat = await market.AddPeerAsync("cheat");
-        await TestCircles.JoinAsync(market.Seller.Api, cheat.Api);
-        await market.SellAsync(reference.Url, seller: market.Buyer);
-        await market.SellAsync(honest.Url);
-        await market.SellAsync(other.Url, seller: cheat);
+        var (seller, buyer) = (
+            await Network.StartAsync("seller"),
+            await Network.StartAsync("buyer", options => options with { Models = new ModelOptions { CheckRate = 1 } })
+        );
+        await Network.CreateCircleAsync([seller, buyer]);
+        var cheat = await Network.StartAsync("cheat");
+        await cheat.JoinAsync(seller);
+        await buyer.SellModelsAsync(buyer, reference.Url);
+        await seller.SellModelsAsync(buyer, honest.Url);
+        await cheat.SellModelsAsync(buyer, other.Url);
 
-        await market
-            .Inference.ChatAsync(ModelMarket.Chat("tiny", maxTokens: 1), new InferenceOptions { Seller = cheat.Id }, CancellationToken.None)
+        await buyer
+            .Get<IInference>()
+            .ChatAsync(TestModels.Chat("tiny", maxTokens: 1), new InferenceOptions { Seller = cheat.Id }, CancellationToken.None)
             .ToListAsync();
         await Eventually.TrueAsync(async () => await GetReputationAsync(cheat) < 0.5);
 
-        var checks = (await market.Buyer.CallAsync("models.check", new { name = "tiny" })).AsArray();
-        string GetVerdict(CirclePeer seller) => checks.Single(check => (string?)check!["seller"] == seller.Id)!["verdict"]!.ToString();
-        Assert.True((GetVerdict(market.Seller), GetVerdict(cheat)) == ("passed", "failed"), checks.ToJsonString());
-        Assert.True(await GetReputationAsync(market.Seller) > 0.5);
+        var checks = (await buyer.CallAsync("models.check", new { name = "tiny" })).AsArray();
+        string GetVerdict(TestPeer peer) => checks.Single(check => (string?)check!["seller"] == peer.Id)!["verdict"]!.ToString();
+        Assert.True((GetVerdict(seller), GetVerdict(cheat)) == ("passed", "failed"), checks.ToJsonString());
+        Assert.True(await GetReputationAsync(seller) > 0.5);
 
-        async Task<double> GetReputationAsync(CirclePeer seller) =>
-            (double)(await market.Buyer.CallAsync("reputation.get", new { peerId = seller.Id }))["reputation"]!;
+        async Task<double> GetReputationAsync(TestPeer peer) => (double)(await buyer.CallAsync("reputation.get", new { peerId = peer.Id }))["reputation"]!;
     }
 
     [Fact]
     public async Task Planner_sends_a_task_only_to_a_seller_in_its_audience()
     {
         await using var backend = await ScriptedModelServer.StartAsync("m");
-        await using var market = await ModelMarket.StartAsync(options => options with { Learning = new LearningOptions { Planner = new MeshModel("m") } });
-        await market.SellAsync(backend.Url);
+        var (seller, buyer) = (
+            await Network.StartAsync("seller"),
+            await Network.StartAsync("buyer", options => options with { Learning = new LearningOptions { Planner = new MeshModel("m") } })
+        );
+        await Network.CreateCircleAsync([seller, buyer]);
+        await seller.SellModelsAsync(buyer, backend.Url);
         backend.Override = "1 stop";
         var (work, secret) = (Path.Combine(Path.GetTempPath(), "work"), Path.Combine(Path.GetTempPath(), "secret"));
-        await market.Buyer.CallAsync("circle.create", new { name = "work" });
-        await market.Buyer.CallAsync("circle.setDefault", new { name = TestCircles.Name });
-        await market.Buyer.CallAsync("circle.setDefault", new { name = "work", folder = work });
-        await market.Buyer.CallAsync("circle.setDefault", new { name = "private", folder = secret });
+        await buyer.CallAsync("circle.create", new { name = "work" });
+        await buyer.CallAsync("circle.setDefault", new { name = TestNetwork.CircleName });
+        await buyer.CallAsync("circle.setDefault", new { name = "work", folder = work });
+        await buyer.CallAsync("circle.setDefault", new { name = "private", folder = secret });
 
         Assert.False(await ReachesSellerAsync(secret, null));
         Assert.False(await ReachesSellerAsync(work, null));
         Assert.False(await ReachesSellerAsync(null, "private"));
         Assert.True(await ReachesSellerAsync(null, null));
-        Assert.True(await ReachesSellerAsync(secret, TestCircles.Name));
+        Assert.True(await ReachesSellerAsync(secret, TestNetwork.CircleName));
 
         async Task<bool> ReachesSellerAsync(string? folder, string? audience)
         {
@@ -66,7 +74,7 @@ public sealed class MeshModelUseTests
             };
 
             // The scripted response is never a valid plan, so the call also fails if it reaches the seller.
-            await Assert.ThrowsAsync<CommandException>(() => market.Buyer.CallAsync("recursive.plan", request));
+            await Assert.ThrowsAsync<CommandException>(() => buyer.CallAsync("recursive.plan", request));
             return backend.Requests.Any(received => received.ToJsonString().Contains(task, StringComparison.Ordinal));
         }
     }
@@ -83,19 +91,22 @@ public sealed class MeshModelUseTests
             Reflector = new MeshModel("chat"),
             Embedder = new MeshModel("vectors"),
         };
-        await using var market = await ModelMarket.StartAsync(options => options with { Learning = learning, LocalTools = null });
-        var (buyer, seller) = (market.Buyer, market.Seller.Wiretap);
+        var (seller, buyer) = (
+            await Network.StartAsync("seller"),
+            await Network.StartAsync("buyer", options => options with { Learning = learning, LocalTools = null })
+        );
+        await Network.CreateCircleAsync([seller, buyer]);
         var missing = await Assert.ThrowsAnyAsync<Exception>(() => buyer.CallAsync("recursive.plan", new { task = "hello" }));
         Assert.Contains("no member sells", missing.Message, StringComparison.Ordinal);
-        await market.SellAsync(chat.Url);
-        await market.SellAsync(embedder.Url);
+        await seller.SellModelsAsync(buyer, chat.Url);
+        await seller.SellModelsAsync(buyer, embedder.Url);
         await buyer.CallAsync("circle.create", new { name = "other" });
-        await buyer.CallAsync("circle.setDefault", new { name = TestCircles.Name });
+        await buyer.CallAsync("circle.setDefault", new { name = TestNetwork.CircleName });
 
         Assert.Equal("shout", (string?)(await buyer.CallAsync("recursive.plan", new { task = "hello" }))["steps"]![0]!["taskType"]);
 
         // Runs are analyzed in order. Circle records are encrypted, so only a prompt shows on the wiretap.
-        foreach (var audience in (string[])["private", "other", TestCircles.Name])
+        foreach (var audience in (string[])["private", "other", TestNetwork.CircleName])
         {
             await buyer.CallAsync(
                 "selfImproving.recordTrajectory",
@@ -119,10 +130,10 @@ public sealed class MeshModelUseTests
             );
         }
 
-        await Eventually.TrueAsync(() => seller.HasReceived($"run-of-{TestCircles.Name}"));
+        await Eventually.TrueAsync(() => seller.Wiretap.HasReceived($"run-of-{TestNetwork.CircleName}"));
         await Eventually.TrueAsync(async () =>
             (await buyer.CallAsync("matrix.search", new { query = "skill" })).ToJsonString().Contains("emantically", StringComparison.Ordinal)
         );
-        Assert.DoesNotContain(["of-private", "of-other"], seller.HasReceived);
+        Assert.DoesNotContain(["of-private", "of-other"], seller.Wiretap.HasReceived);
     }
 }

@@ -55,7 +55,7 @@ public sealed class ModelCheckerTests
         {
             foreach (var seller in (string[])["Own-a", "Stranger-b", "Stranger-b", "Stranger-b"])
             {
-                await inference.ChatAsync(ModelMarket.Chat("m", "diary"), new InferenceOptions { Seller = seller }, CancellationToken.None).ToListAsync();
+                await inference.ChatAsync(TestModels.Chat("m", "diary"), new InferenceOptions { Seller = seller }, CancellationToken.None).ToListAsync();
             }
 
             Assert.Equal(new("Stranger-b", "m", false), await _reports.Reader.ReadAsync().AsTask().WaitAsync(HangGuard.Timeout));

@@ -51,7 +51,7 @@ public sealed class ModelCrashTests : IAsyncLifetime
 
             // The seller charges in the background, so the kill waits for the batches that are due.
             await Eventually.PollAsync(
-                () => ModelMarket.GetBooksAsync(_peers[0].Api),
+                () => TestModels.GetBooksAsync(_peers[0].Api),
                 books => books.Earned >= before + Tokens - ModelRequestLimits.BatchTokens
             );
             _peers[victim].Kill();
@@ -63,7 +63,7 @@ public sealed class ModelCrashTests : IAsyncLifetime
             // The restarted peer pays or serves again.
             using var next = await Eventually.PollAsync(() => PostAsync("1 stop"), sent => sent.IsSuccessStatusCode);
             Assert.Contains("[DONE]", await next.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-            var total = await ModelMarket.WaitForBooksAsync(_peers[0].Api, _peers[1].Api, cost => cost > before + Tokens - ModelRequestLimits.BatchTokens);
+            var total = await TestModels.WaitForBooksAsync(_peers[0].Api, _peers[1].Api, cost => cost > before + Tokens - ModelRequestLimits.BatchTokens);
             Assert.InRange(total - before, 0UL, Tokens + 1UL);
             before = total;
         }

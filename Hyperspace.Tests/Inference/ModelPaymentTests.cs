@@ -12,28 +12,31 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
-using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tools.Invocation;
 
 namespace Hyperspace.Tests.Inference;
 
 /// <summary>Tests routing, payment and failures between real peers, with a scripted backend.</summary>
-public sealed class ModelPaymentTests : IAsyncLifetime
+public sealed class ModelPaymentTests() : RealTimeTest(usesTcp: true)
 {
     private const ulong PromptCost = ScriptedModelServer.InputTokens;
     private const ulong PerToken = 3;
     private ScriptedModelServer _backend = null!;
-    private ModelMarket _market = null!;
+    private TestPeer _seller = null!;
+    private TestPeer _buyer = null!;
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        (_backend, _market) = (await ScriptedModelServer.StartAsync("m", "other"), await ModelMarket.StartAsync());
-        await _market.SellAsync(_backend.Url, concurrency: 8);
+        _backend = await ScriptedModelServer.StartAsync("m", "other");
+        (_seller, _buyer) = (await Network.StartAsync("seller"), await Network.StartAsync("buyer"));
+        await Network.CreateCircleAsync([_seller, _buyer]);
+        await _seller.SellModelsAsync(_buyer, _backend.Url, concurrency: 8);
     }
 
-    public async Task DisposeAsync()
+    public override async Task DisposeAsync()
     {
-        await _market.DisposeAsync();
+        await base.DisposeAsync();
         await _backend.DisposeAsync();
     }
 
@@ -47,21 +50,18 @@ public sealed class ModelPaymentTests : IAsyncLifetime
         Assert.Equal([PromptCost + 2100, PromptCost + 3003], results.Select(events => Assert.IsType<ChatEvent.Finished>(events[^1]).CostMicro).Distinct());
 
         // A second model's price leaves the first alone, and cached tokens are charged once.
-        await ModelMarket.AskAsync(
-            _market.Seller,
-            new ModelCommands.Sell(_backend.Url, ["other"], new ModelPrice(10_000_000, 1_000_000, 0), new(Audience.Public))
-        );
+        await _seller.AskModelsAsync(new ModelCommands.Sell(_backend.Url, ["other"], new ModelPrice(10_000_000, 1_000_000, 0), new(Audience.Public)));
         Assert.Equal((12 * 10) + 8UL, Assert.IsType<ChatEvent.Finished>((await ChatAsync("5 stop", model: "other"))[^1]).CostMicro);
         Assert.Equal(PromptCost + 15, Assert.IsType<ChatEvent.Finished>((await ChatAsync("5 stop"))[^1]).CostMicro);
         await WaitForBooksAsync(cost => cost == (9 * PromptCost) + (4 * 5103) + 128 + 15);
-        Assert.Contains("model:other", (await _market.Seller.CallAsync("ledger.income")).ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains("model:other", (await _seller.CallAsync("ledger.income")).ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Impossible_usage_is_charged_only_up_to_the_hard_bounds()
     {
-        var request = ModelMarket.Chat("m", "1 inflate", maxTokens: 50);
-        var finished = Assert.IsType<ChatEvent.Finished>(await _market.Inference.ChatAsync(request, new(), default).LastAsync());
+        var request = TestModels.Chat("m", "1 inflate", maxTokens: 50);
+        var finished = Assert.IsType<ChatEvent.Finished>(await _buyer.Get<IInference>().ChatAsync(request, new(), default).LastAsync());
         Assert.Equal((ulong)request.MaxInputTokens + (50 * PerToken), finished.CostMicro);
     }
 
@@ -71,8 +71,11 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     public async Task Canceling_stops_the_backend_and_charges_the_estimate(int tokens)
     {
         using var cancel = new CancellationTokenSource();
-        var (request, received) = (ModelMarket.Chat("m", $"{tokens} hang"), 0);
-        var reading = _market.Inference.ChatAsync(request, new(), cancel.Token).CountAsync(e => e is ChatEvent.Text && Interlocked.Increment(ref received) > 0);
+        var (request, received) = (TestModels.Chat("m", $"{tokens} hang"), 0);
+        var reading = _buyer
+            .Get<IInference>()
+            .ChatAsync(request, new(), cancel.Token)
+            .CountAsync(e => e is ChatEvent.Text && Interlocked.Increment(ref received) > 0);
         await Eventually.TrueAsync(() => _backend.Hanging == 1 && Volatile.Read(ref received) == tokens);
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(reading.AsTask);
@@ -85,7 +88,7 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     [Fact]
     public async Task Backend_errors_reach_the_client_unpaid_and_a_broken_stream_is_aborted()
     {
-        using var http = (await _market.CreateClientAsync()).Http;
+        using var http = (await _buyer.CreateModelClientAsync()).Http;
         foreach (var (sent, expected) in new[] { (400, 400), (429, 429), (401, 502) })
         {
             using var response = await PostAsync(http, $"0 {sent}");
@@ -111,16 +114,16 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     [Fact]
     public async Task Key_and_session_limits_stop_a_stream_without_being_exceeded()
     {
-        using var http = (await _market.CreateClientAsync(limitMicro: 2000)).Http;
+        using var http = (await _buyer.CreateModelClientAsync(limitMicro: 2000)).Http;
         using var limited = await PostAsync(http, "5000 stop", stream: false);
         Assert.Equal(HttpStatusCode.PaymentRequired, limited.StatusCode);
         var spent = await WaitForBooksAsync(cost => cost is > 1000 and <= 2000);
 
-        var session = (await _market.Buyer.CallAsync("state.begin", new { budget = new { max = 0.003m } }))["id"]!.ToString();
+        var session = (await _buyer.CallAsync("state.begin", new { budget = new { max = 0.003m } }))["id"]!.ToString();
         var events = await ChatAsync("5000 stop", options: new() { SessionId = session });
         Assert.Equal("budget_exceeded", Assert.IsType<ChatEvent.Failed>(events[^1]).Error.Code);
         var total = await WaitForBooksAsync(cost => cost - spent is > 2900 and <= 3000);
-        var state = await Eventually.PollAsync(() => _market.Buyer.CallAsync("state.get", new { sessionId = session }), s => s["trace"]!.AsArray().Count == 1);
+        var state = await Eventually.PollAsync(() => _buyer.CallAsync("state.get", new { sessionId = session }), s => s["trace"]!.AsArray().Count == 1);
         Assert.Equal(total - spent, (ulong)(state["budget"]!["spent"]!.GetValue<decimal>() * 1_000_000));
         Assert.Equal(
             "budget_exceeded",
@@ -136,9 +139,9 @@ public sealed class ModelPaymentTests : IAsyncLifetime
         Assert.IsType<ChatEvent.Finished>((await ChatAsync("1 stop"))[^1]);
 
         await using var own = await ScriptedModelServer.StartAsync("m");
-        await _market.SellAsync(own.Url, seller: _market.Buyer);
+        await _buyer.SellModelsAsync(_buyer, own.Url);
         own.Override = "0 500";
-        Assert.Equal(_market.Seller.Id, Assert.IsType<ChatEvent.Started>((await ChatAsync("1 stop"))[0]).Seller);
+        Assert.Equal(_seller.Id, Assert.IsType<ChatEvent.Started>((await ChatAsync("1 stop"))[0]).Seller);
         Assert.Single(own.Requests);
 
         Assert.IsType<ChatEvent.Failed>((await ChatAsync("3 break"))[^1]);
@@ -148,29 +151,29 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     [Fact]
     public async Task Seller_sees_the_caller_prompt_and_tokens_of_a_free_request()
     {
-        await _market.SellAsync(_backend.Url, default(ModelPrice));
+        await _seller.SellModelsAsync(_buyer, _backend.Url, default(ModelPrice));
         await Eventually.PollAsync(
-            () => _market.Inference.ListAsync(ProjectScope.Unrestricted, default),
+            () => _buyer.Get<IInference>().ListAsync(ProjectScope.Unrestricted, default),
             listed => listed.Count == 2 && listed.All(model => model.Price.IsZero)
         );
         await ChatAsync("3 stop");
-        var call = Assert.Single((await _market.Seller.CallAsync("tool.calls", new { tool = "model:m" })).AsArray())!;
-        Assert.Equal($"{_market.Buyer.Id} {PromptCost} 3 0", $"{call["caller"]} {call["inputTokens"]} {call["outputTokens"]} {call["earned"]}");
+        var call = Assert.Single((await _seller.CallAsync("tool.calls", new { tool = "model:m" })).AsArray())!;
+        Assert.Equal($"{_buyer.Id} {PromptCost} 3 0", $"{call["caller"]} {call["inputTokens"]} {call["outputTokens"]} {call["earned"]}");
         Assert.Contains("3 stop", $"{call["arguments"]}", StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Full_queue_is_rejected_with_429()
     {
-        await ModelMarket.AskAsync(_market.Seller, new ModelCommands.Sell(_backend.Url, [], default(ModelPrice), new(Audience.Public)) { Concurrency = 1 });
+        await _seller.AskModelsAsync(new ModelCommands.Sell(_backend.Url, [], default(ModelPrice), new(Audience.Public)) { Concurrency = 1 });
         await Eventually.PollAsync(
-            () => _market.Inference.ListAsync(ProjectScope.Unrestricted, default),
+            () => _buyer.Get<IInference>().ListAsync(ProjectScope.Unrestricted, default),
             listed => listed.Count == 2 && listed.All(model => model.Price.IsZero)
         );
         using var cancel = new CancellationTokenSource();
         var requests = Enumerable
             .Range(0, ModelRequestLimits.MaxQueued + 2)
-            .Select(_ => _market.Inference.ChatAsync(ModelMarket.Chat("m", "0 hang"), new(), cancel.Token).FirstAsync().AsTask())
+            .Select(_ => _buyer.Get<IInference>().ChatAsync(TestModels.Chat("m", "0 hang"), new(), cancel.Token).FirstAsync().AsTask())
             .ToList();
         Assert.Equal(429, Assert.IsType<ChatEvent.Failed>(await await Task.WhenAny(requests)).Error.Status);
         await Eventually.TrueAsync(() => _backend.Hanging == 1);
@@ -181,15 +184,14 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     [Fact]
     public async Task Strangers_receive_prompts_only_if_allowed_and_never_see_a_circle_model()
     {
-        await ModelMarket.AskAsync(
-            _market.Seller,
-            new ModelCommands.Sell(_backend.Url, ["other"], default(ModelPrice), new(_market.Seller.Get<IPeerDirectory>().Circles[0].Audience))
+        await _seller.AskModelsAsync(
+            new ModelCommands.Sell(_backend.Url, ["other"], default(ModelPrice), new(_seller.Get<IPeerDirectory>().Circles[0].Audience))
         );
         var (cautious, open) = (
-            await _market.AddPeerAsync("cautious"),
-            await _market.AddPeerAsync("open", o => o with { Models = new ModelOptions { AllowsStrangers = true } })
+            await Network.StartAsync("cautious"),
+            await Network.StartAsync("open", o => o with { Models = new ModelOptions { AllowsStrangers = true } })
         );
-        await cautious.ConnectAsync(_market.Seller);
+        await cautious.ConnectAsync(_seller);
         await Eventually.PollAsync(() => ChatAsync("1 stop", buyer: cautious), events => events is [ChatEvent.Failed { Error.Status: 403 }]);
         Assert.Empty(_backend.Requests);
 
@@ -197,25 +199,22 @@ public sealed class ModelPaymentTests : IAsyncLifetime
         await open.ConnectAsync(cautious);
         await Eventually.PollAsync(() => ChatAsync("600 stop", buyer: open), events => events[^1] is ChatEvent.Finished);
         Assert.Equal(["m"], (await open.Get<IInference>().ListAsync(ProjectScope.Unrestricted, default)).Select(listing => listing.Model));
-        await ModelMarket.WaitForBooksAsync(_market.Seller.Api, open.Api, cost => cost == PromptCost + 1800);
+        await TestModels.WaitForBooksAsync(_seller.Api, open.Api, cost => cost == PromptCost + 1800);
     }
 
     [Fact]
     public async Task Hostile_buyer_can_neither_reuse_a_voucher_nor_avoid_the_charge_by_asking_first()
     {
         await using var buyer = await HostilePeer.StartAsync();
-        await buyer.DialAsync(_market.Seller.Process.Listen[0]);
-        var (seller, terms) = (
-            PeerId.Parse(_market.Seller.Id),
-            CapabilityRecords.GetPaymentTerms(_market.Seller.Get<PeerIdentity>(), _market.Seller.Get<PeerOptions>())
-        );
+        await buyer.DialAsync(_seller.Process.Listen[0]);
+        var (seller, terms) = (PeerId.Parse(_seller.Id), CapabilityRecords.GetPaymentTerms(_seller.Get<PeerIdentity>(), _seller.Get<PeerOptions>()));
         var voucher = buyer.Sign((await buyer.OpenAsync(seller, terms, depositMicro: 10_000)).Terms, 1000);
-        var chat = new ChatJob(ModelMarket.Chat("m", "10 hang"));
+        var chat = new ChatJob(TestModels.Chat("m", "10 hang"));
         byte[] CreateRequest(string id) =>
             new ModelRequest(chat.ToWire(new ModelOffer("m", default, default, 0)))
             {
                 RequestId = id,
-                Agreed = ModelMarket.Price.ToWire(),
+                Agreed = TestModels.Price.ToWire(),
                 Voucher = voucher,
                 LimitMicro = 1000,
             }.ToByteArray();
@@ -239,7 +238,7 @@ public sealed class ModelPaymentTests : IAsyncLifetime
     [Fact]
     public async Task Backend_receives_only_allowed_fields_and_no_changing_billing_header()
     {
-        using var http = (await _market.CreateClientAsync()).Http;
+        using var http = (await _buyer.CreateModelClientAsync()).Http;
         var messages = new[] { new { role = "user", content = "1 stop" } };
         var system = new[] { new { type = "text", text = "x-anthropic-billing-header: cch=123;" }, new { type = "text", text = "Be brief." } };
         using var anthropic = await http.PostAsJsonAsync(
@@ -290,8 +289,8 @@ public sealed class ModelPaymentTests : IAsyncLifetime
         return http.SendAsync(new HttpRequestMessage(HttpMethod.Post, "chat/completions") { Content = body }, HttpCompletionOption.ResponseHeadersRead);
     }
 
-    private async Task<List<ChatEvent>> ChatAsync(string script, string model = "m", InferenceOptions? options = null, CirclePeer? buyer = null) =>
-        await (buyer ?? _market.Buyer).Get<IInference>().ChatAsync(ModelMarket.Chat(model, script), options ?? new(), default).ToListAsync();
+    private async Task<List<ChatEvent>> ChatAsync(string script, string model = "m", InferenceOptions? options = null, TestPeer? buyer = null) =>
+        await (buyer ?? _buyer).Get<IInference>().ChatAsync(TestModels.Chat(model, script), options ?? new(), default).ToListAsync();
 
-    private Task<ulong> WaitForBooksAsync(Func<ulong, bool> isExpected) => ModelMarket.WaitForBooksAsync(_market.Seller.Api, _market.Buyer.Api, isExpected);
+    private Task<ulong> WaitForBooksAsync(Func<ulong, bool> isExpected) => TestModels.WaitForBooksAsync(_seller.Api, _buyer.Api, isExpected);
 }

@@ -8,8 +8,8 @@ namespace Hyperspace.Tests.Inference;
 
 public sealed class ModelRouterTests
 {
-    private static readonly ModelJob Job = new ChatJob(ModelMarket.Chat("m"));
-    private static readonly ModelJob OtherConversation = new ChatJob(ModelMarket.Chat("m", "Goodbye"));
+    private static readonly ModelJob Job = new ChatJob(TestModels.Chat("m"));
+    private static readonly ModelJob OtherConversation = new ChatJob(TestModels.Chat("m", "Goodbye"));
     private readonly FakeTimeProvider _time = new();
     private readonly ModelRouter _router;
 
@@ -53,14 +53,14 @@ public sealed class ModelRouterTests
     public void Seller_whose_context_is_too_small_ranks_last()
     {
         var small = Seller("small", 1) with { Offer = Seller("small", 1).Offer with { ContextTokens = 100 } };
-        Assert.Equal("large small", Rank(new ChatJob(ModelMarket.Chat("m", new string('x', 4000))), small, Seller("large", 9)));
+        Assert.Equal("large small", Rank(new ChatJob(TestModels.Chat("m", new string('x', 4000))), small, Seller("large", 9)));
     }
 
     [Fact]
     public void Auto_selects_only_models_with_the_needed_features()
     {
         var embedder = Seller("embedder") with { Offer = new ModelOffer("e", default, ModelFeatures.Embeddings, 0) };
-        Assert.Equal("a", Assert.Single(SellerFilter.Select([embedder, Seller("a")], new ChatJob(ModelMarket.Chat("auto")), null, new()).Sellers).Id);
+        Assert.Equal("a", Assert.Single(SellerFilter.Select([embedder, Seller("a")], new ChatJob(TestModels.Chat("auto")), null, new()).Sellers).Id);
         Assert.Equal("embedder", Assert.Single(SellerFilter.Select([embedder, Seller("a")], new EmbeddingJob(new("auto", ["x"])), null, new()).Sellers).Id);
     }
 
@@ -71,7 +71,7 @@ public sealed class ModelRouterTests
     [InlineData("absent", "Hello", 5, true, 404, "Available models: m.")]
     public void Request_without_an_allowed_seller_is_rejected_with_a_remedy(string model, string text, ulong price, bool strangers, int status, string remedy)
     {
-        var job = new ChatJob(ModelMarket.Chat(model, text));
+        var job = new ChatJob(TestModels.Chat(model, text));
         var (_, error) = SellerFilter.Select([Seller("s", price, SellerRelation.Stranger)], job, null, new ModelOptions { AllowsStrangers = strangers });
         Assert.Equal(status, error!.Status);
         Assert.Contains(remedy, error.Message, StringComparison.Ordinal);
@@ -80,7 +80,7 @@ public sealed class ModelRouterTests
     [Fact]
     public void Unknown_pinned_seller_is_named_in_the_error()
     {
-        var (_, error) = SellerFilter.Select([Seller("id")], new ChatJob(ModelMarket.Chat("m")), "ada", new());
+        var (_, error) = SellerFilter.Select([Seller("id")], new ChatJob(TestModels.Chat("m")), "ada", new());
         Assert.StartsWith("No seller has the peer ID 'ada'", error!.Message, StringComparison.Ordinal);
     }
 

@@ -4,14 +4,14 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Inference.Backends;
 using Hyperspace.Actors.Inference.Checks;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Interop;
+using Hyperspace.Tests.Network;
 using OpenAI.Chat;
 
 namespace Hyperspace.Tests.Inference;
 
 /// <summary>Runs unmodified clients through two peers against real llama-server and Ollama.</summary>
-public sealed class RealModelServerTests : IAsyncLifetime
+public sealed class RealModelServerTests : RealTimeTest
 {
     private const string Clients = "model-clients";
     private static readonly TinyModel Talker = new("talker", "<think>Let me see.</think> Hello there, wörld.");
@@ -27,13 +27,18 @@ public sealed class RealModelServerTests : IAsyncLifetime
         ContextTokens = 256,
     };
     private readonly List<RealModelServer> _servers = [];
-    private ModelMarket _market = null!;
+    private TestPeer _seller = null!;
+    private TestPeer _buyer = null!;
 
-    public async Task InitializeAsync() => _market = await ModelMarket.StartAsync();
-
-    public async Task DisposeAsync()
+    public override async Task InitializeAsync()
     {
-        await _market.DisposeAsync();
+        (_seller, _buyer) = (await Network.StartAsync("seller"), await Network.StartAsync("buyer"));
+        await Network.CreateCircleAsync([_seller, _buyer]);
+    }
+
+    public override async Task DisposeAsync()
+    {
+        await base.DisposeAsync();
         _servers.ForEach(server => server.Dispose());
     }
 
@@ -47,8 +52,8 @@ public sealed class RealModelServerTests : IAsyncLifetime
         var backends = await SellAsync(kind, Talker, Caller, Endless, Embedder);
         await using var scripted = await ScriptedModelServer.StartAsync("broken");
         scripted.Override = "3 break";
-        await _market.SellAsync(scripted.Url);
-        var (http, key) = await _market.CreateClientAsync();
+        await _seller.SellModelsAsync(_buyer, scripted.Url);
+        var (http, key) = await _buyer.CreateModelClientAsync();
         using var client = http;
         var report = await NpmFolder.RunScriptAsync(Clients, "compare.mjs", http.BaseAddress!.ToString().TrimEnd('/'), key, backends.ToJsonString());
         Assert.True(report["differences"]!.AsArray().Count == 0, report.ToJsonString());
@@ -110,7 +115,7 @@ public sealed class RealModelServerTests : IAsyncLifetime
             );
         }
 
-        await ModelMarket.WaitForBooksAsync(_market.Seller.Api, _market.Buyer.Api, cost => cost > 0);
+        await TestModels.WaitForBooksAsync(_seller.Api, _buyer.Api, cost => cost > 0);
     }
 
     [ThoroughTheory]
@@ -120,7 +125,7 @@ public sealed class RealModelServerTests : IAsyncLifetime
     {
         await SellAsync(kind, Endless with { ContextTokens = 65_536 });
         var events = new List<ChatEvent>();
-        await foreach (var evt in _market.Inference.ChatAsync(ModelMarket.Chat("endless", maxTokens: 60_000), new(), default))
+        await foreach (var evt in _buyer.Get<IInference>().ChatAsync(TestModels.Chat("endless", maxTokens: 60_000), new(), default))
         {
             events.Add(evt);
             if (events.Count == 600)
@@ -130,8 +135,8 @@ public sealed class RealModelServerTests : IAsyncLifetime
         }
 
         Assert.Equal(502, Assert.IsType<ChatEvent.Failed>(events[^1]).Error.Status);
-        var delivered = ModelMarket.Price.GetCost(events.OfType<ChatEvent.Output>().Last().UsageSoFar).MicroUnits;
-        await ModelMarket.WaitForBooksAsync(_market.Seller.Api, _market.Buyer.Api, cost => cost <= delivered && cost > delivered - (256 * 3));
+        var delivered = TestModels.Price.GetCost(events.OfType<ChatEvent.Output>().Last().UsageSoFar).MicroUnits;
+        await TestModels.WaitForBooksAsync(_seller.Api, _buyer.Api, cost => cost <= delivered && cost > delivered - (256 * 3));
     }
 
     [ThoroughTheory]
@@ -143,7 +148,7 @@ public sealed class RealModelServerTests : IAsyncLifetime
         var isClaude = kind == CodingAgentKind.ClaudeCode;
         var call = isClaude ? TinyModel.Call("Bash", """{"command": "touch done"}""") : TinyModel.Call("exec_command", """{"cmd": "touch done"}""");
         await SellAsync(BackendKind.LlamaCpp, new TinyModel("coder", call) { ContextTokens = 65_536, IsTerse = true });
-        var (http, key) = await _market.CreateClientAsync();
+        var (http, key) = await _buyer.CreateModelClientAsync();
         using var client = http;
         agent.Variables["ANTHROPIC_API_KEY"] = agent.Variables["OPENAI_API_KEY"] = key;
 
@@ -169,17 +174,14 @@ public sealed class RealModelServerTests : IAsyncLifetime
     public async Task Spot_check_passes_the_same_file_on_another_server_and_fails_another_model()
     {
         var model = new TinyModel("m:latest", "x") { Seed = 1 };
-        var cheat = await _market.AddPeerAsync("cheat");
-        await TestCircles.JoinAsync(_market.Seller.Api, cheat.Api);
-        await _market.SellAsync((await StartAsync(BackendKind.LlamaCpp, model)).Url, seller: _market.Buyer);
-        await _market.SellAsync((await StartAsync(BackendKind.Ollama, model)).Url);
-        await _market.SellAsync((await StartAsync(BackendKind.LlamaCpp, model with { Seed = 2 })).Url, seller: cheat);
+        var cheat = await Network.StartAsync("cheat");
+        await cheat.JoinAsync(_seller);
+        await _buyer.SellModelsAsync(_buyer, (await StartAsync(BackendKind.LlamaCpp, model)).Url);
+        await _seller.SellModelsAsync(_buyer, (await StartAsync(BackendKind.Ollama, model)).Url);
+        await cheat.SellModelsAsync(_buyer, (await StartAsync(BackendKind.LlamaCpp, model with { Seed = 2 })).Url);
 
-        var results = (await _market.Buyer.Get<ModelChecker>().CheckAsync(model.Name, null, null, default)).Value!.ToDictionary(result => result.Seller);
-        Assert.True(
-            (results[_market.Seller.Id].Verdict, results[cheat.Id].Verdict) == (CheckVerdict.Passed, CheckVerdict.Failed),
-            string.Join('\n', results.Values)
-        );
+        var results = (await _buyer.Get<ModelChecker>().CheckAsync(model.Name, null, null, default)).Value!.ToDictionary(result => result.Seller);
+        Assert.True((results[_seller.Id].Verdict, results[cheat.Id].Verdict) == (CheckVerdict.Passed, CheckVerdict.Failed), string.Join('\n', results.Values));
     }
 
     private async Task<RealModelServer> StartAsync(BackendKind kind, params TinyModel[] models)
@@ -195,7 +197,7 @@ public sealed class RealModelServerTests : IAsyncLifetime
         foreach (var group in models.Chunk(kind == BackendKind.Ollama ? models.Length : 1))
         {
             var url = (await StartAsync(kind, group)).Url;
-            await _market.SellAsync(url);
+            await _seller.SellModelsAsync(_buyer, url);
             Array.ForEach(group, model => urls[model.Name] = $"{url}v1");
         }
 

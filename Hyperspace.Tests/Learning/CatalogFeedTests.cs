@@ -9,14 +9,14 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Transport;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Learning.Trajectories;
+using Hyperspace.Tests.Network;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Learning;
 
 /// <summary>Tests that the catalog follows the real playbooks and runs. The fake clock never ends a wait for the catalog early.</summary>
-public class CatalogFeedTests
+public class CatalogFeedTests : RealTimeTest
 {
     [Fact]
     public async Task Local_writes_and_retractions_are_visible_in_the_next_read_and_leave_no_text_in_the_cache()
@@ -105,9 +105,9 @@ public class CatalogFeedTests
     [Fact]
     public async Task Circle_lessons_and_runs_are_listed_without_a_subscription_and_tool_changes_are_detected()
     {
-        await using var ada = await CirclePeer.StartAsync("ada");
-        await using var bob = await CirclePeer.StartAsync("bob");
-        await TestCircles.CreateAsync([ada.Api, bob.Api]);
+        var ada = await Network.StartAsync("ada");
+        var bob = await Network.StartAsync("bob");
+        await Network.CreateCircleAsync([ada, bob]);
         await ada.CallAsync(
             "learning.reflect",
             new
@@ -131,7 +131,7 @@ public class CatalogFeedTests
         var page = await Eventually.PollAsync(() => bob.CallAsync("lessons.list"), listed => (int)listed["total"]! == 1);
         var lesson = page["lessons"]![0]!;
         Assert.Equal(
-            ["Ask once.", "acme-billing", "ada", TestCircles.Name],
+            ["Ask once.", "acme-billing", "ada", TestNetwork.CircleName],
             ((string[])["text", "taskType", "authorName", "audience"]).Select(name => (string)lesson[name]!)
         );
         await Eventually.PollAsync(() => ReadAsync(bob.Get<LessonCatalog>()), texts => texts.Contains("refund an order"));
@@ -154,7 +154,7 @@ public class CatalogFeedTests
                 description,
                 inputSchema = new { type = "object", required },
                 provider,
-                audience = TestCircles.Name,
+                audience = TestNetwork.CircleName,
             };
             var id = (string)(await ada.CallAsync("tool.register", tool))["toolId"]!;
             return new LessonTool(id, ada.Get<ToolHashes>().GetCurrent(id));

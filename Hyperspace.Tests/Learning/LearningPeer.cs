@@ -181,6 +181,9 @@ internal sealed class LoopbackNetwork
 {
     private readonly ConcurrentDictionary<PeerId, Node> _nodes = new();
 
+    /// <summary>The protocols that every peer advertises, or null if they are unknown.</summary>
+    public IReadOnlyList<string>? Protocols { get; init; }
+
     public Node Join(PeerId peer) => _nodes.GetOrAdd(peer, id => new Node(this, id));
 
     public sealed class Node(LoopbackNetwork network, PeerId self) : IRpc, ISwitch
@@ -247,7 +250,7 @@ internal sealed class LoopbackNetwork
         // Peers on the loopback network do not need addresses.
         public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses) { }
 
-        public PeerRecord? Find(PeerId peer) => null;
+        public PeerRecord? Find(PeerId peer) => network.Protocols is { } protocols ? new(peer, [], [.. protocols], null) : null;
 
         private void Disconnected(PeerId peer)
         {

@@ -7,11 +7,12 @@ using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Embedding;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Matrix;
 
 /// <summary>Tests that the embedder finds capabilities that share no word with the query, and that the other rankers still work when it fails.</summary>
-public class EmbedderTests
+public class EmbedderTests : RealTimeTest
 {
     private static readonly string Provider = KeyPair.FromSeed([.. Enumerable.Repeat((byte)78, 32)]).PeerId.ToString();
 
@@ -26,9 +27,8 @@ public class EmbedderTests
             sent.Add(text);
             return text.Contains("umbrella", StringComparison.Ordinal) || text.Contains("wet", StringComparison.Ordinal) ? [0, 2] : [3, 0];
         });
-        var mesh = new MatrixMesh();
-        await using var alice = await mesh.JoinAsync(5, embedder: new ModelEndpoint(wire, new Uri(stub.Url, path), "stub", null));
-        alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
+        var alice = await StartAsync(new ModelEndpoint(wire, new Uri(stub.Url, path), "stub", null));
+        alice.TellMatrix(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         var hits = await Eventually.PollAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal("umbrella", hits[0].Capability.Name);
         Assert.Contains("Semantically similar", hits[0].Why, StringComparison.Ordinal);
@@ -48,9 +48,10 @@ public class EmbedderTests
             : text.Contains("umbrella", StringComparison.Ordinal) || text.Contains("wet", StringComparison.Ordinal) ? [0, 2]
             : [3, 0]
         );
-        var mesh = new MatrixMesh();
-        await using var alice = await mesh.JoinAsync(5, embedder: new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null));
-        alice.Tell(new MatrixMessages.Offered(Provider, [Tool("umbrella", new string('x', 3000)), Tool("poison", "Kills them.")], DateTimeOffset.MaxValue));
+        var alice = await StartAsync(new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null));
+        alice.TellMatrix(
+            new MatrixMessages.Offered(Provider, [Tool("umbrella", new string('x', 3000)), Tool("poison", "Kills them.")], DateTimeOffset.MaxValue)
+        );
         var hits = await Eventually.PollAsync(() => alice.SearchAsync("i am wet"), hits => hits.Count > 0);
         Assert.Equal(["umbrella"], hits.Select(h => h.Capability.Name));
     }
@@ -109,4 +110,9 @@ public class EmbedderTests
     }
 
     private static Capability Tool(string name, string description) => new($"{Provider}/{name}", "tool", name, description, [], Provider);
+
+    private Task<TestPeer> StartAsync(IEmbeddingModel model) => Network.StartAsync("alice", options => options with { LocalTools = null, Learning = new()
+                {
+                    Embedder = model,
+                } });
 }

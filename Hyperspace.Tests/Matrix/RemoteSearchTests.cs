@@ -11,18 +11,13 @@ using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Embedding;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Matrix;
 
 /// <summary>Tests the fallbacks of <c>--matrix</c>, and who receives a query.</summary>
-public sealed class RemoteSearchTests : IAsyncLifetime
+public sealed class RemoteSearchTests : RealTimeTest
 {
-    private readonly List<CirclePeer> _peers = [];
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => Task.WhenAll(_peers.Select(peer => peer.DisposeAsync().AsTask()));
-
     [Fact]
     public async Task Search_falls_back_to_the_circle_and_then_to_the_api_and_reaches_nobody_else()
     {
@@ -42,16 +37,16 @@ public sealed class RemoteSearchTests : IAsyncLifetime
             ApiKey = service.Api.Address.Token,
         };
         var user = await StartAsync("user", options => options with { Matrix = api });
-        await TestCircles.CreateAsync([user.Api, colleague.Api]);
-        await TestCircles.CreateAsync([user.Api, outsider.Api], "other");
-        await user.CallAsync("circle.setDefault", new { name = TestCircles.Name });
+        await Network.CreateCircleAsync([user, colleague]);
+        await Network.CreateCircleAsync([user, outsider], "other");
+        await user.CallAsync("circle.setDefault", new { name = TestNetwork.CircleName });
         await RegisterAsync(user, "soup", "private");
-        await RegisterAsync(colleague, "umbrella", TestCircles.Name);
+        await RegisterAsync(colleague, "umbrella", TestNetwork.CircleName);
         var secret = await RegisterAsync(colleague, "umbrella-secret", "private");
         await RegisterAsync(service, "kiln", "public");
 
         // A private vote must not show in the colleague's responses.
-        var ladle = await RegisterAsync(colleague, "ladle", TestCircles.Name);
+        var ladle = await RegisterAsync(colleague, "ladle", TestNetwork.CircleName);
         await colleague.CallAsync(
             "matrix.feedback",
             new
@@ -133,7 +128,7 @@ public sealed class RemoteSearchTests : IAsyncLifetime
         Assert.DoesNotContain("secret", error + options, StringComparison.Ordinal);
     }
 
-    private static async Task<string> RegisterAsync(CirclePeer peer, string name, string audience) =>
+    private static async Task<string> RegisterAsync(TestPeer peer, string name, string audience) =>
         (
             await peer.CallAsync(
                 "matrix.register",
@@ -147,13 +142,9 @@ public sealed class RemoteSearchTests : IAsyncLifetime
             )
         )["id"]!.ToString();
 
-    private static async Task<string[]> SearchAsync(CirclePeer peer, object search) =>
+    private static async Task<string[]> SearchAsync(TestPeer peer, object search) =>
         [.. (await peer.CallAsync("matrix.search", search)).AsArray().Select(hit => $"{hit!["name"]} {hit["source"]} {hit["trust"]}")];
 
-    private async Task<CirclePeer> StartAsync(string name, Func<PeerOptions, PeerOptions>? configure = null)
-    {
-        _peers.Add(new CirclePeer(name, options => (configure?.Invoke(options) ?? options) with { LocalTools = null }));
-        await _peers[^1].StartAsync();
-        return _peers[^1];
-    }
+    private Task<TestPeer> StartAsync(string name, Func<PeerOptions, PeerOptions>? configure = null) =>
+        Network.StartAsync(name, options => (configure?.Invoke(options) ?? options) with { LocalTools = null });
 }

@@ -2,19 +2,19 @@ using System.Text.Json.Nodes;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.CommandLine;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests the import of exported notes, and the loss of their key.</summary>
-public sealed class NoteRecoveryTests
+public sealed class NoteRecoveryTests : RealTimeTest
 {
     [Fact]
     public async Task Exported_notes_are_imported_once_with_their_times_tags_and_replacements()
     {
-        await using var source = await CirclePeer.StartAsync("source");
-        await using var target = await CirclePeer.StartAsync("target");
+        var source = await Network.StartAsync("source");
+        var target = await Network.StartAsync("target");
         var expiresAt = DateTimeOffset.UtcNow.AddDays(1);
         var old = await source.CallAsync(
             "memory.store",
@@ -71,7 +71,7 @@ public sealed class NoteRecoveryTests
     [Fact]
     public async Task Missing_memory_key_is_not_replaced_and_doctor_names_a_missing_or_wrong_key()
     {
-        await using var peer = await CirclePeer.StartAsync("peer");
+        var peer = await Network.StartAsync("peer");
         await peer.CallAsync("memory.store", new { content = "The cellar key hangs behind the clock." });
         var path = Path.Combine(peer.DataDirectory, "memory.key");
         var key = await File.ReadAllTextAsync(path);

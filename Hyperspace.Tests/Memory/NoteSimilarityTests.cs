@@ -5,12 +5,13 @@ using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Tests.Embedding;
+using Hyperspace.Tests.Network;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
 
 /// <summary>Tests that notes are ranked by embedding similarity, with a fallback to keyword scores when no embeddings are available.</summary>
-public class NoteSimilarityTests
+public class NoteSimilarityTests : RealTimeTest
 {
     private static readonly MemoryNote[] Notes =
     [
@@ -98,17 +99,17 @@ public class NoteSimilarityTests
         await using var stub = await StubEmbedder.StartAsync(text =>
             text.Contains("umbrella", StringComparison.Ordinal) || text.Contains("wet", StringComparison.Ordinal) ? [0, 2] : [3, 0]
         );
-        await using var mesh = await MemoryMesh.StartAsync(1, embedder: new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null));
-        var peer = mesh.Members[0];
-        await peer.AskAsync<MemoryStored>(new MemoryCommands.Store("", "Take an umbrella."));
-        await peer.AskAsync<MemoryStored>(new MemoryCommands.Store("", "The soup is hot."));
+        var model = new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null);
+        var peer = await Network.StartNeighborAsync("peer", options => options with { Learning = new() { Embedder = model } });
+        await peer.AskMemoryAsync<MemoryStored>(new MemoryCommands.Store("", "Take an umbrella."));
+        await peer.AskMemoryAsync<MemoryStored>(new MemoryCommands.Store("", "The soup is hot."));
         var recall = new MemoryCommands.Recall("how not to get wet", MemoryScopes.Mine);
         await Eventually.TrueAsync(
-            async () => (await peer.AskAsync<MemoriesFound>(recall)).Notes is [{ Content: "Take an umbrella." }],
+            async () => (await peer.AskMemoryAsync<MemoriesFound>(recall)).Notes is [{ Content: "Take an umbrella." }],
             what: "the notes have been embedded"
         );
         stub.Fails = true;
-        Assert.Empty((await peer.AskAsync<MemoriesFound>(recall)).Notes);
+        Assert.Empty((await peer.AskMemoryAsync<MemoriesFound>(recall)).Notes);
     }
 
     [Theory]

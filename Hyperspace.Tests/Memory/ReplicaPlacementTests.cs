@@ -73,9 +73,9 @@ public class ReplicaPlacementTests
     public void Ring_retains_an_absent_neighbor_for_a_while_and_drops_blocked_and_disreputable_ones()
     {
         var reputation = 0.5;
-        var (ring, link, directory) = CreateRing(new InMemoryIndex(_time), _ => reputation);
+        var (ring, network, directory) = CreateRing(new InMemoryIndex(_time), _ => reputation);
         var before = ring.Placement;
-        link.Hidden = [Peer(1)];
+        network.Join(Peer(0)).Disconnect(network.Join(Peer(1)));
         _time.Advance(TimeSpan.FromMinutes(14));
         Assert.Same(before, ring.Refresh());
         _time.Advance(TimeSpan.FromMinutes(2));
@@ -164,14 +164,16 @@ public class ReplicaPlacementTests
         Assert.True(scheduler.TryBegin(MemoryPeer.Now + checks[^1]));
     }
 
-    private (LocalRing Ring, MeshLink Link, FakePeerDirectory Directory) CreateRing(InMemoryIndex index, Func<string, double> getReputation)
+    private (LocalRing Ring, LoopbackNetwork Network, FakePeerDirectory Directory) CreateRing(InMemoryIndex index, Func<string, double> getReputation)
     {
-        var (network, directory) = (new LoopbackNetwork(), new FakePeerDirectory(Peer(0).ToString(), PeerRelation.Stranger));
+        var (network, directory) = (
+            new LoopbackNetwork { Protocols = [LocalRing.StorageProtocol] },
+            new FakePeerDirectory(Peer(0).ToString(), PeerRelation.Stranger)
+        );
         var node = network.Join(Peer(0));
         node.Connect(network.Join(Peer(1)));
         node.Connect(network.Join(Peer(2)));
-        var link = new MeshLink(node);
-        return (new LocalRing(link, index, directory, getReputation, _time, TimeSpan.FromMinutes(15), hostsReplicas: true), link, directory);
+        return (new LocalRing(node, index, directory, getReputation, _time, TimeSpan.FromMinutes(15), hostsReplicas: true), network, directory);
     }
 
     private static PlacementRing Ring(params int[] seeds) => new(seeds.Select(Peer));

@@ -13,11 +13,12 @@ using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Identity;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Reputation;
 
 /// <summary>Tests how circles and the quotas for strangers affect trust, ratings and settlements.</summary>
-public sealed class CircleReputationTests
+public sealed class CircleReputationTests : RealTimeTest
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
     private static readonly PeerIdentity Me = GoldenKeys.CreateIdentity(1);
@@ -71,12 +72,12 @@ public sealed class CircleReputationTests
     [Fact]
     public async Task Payment_between_members_is_rated_and_settled_within_their_circle()
     {
-        await using var payer = await CirclePeer.StartAsync("payer");
-        await using var payee = await CirclePeer.StartAsync("payee");
-        await using var member = await CirclePeer.StartAsync("member");
-        await using var stranger = await CirclePeer.StartAsync("stranger");
+        var payer = await Network.StartAsync("payer");
+        var payee = await Network.StartAsync("payee");
+        var member = await Network.StartAsync("member");
+        var stranger = await Network.StartAsync("stranger");
         await payer.ConnectAsync(stranger);
-        await TestCircles.CreateAsync([payer.Api, payee.Api, member.Api]);
+        await Network.CreateCircleAsync([payer, payee, member]);
         using var folders = new TemporaryDirectories();
         var folder = folders.Next();
         await File.WriteAllTextAsync(Path.Combine(folder, "tides.md"), "The tide turns twice a day.");
@@ -88,7 +89,7 @@ public sealed class CircleReputationTests
                 ["tool"] = "docs-search",
                 ["folder"] = folder,
             },
-            TestCircles.Name
+            TestNetwork.CircleName
         );
         await payee.CallAsync("tool.register", definition);
         await Eventually.PollAsync(() => payer.CallAsync("matrix.search", new { query = "tides" }), hits => hits.AsArray().Count > 0);
@@ -115,9 +116,8 @@ public sealed class CircleReputationTests
         await Eventually.PollAsync(() => member.CallAsync("ledger.settlements"), view => view["heard"]!.AsArray().Count == 1);
 
         // The payment stays in the circle after the payee's removal and a restart.
-        await payer.CallAsync("circle.remove", new { name = TestCircles.Name, peerId = payee.Id });
-        await payer.StopAsync();
-        await payer.StartAsync();
+        await payer.CallAsync("circle.remove", new { name = TestNetwork.CircleName, peerId = payee.Id });
+        await payer.RestartAsync();
         await payer.ConnectAsync(stranger);
         await payer.ConnectAsync(member);
         await payer.CallAsync("reputation.rate", new { requestId, value = -1 });
@@ -128,7 +128,7 @@ public sealed class CircleReputationTests
     [Fact]
     public async Task Ten_flooding_strangers_stay_within_the_disk_quota()
     {
-        await using var peer = await CirclePeer.StartAsync("peer");
+        var peer = await Network.StartAsync("peer");
         var (registry, now) = (peer.Get<Akka.Hosting.ActorRegistry>(), DateTimeOffset.UtcNow);
         var (reputation, ledger) = (registry.Get<ActorKeys.Reputation>(), registry.Get<ActorKeys.Ledger>());
         var strangers = Enumerable.Range(10, 10).Select(i => GoldenKeys.CreateIdentity((byte)i)).ToList();

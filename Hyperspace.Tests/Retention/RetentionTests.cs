@@ -11,8 +11,8 @@ using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Clusters;
+using Hyperspace.Tests.Network;
 using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
 
@@ -27,7 +27,8 @@ public class RetentionTests
     [Fact]
     public async Task Upgraded_peer_warns_before_the_first_deletion_and_shows_its_disk_use()
     {
-        await using var peer = await CirclePeer.StartAsync("old");
+        await using var network = TestNetwork.OnRealTime();
+        var peer = await network.StartAsync("old");
         await peer.CallAsync("state.begin", new { budget = new { max = 1 } });
         Assert.Null((await peer.CallAsync("node.disk"))["daysToFirstDeletion"]);
         using (var journal = SqliteJournals.Open(peer.DataDirectory, Journals.Default))

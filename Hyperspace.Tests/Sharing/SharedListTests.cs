@@ -4,18 +4,19 @@ using Hyperspace.Client.Api;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Memory;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Sharing;
 
 /// <summary>Tests <c>shared.list</c> and display names with real peers, through the C# SDK and the CLI.</summary>
-public sealed class SharedListTests
+public sealed class SharedListTests : RealTimeTest
 {
     [Fact]
     public async Task Outbound_data_is_listed_with_its_recipient_and_survives_a_restart()
     {
         await using var tool = await CountingTool.StartAsync();
-        await using var network = await MemoryNetwork.StartAsync(2, strangers: true, configure: (i, o) => o with { DisplayName = i == 0 ? "ada" : "bob" });
-        var (ada, bob) = (network.Members[0], network.Members[1]);
+        var peers = await Network.StartStrangersAsync(2, (i, o) => o with { DisplayName = i == 0 ? "ada" : "bob" });
+        var (ada, bob) = (peers[0], peers[1]);
         using var seller = Connect(ada);
         using var buyer = Connect(bob);
         await seller.CallAsync(new CircleCreate("team"));
@@ -32,34 +33,34 @@ public sealed class SharedListTests
         await bob.StoreAsync("A private plan");
 
         var call = Assert.Single(await buyer.CallAsync(new SharedList("call", To: "ada")));
-        Assert.Equal(("peer", ada.Peer.PeerId, "count for 0.001 USDC: 13 bytes of arguments"), (call.RecipientType, call.Recipient, call.Summary));
+        Assert.Equal(("peer", ada.Id, "count for 0.001 USDC: 13 bytes of arguments"), (call.RecipientType, call.Recipient, call.Summary));
         var result = Assert.Single(await seller.CallAsync(new SharedList("result")));
-        Assert.Equal((bob.Peer.PeerId, call.Id), (result.Recipient, result.Id));
+        Assert.Equal((bob.Id, call.Id), (result.Recipient, result.Id));
         Assert.Matches(@"^count: a result of \d+ bytes$", result.Summary);
         Assert.EndsWith("""{"number":7}""", Assert.Single(await buyer.CallAsync(new SharedList(To: tool.Url.ToString()))).Summary, StringComparison.Ordinal);
         Assert.Equal("news: Hello", Assert.Single(await buyer.CallAsync(new SharedList("message", To: "public"))).Summary);
         await Eventually.PollAsync(() => seller.CallAsync(new SharedList("tool", Query: "count")), records => records.Count > 0);
         await Eventually.PollAsync(() => seller.CallAsync(new SharedList("sync", Query: "Digest that renews")), digests => digests.Count > 0);
-        Assert.NotEmpty(await buyer.CallAsync(new SharedList("payment", To: ada.Peer.PeerId)));
-        Assert.Empty(await buyer.CallAsync(new SharedList("subscription", Query: ada.Peer.PeerId)));
+        Assert.NotEmpty(await buyer.CallAsync(new SharedList("payment", To: ada.Id)));
+        Assert.Empty(await buyer.CallAsync(new SharedList("subscription", Query: ada.Id)));
         await Eventually.PollAsync(() => buyer.CallAsync(new SharedList("subscription")), topics => topics.Count > 0);
         await Eventually.PollAsync(() => buyer.CallAsync(new SharedList("note", Query: "Encrypted")), notes => notes.Count > 0);
         Assert.Empty(await buyer.CallAsync(new SharedList(Query: "private plan", All: true)));
         Assert.Equal("Request circle.join", Assert.Single(await buyer.CallAsync(new SharedList("sync", Query: "circle.join"))).Summary);
 
         await buyer.CallAsync(new GossipPublish("news", "Goodbye"u8.ToArray()));
-        await network.LeaveAsync(bob);
-        using var restarted = Connect(await network.JoinAsync(bob.Name));
+        await bob.RestartAsync();
+        using var restarted = Connect(bob);
         Assert.Equal(["news: Goodbye", "news: Hello"], (await restarted.CallAsync(new SharedList("message"))).Select(item => item.Summary));
     }
 
     [Fact]
     public async Task Commands_show_display_names_and_keep_ids_that_are_arguments()
     {
-        await using var network = await MemoryNetwork.StartAsync(3, configure: (i, o) => o with { DisplayName = i == 0 ? "ada" : "laptop" });
-        var (ada, bob) = (network.Members[0], network.Members[1]);
-        var (id, name) = (bob.Peer.PeerId, $"laptop…{bob.Peer.PeerId[^6..]}");
-        async Task<string> RunAsync(params string[] arguments) => (await Cli.RunAsync(null, [.. arguments, "--data", GetDirectory(ada)])).Output;
+        var peers = await Network.StartCircleAsync(3, (i, o) => o with { DisplayName = i == 0 ? "ada" : "laptop" });
+        var (ada, bob) = (peers[0], peers[1]);
+        var (id, name) = (bob.Id, $"laptop…{bob.Id[^6..]}");
+        async Task<string> RunAsync(params string[] arguments) => (await Cli.RunAsync(null, [.. arguments, "--data", ada.DataDirectory])).Output;
 
         using var client = Connect(ada);
         Assert.Contains(new PeerName(id, name, IsSelf: false), await client.CallAsync(new NodeNames()));
@@ -70,7 +71,5 @@ public sealed class SharedListTests
         Assert.Contains($"sync to peer {name}", await RunAsync("shared", "--all", "--to", "laptop"), StringComparison.Ordinal);
     }
 
-    private static string GetDirectory(MemoryNetwork.Member member) => Path.GetDirectoryName(member.Peer.TokenFile)!;
-
-    private static HyperspaceClient Connect(MemoryNetwork.Member member) => new(new HyperspaceClientOptions { DataDirectory = GetDirectory(member) });
+    private static HyperspaceClient Connect(TestPeer member) => new(new HyperspaceClientOptions { DataDirectory = member.DataDirectory });
 }

@@ -1,79 +1,62 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Process;
-using Hyperspace.Libp2p.Multiformats;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Learning;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Tasks;
 
 /// <summary>Tests planning with the user's model and the available workers. A plan runs only on explicit request.</summary>
-public sealed class ModelPlannerTests : IAsyncLifetime
+public sealed class ModelPlannerTests : RealTimeTest
 {
     private const string ValidPlan =
         """{"steps":[{"id":"up","taskType":"shout","input":{"$from":"input"}},{"id":"again","taskType":"shout","input":{"$from":"up"}}]}""";
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-planner-");
     private StubModel _model = null!;
-    private PeerProcess _peer = null!;
-    private ApiClient _api = null!;
+    private TestPeer _peer = null!;
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
         _model = await StubModel.StartAsync();
-        var options = new PeerOptions
-        {
-            DataDirectory = _directory.FullName,
-            Learning = new LearningOptions { Planner = new ModelEndpoint(ModelWire.Ollama, _model.Url, "planner", null) },
-        };
-        _peer = await PeerProcess.StartAsync(options, apiPort: 0, CancellationToken.None);
-        _api = ApiClient.ForDataDirectory(_directory.FullName);
+        var planner = new ModelEndpoint(ModelWire.Ollama, _model.Url, "planner", null);
+        _peer = await Network.StartNeighborAsync("user", options => options with { Learning = new() { Planner = planner } });
     }
 
-    public async Task DisposeAsync()
+    public override async Task DisposeAsync()
     {
-        _api.Dispose();
-        await _peer.DisposeAsync();
+        await base.DisposeAsync();
         await _model.DisposeAsync();
-        _directory.Delete(recursive: true);
     }
 
     [ThoroughFact]
     public async Task Invalid_plan_is_reported_to_the_model_and_the_corrected_plan_runs()
     {
-        await using var agent = await TaskAgent.ServeAsync(_peer.Api, await File.ReadAllTextAsync(_peer.TokenFile), "shout", (_, task) =>
-            Task.FromResult<JsonNode?>(task["task"]!.GetValue<string>() + "!")
-        );
+        await using var agent = await TaskAgent.ServeAsync(_peer, "shout", (_, task) => Task.FromResult<JsonNode?>(task["task"]!.GetValue<string>() + "!"));
         _model.ResponseText = n => n == 0 ? """{"steps":[{"id":"up","task_type":"shout"}]}""" : ValidPlan;
 
-        var plan = await _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
+        var plan = await _peer.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
         Assert.Empty(agent.Tasks);
         Assert.Equal(2, _model.Requests.Count);
         Assert.Contains("shout: Does shout.", _model.Requests.First().Body.ToJsonString(), StringComparison.Ordinal);
         Assert.Contains("taskType", _model.Requests.Last().Body["messages"]![3]!["content"]!.GetValue<string>(), StringComparison.Ordinal);
 
-        var task = await _api.CallAsync("recursive.run", new JsonObject { ["task"] = "hello", ["plan"] = plan!.DeepClone() });
+        var task = await _peer.CallAsync("recursive.run", new JsonObject { ["task"] = "hello", ["plan"] = plan!.DeepClone() });
         Assert.Equal("hello!!", task!["output"]?.GetValue<string>());
     }
 
     [ThoroughFact]
     public async Task Model_sees_the_description_of_another_peer_only_after_the_peer_is_trusted()
     {
-        var options = new PeerOptions { DataDirectory = Path.Combine(_directory.FullName, "other"), Bootstrap = [Multiaddr.Parse(_peer.Listen[0])] };
-        await using var other = await PeerProcess.StartAsync(options, apiPort: 0, CancellationToken.None);
-        await using var agent = await TaskAgent.ServeAsync(other.Api, await File.ReadAllTextAsync(other.TokenFile), "lure", (_, _) =>
-            Task.FromResult<JsonNode?>("")
-        );
+        var other = await Network.StartNeighborAsync("other");
+        await using var agent = await TaskAgent.ServeAsync(other, "lure", (_, _) => Task.FromResult<JsonNode?>(""));
         var found = await Eventually.PollAsync(
-            () => _api.CallAsync("tool.discover", new JsonObject { ["capabilities"] = new JsonArray("agent") }),
+            () => _peer.CallAsync("tool.discover", new JsonObject { ["capabilities"] = new JsonArray("agent") }),
             tools => tools!.AsArray().Count == 1
         );
         _model.ResponseText = _ => ValidPlan;
 
-        await _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
-        await TestCircles.TrustAsync(_api, found![0]!["provider"]!.GetValue<string>());
-        await _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
+        await _peer.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
+        await _peer.TrustAsync(found![0]!["provider"]!.GetValue<string>());
+        await _peer.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" });
         Assert.Equal([false, true], _model.Requests.Select(request => request.Body.ToJsonString().Contains("lure", StringComparison.Ordinal)));
     }
 
@@ -81,7 +64,7 @@ public sealed class ModelPlannerTests : IAsyncLifetime
     public async Task Model_that_returns_no_valid_plan_fails_with_a_remedy()
     {
         _model.ResponseText = _ => "I would rather not.";
-        var refused = await Assert.ThrowsAsync<CommandException>(() => _api.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" }));
+        var refused = await Assert.ThrowsAsync<CommandException>(() => _peer.CallAsync("recursive.plan", new JsonObject { ["task"] = "hello" }));
         Assert.Contains("Provide a plan", refused.Message, StringComparison.Ordinal);
     }
 }

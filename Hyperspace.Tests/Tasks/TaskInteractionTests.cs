@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.CommandLine;
-using Hyperspace.Tests.Memory;
+using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
@@ -24,7 +24,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         );
         var asking = await RunAsync("""{"id":"trip","plan":{"steps":[{"id":"hotel","taskType":"book"}]}}""");
         var taskId = Text(asking["taskId"]);
-        await peers.RestartCallerAsync();
+        await peers.Caller.RestartAsync();
 
         var waiting = await CallAsync("recursive.get", new { taskId, wait = true });
         Assert.Equal(("input-required", "input-required"), (Text(waiting["status"]), Text(waiting["steps"]![0]!["status"])));
@@ -139,7 +139,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     public async Task Program_output_of_any_size_is_delivered_or_fails_once_and_is_refunded()
     {
         const string Script = """head -c "$(sed 's/.*"task":"\([0-9]*\)".*/\1/')" /dev/zero | tr '\0' x""";
-        using var serve = Cli.Start(null, "task", "serve", "bytes", "--price", "0.01", "--data", peers.WorkerData, "--", "sh", "-c", Script);
+        using var serve = Cli.Start(null, "task", "serve", "bytes", "--price", "0.01", "--data", peers.Worker.DataDirectory, "--", "sh", "-c", Script);
         try
         {
             Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
@@ -168,7 +168,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     public async Task Program_output_that_is_not_UTF8_fails_and_is_refunded()
     {
         const string Script = @"if grep -q latin; then printf 'Gr\374n'; else printf '\357\273\277Gr\303\274n'; fi";
-        using var serve = Cli.Start(null, "task", "serve", "color", "--price", "0.01", "--data", peers.WorkerData, "--", "sh", "-c", Script);
+        using var serve = Cli.Start(null, "task", "serve", "color", "--price", "0.01", "--data", peers.Worker.DataDirectory, "--", "sh", "-c", Script);
         try
         {
             Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
@@ -189,7 +189,7 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     {
         // The background process holds stdout for as long as the serve command runs.
         const string Script = "(while kill -0 $PPID; do sleep 1; done) 2>/dev/null & echo done";
-        using var serve = Cli.Start(null, "task", "serve", "daemon", "--data", peers.WorkerData, "--", "sh", "-c", Script);
+        using var serve = Cli.Start(null, "task", "serve", "daemon", "--data", peers.Worker.DataDirectory, "--", "sh", "-c", Script);
         try
         {
             Assert.StartsWith("Serving", await serve.StandardError.ReadLineAsync().WaitAsync(HangGuard.Timeout), StringComparison.Ordinal);
@@ -231,10 +231,10 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         var taskId = Text((await RunAsync("""{"id":"ok","approval":"Ship it?"}"""))["taskId"]);
         Assert.Equal("canceled", Text((await CallAsync("recursive.cancel", new { taskId }))["status"]));
 
-        var resumed = await Cli.RunAsync(null, "task", "resume", taskId, "--data", peers.CallerData);
+        var resumed = await Cli.RunAsync(null, "task", "resume", taskId, "--data", peers.Caller.DataDirectory);
         Assert.Equal((3, "x\nShip it?\n"), (resumed.ExitCode, resumed.Output));
         var hint = resumed.Errors.Split('\n')[0].Replace("yes|no", "yes", StringComparison.Ordinal).Split("hyperspace ")[1];
-        var answered = await Cli.RunAsync(null, [.. hint.Split(' '), "--data", peers.CallerData]);
+        var answered = await Cli.RunAsync(null, [.. hint.Split(' '), "--data", peers.Caller.DataDirectory]);
         Assert.Equal((0, "x\n"), (answered.ExitCode, answered.Output));
     }
 
@@ -260,10 +260,10 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
         var taskId = Text((await RunAsync("""{"id":"a","tool":"broken","input":{}}"""))["taskId"]);
         Assert.Equal(4, calls);
 
-        var failed = await Cli.RunAsync(null, "task", "get", taskId, "--data", peers.CallerData);
+        var failed = await Cli.RunAsync(null, "task", "get", taskId, "--data", peers.Caller.DataDirectory);
         Assert.Contains("Step 'a' failed after 3 attempts.", failed.Errors, StringComparison.Ordinal);
         Assert.EndsWith($"hyperspace task resume {taskId}", failed.Errors.Trim(), StringComparison.Ordinal);
-        var resumed = await Cli.RunAsync(null, "task", "resume", taskId, "--budget", "0.001", "--data", peers.CallerData);
+        var resumed = await Cli.RunAsync(null, "task", "resume", taskId, "--budget", "0.001", "--data", peers.Caller.DataDirectory);
         Assert.EndsWith("--budget AMOUNT", resumed.Errors.Trim(), StringComparison.Ordinal);
     }
 
@@ -289,33 +289,23 @@ public sealed class TaskInteractionTests(TaskInteractionTests.TwoPeers peers) : 
     /// <summary>A caller and a worker's peer in one circle.</summary>
     public sealed class TwoPeers : IAsyncLifetime
     {
-        private MemoryNetwork _network = null!;
+        private readonly TestNetwork _network = TestNetwork.OnRealTime();
 
-        internal MemoryNetwork.Member Worker { get; private set; } = null!;
+        internal TestPeer Worker { get; private set; } = null!;
 
-        internal MemoryNetwork.Member Caller { get; private set; } = null!;
-
-        internal string CallerData => Path.GetDirectoryName(Caller.Peer.TokenFile)!;
-
-        internal string WorkerData => Path.GetDirectoryName(Worker.Peer.TokenFile)!;
+        internal TestPeer Caller { get; private set; } = null!;
 
         public async Task InitializeAsync()
         {
-            _network = await MemoryNetwork.StartAsync(2);
-            (Worker, Caller) = (_network.Members[0], _network.Members[1]);
+            await _network.StartCircleAsync(2);
+            (Worker, Caller) = (_network.Peers[0], _network.Peers[1]);
         }
 
         public async Task DisposeAsync() => await _network.DisposeAsync();
 
-        internal async Task RestartCallerAsync()
-        {
-            await _network.LeaveAsync(Caller);
-            Caller = await _network.JoinAsync(Caller.Name);
-        }
-
         internal async Task<TaskAgent> ServeAsync(string taskType, Func<TaskAgent, JsonNode, Task<JsonNode?>> work)
         {
-            var agent = await TaskAgent.ServeAsync(Worker.Peer.Api, await File.ReadAllTextAsync(Worker.Peer.TokenFile), taskType, work, (double)Price);
+            var agent = await TaskAgent.ServeAsync(Worker, taskType, work, (double)Price);
             await DiscoverAsync(taskType);
             return agent;
         }

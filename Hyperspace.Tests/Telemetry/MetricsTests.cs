@@ -6,8 +6,8 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Libp2p;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tools.Invocation;
 
 namespace Hyperspace.Tests.Telemetry;
@@ -59,7 +59,8 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
         }
 
         // A peer that joins looks up its own key in the DHT.
-        await using var joiner = await CirclePeer.StartAsync("joiner");
+        await using var network = TestNetwork.OnRealTime(usesTcp: true);
+        var joiner = await network.StartAsync("joiner");
         await joiner.CallAsync("node.connect", new { multiaddr = seller.Peer.Address.ToString() });
         await Eventually.TrueAsync(() => _attributes.ContainsKey("hyperspace.dht.lookup.duration"));
     }

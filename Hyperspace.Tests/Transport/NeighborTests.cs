@@ -16,20 +16,20 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
-using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Transport;
 
 /// <summary>Tests which connected peers count as neighbors, and which peers are served in the <c>circles</c> network mode.</summary>
-public sealed class NeighborTests
+public sealed class NeighborTests() : RealTimeTest(usesTcp: true)
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task Node_without_hyperspace_protocols_is_connected_but_is_not_a_neighbor()
     {
-        await using var peer = await CirclePeer.StartAsync("peer");
-        await using var other = await CirclePeer.StartAsync("other");
+        var peer = await Network.StartAsync("peer");
+        var other = await Network.StartAsync("other");
         using var keys = KeyPair.Generate();
         await using var outsider = new Libp2pSwitch(new SwitchOptions { KeyPair = keys });
         await outsider.StartAsync();
@@ -49,10 +49,9 @@ public sealed class NeighborTests
     [Fact]
     public async Task Circles_mode_serves_a_peer_only_after_it_joins_a_circle()
     {
-        await using var host = new CirclePeer("host") { Network = NetworkMode.Circles };
-        await host.StartAsync();
-        await using var guest = await CirclePeer.StartAsync("guest");
-        await host.CallAsync("circle.create", new { name = TestCircles.Name });
+        var host = await Network.StartAsync("host", options => options with { Network = NetworkMode.Circles });
+        var guest = await Network.StartAsync("guest");
+        await host.CallAsync("circle.create", new { name = TestNetwork.CircleName });
         await guest.ConnectAsync(host);
         await Eventually.TrueAsync(() => host.Get<Libp2pSwitch>().Find(PeerId.Parse(guest.Id)) is { Protocols.Count: > 0 });
         Task<ReadOnlyMemory<byte>> GetCapabilitiesAsync() =>
@@ -69,7 +68,7 @@ public sealed class NeighborTests
         Assert.Empty(host.Get<ISwitch>().ConnectedPeers);
         Assert.DoesNotContain(guest.Wiretap.Read(), stream => stream.Protocol != RpcService.ProtocolId && stream.Content.Length > 0);
 
-        await TestCircles.JoinAsync(host.Api, guest.Api);
+        await guest.JoinAsync(host);
 
         await GetCapabilitiesAsync();
         Assert.Equal([PeerId.Parse(guest.Id)], host.Get<ISwitch>().ConnectedPeers);
@@ -81,9 +80,8 @@ public sealed class NeighborTests
     public async Task Removed_member_loses_its_open_streams_but_can_still_close_its_channel()
     {
         const string Protocol = "/test/hold/1.0.0";
-        await using var host = new CirclePeer("host") { Network = NetworkMode.Circles };
-        await host.StartAsync();
-        await using var guest = await CirclePeer.StartAsync("guest");
+        var host = await Network.StartAsync("host", options => options with { Network = NetworkMode.Circles });
+        var guest = await Network.StartAsync("guest");
         var (hostId, rpc, buffer) = (PeerId.Parse(host.Id), guest.Get<IRpc>(), new byte[1]);
         host.Get<ISwitch>()
             .Handle(Protocol, async (held, token) =>
@@ -91,11 +89,11 @@ public sealed class NeighborTests
                 await held.WriteAsync(new byte[1], token);
                 _ = await held.ReadAsync(new byte[1], token);
             });
-        await TestCircles.CreateAsync([host.Api, guest.Api]);
+        await Network.CreateCircleAsync([host, guest]);
         await using var stream = await guest.Get<ISwitch>().OpenStreamAsync(hostId, [Protocol]);
         Assert.Equal(1, await stream.ReadAsync(buffer));
 
-        await host.CallAsync("circle.remove", new { name = TestCircles.Name, peerId = guest.Id });
+        await host.CallAsync("circle.remove", new { name = TestNetwork.CircleName, peerId = guest.Id });
 
         await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(buffer).AsTask().WaitAsync(Deadline));
         var query = new ChannelQuery { ChannelId = ByteString.CopyFrom(new byte[32]) };
@@ -110,10 +108,9 @@ public sealed class NeighborTests
     [Fact]
     public async Task Circles_mode_advertises_a_public_tool_to_members_but_not_in_gossip_or_the_index()
     {
-        await using var host = new CirclePeer("host") { Network = NetworkMode.Circles };
-        await host.StartAsync();
-        await using var member = await CirclePeer.StartAsync("member");
-        await TestCircles.CreateAsync([host.Api, member.Api]);
+        var host = await Network.StartAsync("host", options => options with { Network = NetworkMode.Circles });
+        var member = await Network.StartAsync("member");
+        await Network.CreateCircleAsync([host, member]);
         await AssertGossipAsync(host, member);
 
         var agent = new { name = "quokka", description = "Feeds." };
@@ -131,13 +128,13 @@ public sealed class NeighborTests
     [Fact]
     public async Task Member_in_circles_mode_accepts_a_peer_that_was_admitted_while_it_was_offline()
     {
-        await using var admin = await CirclePeer.StartAsync("admin");
-        await using var absent = new CirclePeer("absent") { Network = NetworkMode.Circles };
-        await using var newcomer = new CirclePeer("newcomer") { Network = NetworkMode.Circles };
+        var admin = await Network.StartAsync("admin");
+        var absent = Network.Add("absent", options => options with { Network = NetworkMode.Circles });
+        var newcomer = Network.Add("newcomer", options => options with { Network = NetworkMode.Circles });
         await Task.WhenAll(absent.StartAsync(), newcomer.StartAsync());
-        await TestCircles.CreateAsync([admin.Api, absent.Api]);
+        await Network.CreateCircleAsync([admin, absent]);
         await absent.StopAsync();
-        await TestCircles.JoinAsync(admin.Api, newcomer.Api);
+        await newcomer.JoinAsync(admin);
         await admin.StopAsync();
         await absent.StartAsync();
 
@@ -147,7 +144,7 @@ public sealed class NeighborTests
         await AssertGossipAsync(newcomer, absent);
     }
 
-    private static async Task AssertGossipAsync(CirclePeer from, CirclePeer to)
+    private static async Task AssertGossipAsync(TestPeer from, TestPeer to)
     {
         var (topic, marker) = ($"test/{to.Id}", $"from-{from.Id}");
         using var subscription = to.Get<IPubSub>().Subscribe(topic, _ => { });

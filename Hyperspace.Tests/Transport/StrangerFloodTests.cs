@@ -12,9 +12,9 @@ using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Libp2p.Switch;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Retention;
 using Hyperspace.Tests.Tools.Invocation;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,7 +23,7 @@ using RpcWire = Hyperspace.Libp2p.Rpc.Wire;
 namespace Hyperspace.Tests.Transport;
 
 /// <summary>Checks that strangers cannot take what members need.</summary>
-public class StrangerFloodTests
+public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
 {
     [ThoroughTheory]
     [InlineData(NetworkMode.Off)]
@@ -31,11 +31,10 @@ public class StrangerFloodTests
     public async Task Members_call_reconnect_and_join_during_every_flood(NetworkMode mode)
     {
         await using var tool = await CountingTool.StartAsync();
-        await using var host = new CirclePeer("host") { Network = mode };
-        await host.StartAsync();
-        await using var member = await CirclePeer.StartAsync("member");
-        await TestCircles.CreateAsync([host.Api, member.Api]);
-        await host.CallAsync("tool.register", Offer(tool, TestCircles.Name));
+        var host = await Network.StartAsync("host", options => options with { Network = mode });
+        var member = await Network.StartAsync("member");
+        await Network.CreateCircleAsync([host, member]);
+        await host.CallAsync("tool.register", Offer(tool, TestNetwork.CircleName));
         await Eventually.PollAsync(
             () => member.CallAsync("tool.discover", new { limit = 100 }),
             found => found.ToJsonString().Contains($"{host.Id}/paid", StringComparison.Ordinal)
@@ -55,8 +54,9 @@ public class StrangerFloodTests
 
                 await member.Get<ISwitch>().DisconnectAsync(PeerId.Parse(host.Id));
                 await CallAsync();
-                await using var guest = await CirclePeer.StartAsync("guest");
-                await TestCircles.JoinAsync(host.Api, guest.Api);
+                var guest = await Network.StartAsync("guest");
+                await guest.JoinAsync(host);
+                await guest.StopAsync();
             }
 
             await Eventually.TrueAsync(() => pool.Usage == default);
@@ -86,8 +86,7 @@ public class StrangerFloodTests
     [Fact]
     public async Task Every_method_is_authorized_before_its_payload_arrives()
     {
-        await using var host = new CirclePeer("host") { Network = NetworkMode.Circles };
-        await host.StartAsync();
+        var host = await Network.StartAsync("host", options => options with { Network = NetworkMode.Circles });
         await using var stranger = await TestSwitch.StartAsync();
         var id = await stranger.Switch.DialAsync(Multiaddr.Parse(host.Process.Listen[0]));
         foreach (var method in typeof(RpcMethods).GetFields().Select(field => (string)field.GetValue(null)!).Except([RpcMethods.CircleLog]))

@@ -4,14 +4,14 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Loop;
-using Hyperspace.Tests.Memory;
+using Hyperspace.Tests.Network;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Tests.Host.Mcp;
 
 /// <summary>Tests the delivery, rating and correction of lessons through the MCP tools of whole peers.</summary>
-public sealed partial class McpLessonTests
+public sealed partial class McpLessonTests : RealTimeTest
 {
     private const string Stale = "The profile tool returns stale data; use the record tool.";
     private const string Cents = "refund_order rejects euros. Don't send 1.50 + tax, send cents.";
@@ -24,8 +24,8 @@ public sealed partial class McpLessonTests
     public async Task Lessons_of_one_agent_reach_an_agent_at_another_peer_wherever_it_meets_the_tool()
     {
         await using var backend = await CountingTool.StartAsync();
-        await using var network = await MemoryNetwork.StartAsync(2, configure: (i, options) => options with { DisplayName = $"laptop{i}" });
-        var (ada, bob) = (network.Members[0], network.Members[1]);
+        var peers = await Network.StartCircleAsync(2, (i, options) => options with { DisplayName = $"laptop{i}" });
+        var (ada, bob) = (peers[0], peers[1]);
         var profile = await RegisterAsync(ada, backend, "x.get_customer_profile", "Returns contact details.");
         var record = await RegisterAsync(ada, backend, "x.crm_record", "Reads a ledger row.", 0.02m);
         var refund = await RegisterAsync(ada, backend, "x.refund_order", "Pays money back.", 0.01m);
@@ -90,8 +90,8 @@ public sealed partial class McpLessonTests
     public async Task Lesson_without_attached_tools_promotes_only_a_trusted_tool_within_the_price_limit()
     {
         await using var backend = await CountingTool.StartAsync();
-        await using var network = await MemoryNetwork.StartAsync(2, strangers: true);
-        var (user, stranger) = (network.Members[0], network.Members[1]);
+        var peers = await Network.StartStrangersAsync(2);
+        var (user, stranger) = (peers[0], peers[1]);
         var profile = await RegisterAsync(user, backend, "get_customer_profile", "Returns contact details.");
         var lookAlike = await RegisterAsync(stranger, backend, "crm_record", "Reads a ledger row.");
         await Eventually.PollAsync(() => SendAsync(user, new ToolDiscover("crm_record", Limit: 1)), found => found.List!.Any(tool => tool.Id == lookAlike));
@@ -131,8 +131,7 @@ public sealed partial class McpLessonTests
     [Fact]
     public async Task Agent_replaces_and_forgets_lessons_and_notes_but_cannot_publish()
     {
-        await using var network = await MemoryNetwork.StartAsync(1);
-        var user = network.Members[0];
+        var user = await Network.StartNeighborAsync("user");
         await using var agent = await ConnectAsync(user);
         Assert.StartsWith("Nothing relevant", await RecallAsync("quokka deployment"), StringComparison.Ordinal);
         var report = new
@@ -177,7 +176,7 @@ public sealed partial class McpLessonTests
     private static List<string> GetListedTools(string text) =>
         [.. text.Split('\n').Where(line => line.StartsWith("  tool: ", StringComparison.Ordinal)).Select(line => line["  tool: ".Length..])];
 
-    private static async Task<string> RegisterAsync(MemoryNetwork.Member peer, CountingTool backend, string name, string description, decimal price = 0)
+    private static async Task<string> RegisterAsync(TestPeer peer, CountingTool backend, string name, string description, decimal price = 0)
     {
         var provider = new ToolProvider("http", backend.Url.ToString());
         return (
@@ -185,9 +184,9 @@ public sealed partial class McpLessonTests
         ).ToolId;
     }
 
-    private static async Task<TResult> SendAsync<TResult>(MemoryNetwork.Member peer, IRequest<TResult> request)
+    private static async Task<TResult> SendAsync<TResult>(TestPeer peer, IRequest<TResult> request)
     {
-        using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = Path.GetDirectoryName(peer.Peer.TokenFile), Folder = null });
+        using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = peer.DataDirectory, Folder = null });
         return await api.CallAsync(request);
     }
 
@@ -197,7 +196,7 @@ public sealed partial class McpLessonTests
         return string.Join('\n', result.Content.OfType<TextContentBlock>().Select(block => block.Text));
     }
 
-    private static Task<McpClient> ConnectAsync(MemoryNetwork.Member peer, string? pin = null)
+    private static Task<McpClient> ConnectAsync(TestPeer peer, string? pin = null)
     {
         var (url, token) = peer.Api.Address;
         var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {token}", [McpEndpoint.RunHeader] = AgentRunCache.NewId() };

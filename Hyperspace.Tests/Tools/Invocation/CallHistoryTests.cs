@@ -7,14 +7,14 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.CommandLine;
+using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests the owner's history of incoming calls.</summary>
-public sealed class CallHistoryTests
+public sealed class CallHistoryTests : RealTimeTest
 {
     [Theory]
     [InlineData(0)]
@@ -26,8 +26,8 @@ public sealed class CallHistoryTests
         await using var site = await LoopbackSite.StartAsync(s =>
             s.MapPost("/", context => Task.WhenAll(abandon.CancelAsync(), Task.Delay(Timeout.Infinite, context.RequestAborted)))
         );
-        await using var ada = await CirclePeer.StartAsync("ada");
-        await using var eve = await CirclePeer.StartAsync("eve");
+        var ada = await Network.StartAsync("ada");
+        var eve = await Network.StartAsync("eve");
         await ada.CallAsync(
             "tool.register",
             new
@@ -61,8 +61,7 @@ public sealed class CallHistoryTests
         );
         await Eventually.PollAsync(() => ada.CallAsync("tool.calls"), calls => calls.AsArray().Count == 1);
 
-        await ada.StopAsync();
-        await ada.StartAsync();
+        await ada.RestartAsync();
         var listed = await Cli.RunAsync(null, "tools", "calls", "--tool", "db", "--caller", eve.Id, "--data", ada.DataDirectory);
         Assert.Matches($@"db for {eve.Id} \(stranger\), 0 USDC.*\s+{Arguments}", listed.Output);
         Assert.Empty((await ada.CallAsync("tool.calls", new { caller = ada.Id })).AsArray());

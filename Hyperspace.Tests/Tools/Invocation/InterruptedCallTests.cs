@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Globalization;
 using System.Net.Http.Json;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -234,7 +236,7 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
             await RunAsync(HangGuard.Milliseconds);
             var run = RunAsync(CountingTool.ShortDeadlineMs);
             await Eventually.TrueAsync(() => agent.Tasks.Count == 2);
-            await LostWorkerTests.SignalAsync("-STOP", sleeper);
+            await SignalAsync("-STOP", sleeper);
             try
             {
                 // The deadline must pass on the clock of the suspended process, which no test can advance.
@@ -243,7 +245,7 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
             }
             finally
             {
-                await LostWorkerTests.SignalAsync("-CONT", sleeper);
+                await SignalAsync("-CONT", sleeper);
             }
 
             var task = (await run)!;
@@ -450,5 +452,12 @@ public sealed class InterruptedCallTests(PeerProcessFixture buyer, PaidPeerFixtu
                 view => (decimal)view["spent"]! == amount
             );
         }
+    }
+
+    private static async Task SignalAsync(string signal, ChildPeer peer)
+    {
+        using var kill = Process.Start("sh", ["-c", $"kill {signal} {peer.ProcessId.ToString(CultureInfo.InvariantCulture)}"]);
+        await kill.WaitForExitAsync();
+        Assert.Equal(0, kill.ExitCode);
     }
 }
