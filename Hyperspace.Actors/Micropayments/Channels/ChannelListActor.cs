@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
@@ -38,6 +39,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         Command<ChannelListCommands.AddPayer>(list => CommitAndReply(_state.Decide(list), list.ChannelKey.ToString()));
         Command<ChannelListCommands.AdmitPayee>(Admit);
         Command<ChannelListCommands.ReleasePayee>(release => CommitAndReply((_state.Decide(release), null), release.ChannelId.Value));
+        Command<ReleaseUnopened>(release => Commit(_state.ReleaseUnopened(release.ChannelId), () => { }));
         Command<ChannelListCommands.AdmitRefund>(admit =>
             Sender.Tell(
                 _refunds.TryAcquire(admit.PayerId, time.GetUtcNow())
@@ -121,4 +123,7 @@ internal sealed partial class ChannelListActor : JournaledActor
 
     /// <summary>Asks whether a channel is a stranger's closed credit channel, whose debt this list records.</summary>
     internal sealed record CanExpire(ChannelId ChannelId);
+
+    /// <summary>Frees any credit that was reserved for a channel whose opening was never persisted. The message has no reply.</summary>
+    internal sealed record ReleaseUnopened(ChannelId ChannelId) : IInternalMessage;
 }

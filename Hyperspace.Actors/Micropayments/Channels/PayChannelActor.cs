@@ -49,6 +49,7 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         {
             if (!_isWriting && _pendingEvents.Count == 0 && IsIdle)
             {
+                OnIdle();
                 Context.Parent.Tell(new Passivate(StopEntity.Instance));
             }
         });
@@ -85,6 +86,9 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     private Func<TState, object, TState> ApplyTo { get; }
 
     protected abstract void OnRecovered();
+
+    /// <summary>Called before an idle actor is passivated. All of its events are persisted.</summary>
+    protected virtual void OnIdle() { }
 
     /// <summary>Forwards pending work to the shard region when the actor stops, so that the work can resume in another process.</summary>
     protected abstract void OnHandOff();

@@ -136,6 +136,15 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         }
     }
 
+    // The list reserves credit before the opening is persisted. After a crash or a failed write in between, the reservation would count as a debt forever.
+    protected override void OnIdle()
+    {
+        if (State.Terms is null)
+        {
+            _registry.Get<ActorKeys.Channels>().Tell(new ChannelListActor.ReleaseUnopened(State.ChannelId), ActorRefs.NoSender);
+        }
+    }
+
     protected override void OnHandOff()
     {
         var channels = _registry.Get<ActorKeys.PayeeChannels>();
