@@ -1,0 +1,129 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Tasks.Routing;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.Tasks;
+
+namespace Hyperspace.Tests.Network;
+
+/// <summary>Fills the disk in the middle of an operation. The randomized workload found these cases.</summary>
+public sealed class FullDiskTests : VirtualTimeTest
+{
+    private TestPeer _alice = null!;
+    private TestPeer _bob = null!;
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        (_alice, _bob) = (await Network.StartAsync("alice"), await Network.StartAsync("bob"));
+        await Network.CreateCircleAsync([_alice, _bob]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Acknowledged_note_reaches_the_circle_after_the_disk_recovers(bool crashes)
+    {
+        await CallWithLastFreeSpaceAsync(new MemoryStore(JsonSerializer.SerializeToElement("Deploy on Mondays."), Shared: true));
+        Assert.Empty(await _bob.CallAsync(new MemoryRecall("deploy")));
+
+        await RecoverAsync(crashes);
+
+        await Network.PollAsync(() => _bob.CallAsync(new MemoryRecall("deploy")), notes => notes.Count == 1);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Acknowledged_deletion_of_a_lesson_reaches_the_circle_after_the_disk_recovers(bool crashes)
+    {
+        var lesson = await _alice.CallAsync(new LessonsAdd("Deploy on Mondays."));
+        await CallWithLastFreeSpaceAsync(new LessonsDelete(lesson.Id));
+        Assert.Single((await _bob.CallAsync(new LessonsList())).Lessons);
+
+        await RecoverAsync(crashes);
+
+        await Network.PollAsync(() => _bob.CallAsync(new LessonsList()), page => page.Total == 0);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Failed_call_is_refunded_after_the_disk_of_the_seller_recovers(bool crashes)
+    {
+        await using var agent = await TaskAgent.ServeAsync(
+            _alice,
+            "sum",
+            (_, _) =>
+            {
+                _alice.Disk.Fail();
+                throw new IOException("No space left.");
+            },
+            price: 0.01
+        );
+        var session = await _bob.CallAsync(new StateBegin(1m));
+        var result = await BuySumAsync(session);
+        Assert.Equal((false, 0.01m), (result.Ok, result.Cost));
+        await Network.PassAsync(TimeSpan.FromSeconds(20));
+
+        await RecoverAsync(crashes);
+
+        await Network.PollAsync(() => _bob.CallAsync(new StateGet(session.Id)), now => now.Budget.Remaining == 1m, TimeSpan.FromMinutes(5));
+    }
+
+    [Fact]
+    public async Task Channels_whose_opening_was_not_written_leave_no_debt()
+    {
+        await using var agent = await TaskAgent.ServeAsync(_alice, "sum", (_, _) => Task.FromResult<JsonNode?>("4"), price: 0.01);
+        var session = await _bob.CallAsync(new StateBegin(1m));
+        for (var writes = 0; !Network.History.ToString().Contains("PayeeChannelEvents+Opened", StringComparison.Ordinal); writes += 2)
+        {
+            await Network.PassAsync(TimeSpan.FromSeconds(10));
+            _alice.Disk.Fail(writes);
+            await Assert.ThrowsAsync<CommandException>(() => BuySumAsync(session));
+            _alice.Disk.Repair();
+            Assert.InRange(writes, 0, 100);
+        }
+
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+
+        Assert.True((await BuySumAsync(session)).Ok);
+        Assert.Equal("0.01", Assert.Single(await _alice.CallAsync(new LedgerCredit(_bob.Id))).Position.Text);
+    }
+
+    private Task<ToolResult> BuySumAsync(Session session)
+    {
+        var parameters = JsonSerializer.SerializeToElement(new { message = $"2+2 at {Network.Time.GetTimestamp()}" });
+        return _bob.CallAsync(new ToolInvoke($"{_alice.Id}/{WorkerSelector.GetToolName("sum")}", session.Id, parameters, MaxPrice: 0.01m));
+    }
+
+    // Allows more and more writes until the request is acknowledged, so that the first write after that fails.
+    private async Task CallWithLastFreeSpaceAsync<T>(IRequest<T> request)
+    {
+        for (var writes = 0; ; writes += 2)
+        {
+            _alice.Disk.Repair();
+            await Network.PassAsync(TimeSpan.FromSeconds(10));
+            _alice.Disk.Fail(writes);
+            try
+            {
+                await _alice.CallAsync(request);
+                await Network.PassAsync(TimeSpan.FromSeconds(10));
+                return;
+            }
+            catch (CommandException e) when (e.Code == Contracts.ErrorCodes.JournalFailed && writes < 100) { }
+        }
+    }
+
+    private async Task RecoverAsync(bool crashes)
+    {
+        if (crashes)
+        {
+            await _alice.KillAsync();
+            await _alice.StartAsync();
+        }
+
+        _alice.Disk.Repair();
+    }
+}
