@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using ArchUnitNET.Loader;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts;
@@ -120,13 +119,7 @@ public partial class ArchitectureTests
 
     // Read from the compiled code: source text would miss relative names and count comments.
     private static readonly Lazy<HashSet<(string From, string To)>> NamespaceDependencies = new(() =>
-        [
-            .. from type in new ArchLoader().LoadAssemblies(typeof(PeerOptions).Assembly, typeof(PeerProcess).Assembly).Build().Types
-            from dependency in type.Dependencies
-            // ArchUnitNET merges the type parameters of unrelated generic methods, which would show dependencies that do not exist.
-            where !dependency.Target.IsGenericParameter
-            select (type.Namespace?.FullName ?? "", dependency.Target.Namespace?.FullName ?? ""),
-        ]
+        [.. CompiledDependencies.Read(typeof(PeerOptions).Assembly.Location), .. CompiledDependencies.Read(typeof(PeerProcess).Assembly.Location)]
     );
 
     [Fact]
@@ -232,7 +225,7 @@ public partial class ArchitectureTests
     [Theory]
     [InlineData(typeof(PeerOptions))]
     [InlineData(typeof(PeerProcess))]
-    public void Replies_are_never_boxed(System.Type typeInAssembly)
+    public void Replies_are_never_boxed(Type typeInAssembly)
     {
         // A reply that is passed as an object compiles, but matches neither its value's type nor Refusal.
         using var module = ModuleDefinition.ReadModule(typeInAssembly.Assembly.Location);
