@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 
+[assembly: TestCollectionOrderer("Hyperspace.Tests.LongestFirst", "Hyperspace.Tests.Support")]
+
 namespace Hyperspace.Tests;
 
 /// <summary>Prepares a test process. PeerTests.props compiles this file into each test project that runs peers.</summary>

@@ -1,0 +1,16 @@
+using Xunit.Abstractions;
+
+namespace Hyperspace.Tests;
+
+/// <summary>
+/// Starts the collections of several classes first, then the classes that start peer processes. If one of them started last, it would run alone for minutes.
+/// </summary>
+public sealed class LongestFirst : ITestCollectionOrderer
+{
+    private static readonly string[] Order = ["Hyperspace.Tests.Loop.", "Hyperspace.Tests.Clusters.", "Hyperspace.Tests.CommandLine.", ""];
+
+    public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
+        testCollections
+            .OrderBy(collection => collection.CollectionDefinition is null)
+            .ThenBy(collection => Array.FindIndex(Order, part => collection.DisplayName.Contains(part, StringComparison.Ordinal)));
+}
