@@ -138,6 +138,7 @@ public sealed class InstallTests : IAsyncLifetime
         // Use the build under test. Unlike a release, it requires .NET to be installed.
         var built = Path.GetDirectoryName(typeof(PeerProcess).Assembly.Location)!.Replace("Hyperspace.Tests", "Hyperspace.Host", StringComparison.Ordinal);
         _environment["DPKG_DEB_COMPRESSOR_TYPE"] = "none";
+        _environment["GZIP"] = "-1";
         await PackAsync(built);
         await Shell.OutputAsync($"cd {Released} && sha256sum --check SHA256SUMS", _environment);
         await InstallAsync();

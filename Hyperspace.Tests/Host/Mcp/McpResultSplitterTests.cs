@@ -23,7 +23,7 @@ public class McpResultSplitterTests
         var parts = McpResultSplitter.Split(whole);
         Assert.True(parts.Count > 1, kind);
         Assert.Equal(whole, string.Concat(parts));
-        Assert.All(parts, part => Assert.InRange(TokenCounter.Count(part), 1, 25_000));
+        Assert.All(parts.Distinct(), part => Assert.InRange(TokenCounter.Count(part), 1, 25_000));
         Assert.Equal(["short"], McpResultSplitter.Split("short"));
         Assert.Equal([""], McpResultSplitter.Split(""));
     }
