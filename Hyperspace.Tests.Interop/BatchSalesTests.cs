@@ -84,7 +84,6 @@ public sealed class BatchSalesTests(BatchShop shop, PayClients clients) : IClass
     {
         var buyer = await shop.CreateBuyerAsync("documented");
         var output = await clients.RunCodeAsync(
-            "pay-clients",
             PaymentsPage.ClientCode().Single(sample => sample.Client.EndsWith("batch-settlement", StringComparison.Ordinal)).Code,
             new Dictionary<string, string>
             {

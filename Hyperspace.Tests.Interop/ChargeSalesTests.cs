@@ -31,7 +31,6 @@ public sealed class ChargeSalesTests(BatchShop shop, PayClients clients) : IClas
         await RegisterStreamAsync("count", 100, provider.Url);
         Assert.Equal("409600", (string?)Assert.Single((await shop.PayAsync(null, tool: "count")).Required!["accepts"]!.AsArray())!["amount"]);
         var output = await clients.RunCodeAsync(
-            "pay-clients",
             PaymentsPage.ClientCode().Single(sample => sample.Client.EndsWith("upto", StringComparison.Ordinal)).Code,
             new Dictionary<string, string> { ["PRIVATE_KEY"] = GetKey("documented"), ["TOOL_URL"] = new Uri(shop.Url, "count").ToString() }
         );

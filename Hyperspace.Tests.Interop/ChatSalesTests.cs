@@ -41,7 +41,7 @@ public sealed class ChatSalesTests(ChatShop shop, PayClients clients) : IClassFi
     [InlineData("mppx-sse")]
     public async Task Unmodified_client_pays_the_usage_of_a_real_model(string wire)
     {
-        var reason = await NpmFolder.InstallAsync("model-clients");
+        var reason = await NpmFolder.InstallAsync("agent-clients");
         Skip.If(reason is not null, reason);
         using var backend = await RealModelServer.StartAsync(BackendKind.LlamaCpp, new TinyModel("endless", " one two") { IsEndless = true });
         var payer = await shop.CreatePayerAsync(wire);

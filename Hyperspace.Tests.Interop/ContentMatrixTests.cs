@@ -31,7 +31,7 @@ public sealed class ContentMatrixTests(TypeScriptSdk sdk) : RealTimeTest, IClass
     public async Task Every_kind_of_content_arrives_unchanged_through_every_interface_and_each_call_is_paid_once()
     {
         sdk.SkipIfUnavailable();
-        foreach (var folder in (string[])["a2a", "agent-protocol", "mcp", "mcp-clients"])
+        foreach (var folder in (string[])["a2a", "agent-protocol", "mcp", "agent-clients"])
         {
             var missing = await NpmFolder.InstallAsync(folder);
             Skip.If(missing is not null, missing);

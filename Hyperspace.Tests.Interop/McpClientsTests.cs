@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>A peer that offers one tool to third-party MCP clients.</summary>
 public sealed class McpClientsFixture : IAsyncLifetime
 {
-    public const string Folder = "mcp-clients";
+    public const string Folder = "agent-clients";
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     public PeerProcessFixture Peer { get; } = new();

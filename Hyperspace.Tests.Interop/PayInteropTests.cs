@@ -155,7 +155,6 @@ public sealed class PayInteropTests(PayClients clients) : IClassFixture<PayClien
         {
             var payer = await chain.WalletAsync(client, price);
             var output = await clients.RunCodeAsync(
-                client.StartsWith("x402-fetch 1", StringComparison.Ordinal) ? "pay-clients-1" : "pay-clients",
                 code,
                 new Dictionary<string, string>
                 {

@@ -5,7 +5,7 @@ using Hyperspace.Actors.Evm;
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
-/// An unmodified Node.js server (in <c>Interop/js/pay-servers</c>) that charges on a local chain or by card. Disposal kills the server's process.
+/// An unmodified Node.js server (in <c>Interop/js/payments/servers</c>) that charges on a local chain or by card. Disposal kills the server's process.
 /// </summary>
 internal sealed class PayServerPartner : IAsyncDisposable
 {
@@ -59,12 +59,11 @@ internal sealed class PayServerPartner : IAsyncDisposable
 
     private static async Task<PayServerPartner> StartAsync(string script, byte[] recipient, params string[] arguments)
     {
-        var missing = await NpmFolder.InstallAsync("pay-servers");
+        var missing = await NpmFolder.InstallAsync("payments");
         Skip.If(missing is not null, missing);
         var process = Process.Start(
-            new ProcessStartInfo("node", [script, .. arguments])
+            new ProcessStartInfo("node", [await NpmFolder.BundleAsync("payments", $"servers/{script}"), .. arguments])
             {
-                WorkingDirectory = NpmFolder.PathOf("pay-servers"),
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             }

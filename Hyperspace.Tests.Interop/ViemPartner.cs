@@ -9,18 +9,17 @@ public sealed class ViemPartner : IAsyncLifetime
     private static readonly TimeSpan ResponseTimeout = HangGuard.Timeout;
     private string? _missing;
 
-    public async Task InitializeAsync() => _missing = await NpmFolder.InstallAsync("viem");
+    public async Task InitializeAsync() => _missing = await NpmFolder.InstallAsync("payments");
 
     public Task DisposeAsync() => Task.CompletedTask;
 
-    /// <summary>Runs <c>partner.mjs</c> with one request and returns the response. Skips the test if Node.js is unavailable.</summary>
+    /// <summary>Runs <c>viem.mjs</c> with one request and returns the response. Skips the test if Node.js is unavailable.</summary>
     public async Task<JsonElement> AskAsync(object request)
     {
         Skip.If(_missing is not null, _missing);
         using var process = Process.Start(
-            new ProcessStartInfo("node", ["partner.mjs"])
+            new ProcessStartInfo("node", [await NpmFolder.BundleAsync("payments", "viem.mjs")])
             {
-                WorkingDirectory = NpmFolder.PathOf("viem"),
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,

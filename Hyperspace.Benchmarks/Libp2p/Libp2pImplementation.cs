@@ -19,8 +19,14 @@ internal sealed record Libp2pImplementation(string Name, Func<Task<JsonLinesPeer
             )
         );
 
-    /// <summary>Returns a major version of js-libp2p, run through the interop test harness.</summary>
-    public static Libp2pImplementation Js(int majorVersion) => new($"js-libp2p {majorVersion}", async () => (await JsPeer.StartAsync(majorVersion)).Lines);
+    /// <summary>Returns a major version of js-libp2p, run through the interop test harness. It is not bundled, as in an ordinary installation.</summary>
+    public static Libp2pImplementation Js(int majorVersion) =>
+        new($"js-libp2p {majorVersion}", () =>
+            JsonLinesPeer.StartAsync(
+                $"js-libp2p {majorVersion}",
+                new ProcessStartInfo("node", ["peer.mjs"]) { WorkingDirectory = NpmFolder.PathOf($"libp2p-{majorVersion}") }
+            )
+        );
 
     /// <summary>Starts several peers.</summary>
     public async Task<PeerGroup> StartAsync(int count)

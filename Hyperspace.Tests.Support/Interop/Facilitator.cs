@@ -15,7 +15,7 @@ internal sealed class Facilitator(Process node, Uri url) : IAsyncDisposable
     /// <summary>Starts a facilitator for a chain from <see cref="LocalChain.StartBaseAsync"/>.</summary>
     public static async Task<Facilitator> StartAsync(LocalChain chain)
     {
-        var script = Path.Combine(NpmFolder.PathOf("pay-clients"), "facilitator.mjs");
+        var script = await NpmFolder.BundleAsync("payments", "facilitator.mjs");
         var node = Process.Start(new ProcessStartInfo("node", [script, chain.Options.RpcUrl.ToString()]) { RedirectStandardOutput = true })!;
         try
         {

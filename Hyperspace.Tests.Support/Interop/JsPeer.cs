@@ -39,10 +39,7 @@ public sealed class JsPeer : IAsyncDisposable
         new(
             await JsonLinesPeer.StartAsync(
                 $"js-libp2p {line}",
-                new ProcessStartInfo("node", ["peer.mjs", JsonSerializer.Serialize(options ?? new { })])
-                {
-                    WorkingDirectory = NpmFolder.PathOf($"libp2p-{line}"),
-                }
+                new ProcessStartInfo("node", [await NpmFolder.BundleAsync($"libp2p-{line}", "peer.mjs"), JsonSerializer.Serialize(options ?? new { })])
             )
         );
 

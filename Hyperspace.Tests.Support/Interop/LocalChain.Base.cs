@@ -12,7 +12,7 @@ internal sealed partial class LocalChain
     /// </summary>
     public static async Task<LocalChain> StartBaseAsync(int confirmations = 0)
     {
-        var missing = await NpmFolder.InstallAsync("pay-clients");
+        var missing = await NpmFolder.InstallAsync("payments");
         Skip.If(missing is not null, missing);
         return await StartAsync(8453, confirmations, chain => chain.InstallBaseContractsAsync());
     }
@@ -40,7 +40,7 @@ internal sealed partial class LocalChain
 
     private async Task InstallBaseContractsAsync()
     {
-        var installed = await NpmFolder.RunScriptAsync("pay-clients", "base-chain.mjs", Options.RpcUrl.ToString());
+        var installed = await NpmFolder.RunScriptAsync("payments", "base-chain.mjs", Options.RpcUrl.ToString());
         var token = Convert.FromHexString(installed["token"]!.GetValue<string>().AsSpan(2));
         Options = Options with { Name = "base", Token = new ChainToken(token, "USD Coin", "2", "USDC"), UsesBatchEscrow = true };
     }

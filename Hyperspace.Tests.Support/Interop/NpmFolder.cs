@@ -15,6 +15,7 @@ internal static class NpmFolder
     private static readonly TimeSpan ScriptTimeout = TimeSpan.FromMinutes(2);
     private static readonly Lazy<Task<bool>> Node = new(async () => await RunAsync(Environment.CurrentDirectory, "node", "--version") is (0, _));
     private static readonly ConcurrentDictionary<string, Lazy<Task<string?>>> Installed = new();
+    private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> Bundles = new();
 
     /// <summary>Returns the folder's path in the source tree.</summary>
     public static string PathOf(string name) =>
@@ -25,6 +26,13 @@ internal static class NpmFolder
     /// is attempted at most once per test run, and never without node.
     /// </summary>
     public static Task<string?> InstallAsync(string name) => Installed.GetOrAdd(name, static name => new(() => InstallOnceAsync(name))).Value;
+
+    /// <summary>
+    /// Bundles a script of an installed folder with its imports, once per test run, and returns the bundle's path. Node.js loads one file several times faster
+    /// than a thousand modules.
+    /// </summary>
+    public static Task<string> BundleAsync(string name, string script) =>
+        Bundles.GetOrAdd($"{name}/{script}", _ => new(() => BundleOnceAsync(name, script))).Value;
 
     /// <summary>Runs a script from the folder with node and returns the JSON that it prints.</summary>
     public static async Task<JsonNode> RunScriptAsync(string name, string script, params string[] arguments)
@@ -52,6 +60,16 @@ internal static class NpmFolder
         }
     }
 
+    private static async Task<string> BundleOnceAsync(string name, string script)
+    {
+        var missing = await InstallAsync("esbuild");
+        Skip.If(missing is not null, missing);
+        var bundle = Path.Combine(PathOf(name), "node_modules", ".bundles", script);
+        var (exitCode, output) = await RunAsync(PathOf("esbuild"), "node", "bundle.mjs", Path.Combine(PathOf(name), script), bundle);
+        Assert.True(exitCode == 0, output);
+        return bundle;
+    }
+
     private static async Task<string?> InstallOnceAsync(string name)
     {
         if (!await Node.Value)
@@ -70,7 +88,7 @@ internal static class NpmFolder
             return null;
         }
 
-        var (exitCode, output) = await RunAsync(folder, "npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts");
+        var (exitCode, output) = await RunAsync(folder, "npm", "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts");
         if (exitCode != 0)
         {
             return $"'npm ci' failed in {name}: {output}";

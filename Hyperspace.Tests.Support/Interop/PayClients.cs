@@ -7,45 +7,36 @@ namespace Hyperspace.Tests.Interop;
 /// <summary>Runs unmodified third-party HTTP payment clients on node: mppx, @x402/fetch and x402-fetch.</summary>
 public sealed class PayClients : IAsyncLifetime
 {
+    private const string Folder = "payments";
     private static readonly TimeSpan ScriptTimeout = HangGuard.Timeout;
     private string? _missing;
 
-    public async Task InitializeAsync()
-    {
-        _missing = await NpmFolder.InstallAsync("pay-clients");
-        if (Thorough.IsEnabled)
-        {
-            _missing ??= await NpmFolder.InstallAsync("pay-clients-1");
-        }
-    }
+    public async Task InitializeAsync() => _missing = await NpmFolder.InstallAsync(Folder);
 
     public Task DisposeAsync() => Task.CompletedTask;
 
     /// <summary>Runs a script with one job as its input and returns its JSON output. Skips the test if node is missing.</summary>
-    public async Task<JsonElement> RunAsync(string script, object job) =>
-        JsonSerializer.Deserialize<JsonElement>(
-            await RunAsync("pay-clients", script, [script], JsonSerializer.Serialize(job), ImmutableDictionary<string, string>.Empty)
+    public async Task<JsonElement> RunAsync(string script, object job)
+    {
+        Skip.If(_missing is not null, _missing);
+        var bundle = await NpmFolder.BundleAsync(Folder, script);
+        return JsonSerializer.Deserialize<JsonElement>(
+            await RunAsync(script, [bundle], JsonSerializer.Serialize(job), ImmutableDictionary<string, string>.Empty)
         );
+    }
 
     /// <summary>Runs code as a standalone module with the given environment variables, and returns its output.</summary>
-    /// <param name="folder">The package folder: <c>pay-clients</c>, or <c>pay-clients-1</c> for x402 version 1.</param>
     /// <param name="code">The source of an ECMAScript module.</param>
     /// <param name="variables">The environment variables to set.</param>
-    public Task<string> RunCodeAsync(string folder, string code, IReadOnlyDictionary<string, string> variables) =>
-        RunAsync(folder, "The code", ["--input-type=module", "-"], code, variables);
+    public Task<string> RunCodeAsync(string code, IReadOnlyDictionary<string, string> variables) =>
+        RunAsync("The code", ["--input-type=module", "-"], code, variables);
 
-    private async Task<string> RunAsync(
-        string folder,
-        string script,
-        IEnumerable<string> arguments,
-        string input,
-        IReadOnlyDictionary<string, string> variables
-    )
+    private async Task<string> RunAsync(string script, IEnumerable<string> arguments, string input, IReadOnlyDictionary<string, string> variables)
     {
         Skip.If(_missing is not null, _missing);
         var start = new ProcessStartInfo("node", arguments)
         {
-            WorkingDirectory = NpmFolder.PathOf(folder),
+            WorkingDirectory = NpmFolder.PathOf(Folder),
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,

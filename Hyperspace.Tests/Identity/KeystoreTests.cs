@@ -25,10 +25,10 @@ public sealed class KeystoreTests : IDisposable
     [SkippableFact]
     public async Task Keystores_are_interchangeable_with_those_of_ox()
     {
-        var missing = await NpmFolder.InstallAsync("pay-clients");
+        var missing = await NpmFolder.InstallAsync("payments");
         Skip.If(missing is not null, missing);
 
-        var result = await NpmFolder.RunScriptAsync("pay-clients", "keystore.mjs", Keystore.Encrypt(_wallet, Password, CheapN), Password);
+        var result = await NpmFolder.RunScriptAsync("payments", "keystore.mjs", Keystore.Encrypt(_wallet, Password, CheapN), Password);
 
         Assert.Equal(Hex.Encode(_wallet.ExportPrivateKey()), (string?)result["key"]);
         Assert.Equal(

@@ -13,7 +13,7 @@ namespace Hyperspace.Tests.Inference;
 /// <summary>Runs unmodified clients through two peers against real llama-server and Ollama.</summary>
 public sealed class RealModelServerTests : RealTimeTest
 {
-    private const string Clients = "model-clients";
+    private const string Clients = "agent-clients";
     private static readonly TinyModel Talker = new("talker", "<think>Let me see.</think> Hello there, wörld.");
     private static readonly TinyModel Caller = new(
         "caller",

@@ -33,7 +33,7 @@ const fromBlock = ({ type, text, uri, resource }) =>
   : { file: { mimeType: resource.mimeType, base64: resource.blob ?? toBase64(resource.text) } }
 
 async function connectMcp({ url, token }) {
-  const { Client, StreamableHTTPClientTransport } = load('mcp-clients', '@modelcontextprotocol/client')
+  const { Client, StreamableHTTPClientTransport } = load('agent-clients', '@modelcontextprotocol/client')
   const client = new Client({ name: 'matrix', version: '1' })
   const headers = { authorization: `Bearer ${token}`, 'hyperspace-run': crypto.randomUUID() }
   await client.connect(new StreamableHTTPClientTransport(new URL('mcp', url), { requestInit: { headers } }))

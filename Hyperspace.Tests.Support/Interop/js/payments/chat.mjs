@@ -7,7 +7,7 @@ import { wrapFetchWithPaymentFromConfig } from '@x402/fetch'
 import { sessionLegacyManager } from 'mppx-0.11/client'
 import { createWalletClient, http } from 'viem'
 import { privateKeyToAccount } from 'viem/accounts'
-import OpenAI from '../model-clients/node_modules/openai/index.mjs'
+import OpenAI from '../agent-clients/node_modules/openai/index.mjs'
 
 const job = await json(process.stdin)
 const account = privateKeyToAccount(job.privateKey)

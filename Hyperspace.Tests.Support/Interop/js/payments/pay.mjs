@@ -3,18 +3,16 @@
 import { wrapFetchWithPayment, x402Client } from '@x402/fetch'
 import { ExactEvmScheme } from '@x402/evm/exact/client'
 import { privateKeyToAccount } from 'viem/accounts'
-import { fetchFromPage } from './page.mjs'
 
 const chunks = []
 for await (const chunk of process.stdin) chunks.push(chunk)
 const job = JSON.parse(Buffer.concat(chunks))
 const account = privateKeyToAccount(job.privateKey)
-const send = job.inPage ? fetchFromPage : fetch
+const send = job.inPage ? (await import('./page.mjs')).fetchFromPage : fetch
 const now = Date.now
 Date.now = () => now() + (job.clockAheadMs ?? 0)
 
-const mppx = async (name) => {
-  const { evm, Mppx } = await import(`${name}/client`)
+const mppx = ({ evm, Mppx }) => {
   return Mppx.create({
     methods: [evm.charge({ account, authorization: { name: job.name, version: job.version }, networks: [job.chainId], currencies: [job.token] })],
     polyfill: false,
@@ -22,8 +20,8 @@ const mppx = async (name) => {
   }).fetch
 }
 const clients = {
-  mppx: () => mppx('mppx'),
-  'mppx-0.11': () => mppx('mppx-0.11'),
+  mppx: () => import('mppx/client').then(mppx),
+  'mppx-0.11': () => import('mppx-0.11/client').then(mppx),
   x402: () => wrapFetchWithPayment(send, x402Client.fromConfig({
     schemes: [{ network: `eip155:${job.chainId}`, client: new ExactEvmScheme(account) }],
     spendControls: { allowedAssets: true },

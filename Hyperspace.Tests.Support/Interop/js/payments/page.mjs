@@ -1,6 +1,6 @@
 // A cross-origin `fetch`, as in a browser: jsdom sends CORS preflight requests and hides headers that the server does not expose.
-import { JSDOM } from 'jsdom'
-
+// The import is dynamic, because a bundle would load a static import even for clients that need no page.
+const { JSDOM } = await import('jsdom')
 const { XMLHttpRequest } = new JSDOM('', { url: 'http://app.example/' }).window
 
 export async function fetchFromPage(input, init) {

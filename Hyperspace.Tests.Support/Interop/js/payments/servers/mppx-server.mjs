@@ -5,8 +5,11 @@ import { parseAbi } from 'viem'
 import { terms, wallet } from './chain.mjs'
 import { listening } from './listening.mjs'
 
-const { Mppx, Request } = await import(`${process.argv.at(-1)}/server`)
-const { charge } = await import(`${process.argv.at(-1)}/evm/server`)
+const packages = {
+  mppx: () => [import('mppx/server'), import('mppx/evm/server')],
+  'mppx-0.11': () => [import('mppx-0.11/server'), import('mppx-0.11/evm/server')],
+}
+const [{ Mppx, Request }, { charge }] = await Promise.all(packages[process.argv.at(-1)]())
 const abi = parseAbi(['function transferWithAuthorization(address from, address to, uint256 value, uint256 validAfter, uint256 validBefore, bytes32 nonce, bytes signature)'])
 const mppx = Mppx.create({
   methods: [charge({
