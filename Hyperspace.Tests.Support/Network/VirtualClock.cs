@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace Hyperspace.Tests.Network;
 
@@ -12,7 +13,7 @@ internal sealed class VirtualClock : TimeProvider, IDisposable
 
     // Like a machine's uptime, a timestamp is far from zero.
     private const long FirstTimestamp = TimeSpan.TicksPerDay;
-    private const int YieldsBeforeSleeping = 200;
+    private const int ShortPauses = 20;
 
     private static int _instances;
 
@@ -72,6 +73,12 @@ internal sealed class VirtualClock : TimeProvider, IDisposable
         Volatile.Write(ref _instances, 0);
     }
 
+    // Thread.Sleep takes at least a millisecond, and on a busy machine Thread.Yield gives a whole time slice to another process.
+    private static void PauseBriefly() => _ = OperatingSystem.IsWindows() ? Thread.Yield() : SleepMicroseconds(20) == 0;
+
+    [DllImport("libc", EntryPoint = "usleep")]
+    private static extern int SleepMicroseconds(uint microseconds);
+
     private void AddWaits(int count)
     {
         lock (_timers)
@@ -91,10 +98,10 @@ internal sealed class VirtualClock : TimeProvider, IDisposable
                 timer.Fire();
                 polls = 0;
             }
-            else if (++polls < YieldsBeforeSleeping)
+            else if (++polls < ShortPauses)
             {
                 firstPollAt = Stopwatch.GetTimestamp();
-                Thread.Yield();
+                PauseBriefly();
             }
             else if (Stopwatch.GetElapsedTime(firstPollAt) < HangGuard.Timeout * 2)
             {
