@@ -13,6 +13,7 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
     public const double FairShare = 1.0 / Tools;
     private const int Tools = 24;
     private const int WordsPerKind = 12;
+    private const int Words = Tools * WordsPerKind;
     private const int WordsPerQuery = 4;
     private const double Noise = 0.35;
     private readonly Random _random = new(seed);
@@ -94,6 +95,18 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
 
     private static ulong Key(int tool, int word) => ((ulong)(uint)tool << 32) | (uint)word;
 
+    // This is the simulation's inner loop, so it avoids dictionaries and LINQ.
+    private static int Sum(int[] sums, int[] query, int tool)
+    {
+        var sum = 0;
+        foreach (var word in query)
+        {
+            sum += sums[(tool * Words) + word];
+        }
+
+        return sum;
+    }
+
     private static int[] Query(int kind, Random random) =>
         [
             .. Enumerable
@@ -139,8 +152,9 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
     {
         private readonly List<(int[] Query, int Tool, bool Ok)> _outcomes = [];
         private readonly List<(string Author, bool Agreed)> _predicted = [];
-        private Dictionary<ulong, int> _earlier = [];
-        private Dictionary<ulong, int> _later = [];
+        private readonly int[] _sums = new int[Tools * Words];
+        private int[] _earlier = new int[Tools * Words];
+        private int[] _later = new int[Tools * Words];
         private ReputationState _state = ReputationState.Empty(name, confirmations: 2);
 
         public string Name => name;
@@ -157,13 +171,13 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
         {
             if (_outcomes.Count % 100 == 0)
             {
-                (_earlier, _later) = (_later, new Dictionary<ulong, int>(Sums));
+                (_earlier, _later) = (_later, [.. _sums]);
             }
 
             _outcomes.Add((query, tool, ok));
             foreach (var word in query)
             {
-                Sums[Key(tool, word)] = Sums.GetValueOrDefault(Key(tool, word)) + (ok ? 1 : -1);
+                Sums[Key(tool, word)] = _sums[(tool * Words) + word] += ok ? 1 : -1;
             }
         }
 
@@ -184,11 +198,10 @@ internal sealed class Bandit(int seed, int peers, bool trusting = true)
             _predicted.Clear();
         }
 
-        public int Score(int[] query, int tool) => query.Sum(word => Sums.GetValueOrDefault(Key(tool, word)));
+        public int Score(int[] query, int tool) => Sum(_sums, query, tool);
 
         /// <summary>Returns the score based only on the last 100 to 200 runs.</summary>
-        public int RecentScore(int[] query, int tool) =>
-            query.Sum(word => Sums.GetValueOrDefault(Key(tool, word)) - _earlier.GetValueOrDefault(Key(tool, word)));
+        public int RecentScore(int[] query, int tool) => Sum(_sums, query, tool) - Sum(_earlier, query, tool);
 
         public Replay Replay(string author, Func<int[], int, int> score)
         {
