@@ -122,7 +122,7 @@ public static class ToolsExtensions
     private static void Start(ActorSystem system, IActorRegistry registry, PeerServices peer, IDependencyResolver resolver)
     {
         var pages = new FetchPageTool();
-        var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time));
+        var http = new HttpRunner(new ToolRequestSigner(peer.Identity, peer.Time), resolver.GetService<HttpRunner.Connector>());
         var agents = new A2aHttpClients();
 
         // Dispose only after all calls have finished.

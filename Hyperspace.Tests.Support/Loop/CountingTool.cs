@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
@@ -25,10 +26,14 @@ internal sealed class CountingTool : IAsyncDisposable
     /// <summary>The number of padding characters appended to each response.</summary>
     public int Padding { get; set; }
 
-    public static async Task<CountingTool> StartAsync()
+    /// <summary>Starts the tool. If a network is specified, the tool stops with it.</summary>
+    public static async Task<CountingTool> StartAsync(TestNetwork? network = null)
     {
         var tool = new CountingTool();
-        tool._app = await LoopbackSite.StartAsync(app => app.MapPost("/", async (HttpContext context, ToolRequest request) =>
+        tool._app = await (network?.StartSiteAsync(Map) ?? LoopbackSite.StartAsync(Map));
+        return tool;
+
+        void Map(WebApplication app) => app.MapPost("/", async (HttpContext context, ToolRequest request) =>
             {
                 if (tool._gate is { } gate)
                 {
@@ -48,8 +53,7 @@ internal sealed class CountingTool : IAsyncDisposable
                     default:
                         return Results.Text("It is broken.", statusCode: 500);
                 }
-            }));
-        return tool;
+            });
     }
 
     /// <summary>The values of the <c>fail</c> parameter that select a specific failure. Any other value causes HTTP 500.</summary>

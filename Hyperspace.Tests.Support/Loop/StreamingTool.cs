@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
@@ -26,10 +27,14 @@ internal sealed class StreamingTool : IAsyncDisposable
     /// <summary>Pauses each stream at the token given by its <c>holdAt</c> parameter until the returned gate is opened.</summary>
     public CountingTool.Gate Close() => _gate = new CountingTool.Gate();
 
-    public static async Task<StreamingTool> StartAsync()
+    /// <summary>Starts the tool. If a network is specified, the tool stops with it.</summary>
+    public static async Task<StreamingTool> StartAsync(TestNetwork? network = null)
     {
         var tool = new StreamingTool();
-        tool._app = await LoopbackSite.StartAsync(app => app.MapPost("/", async (HttpContext context, StreamRequest request) =>
+        tool._app = await (network?.StartSiteAsync(Map) ?? LoopbackSite.StartAsync(Map));
+        return tool;
+
+        void Map(WebApplication app) => app.MapPost("/", async (HttpContext context, StreamRequest request) =>
             {
                 context.Response.ContentType = "text/event-stream";
                 for (var i = 0; i < request.Tokens; i++)
@@ -57,8 +62,7 @@ internal sealed class StreamingTool : IAsyncDisposable
                 }
 
                 await context.Response.WriteAsync("data: [DONE]\n\n", context.RequestAborted);
-            }));
-        return tool;
+            });
     }
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();

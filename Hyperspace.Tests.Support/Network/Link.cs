@@ -10,6 +10,7 @@ namespace Hyperspace.Tests.Network;
 /// </summary>
 internal sealed class Link(TimeProvider time, int seed = 0)
 {
+    // The value is true for the end that dialed.
     private readonly ConcurrentDictionary<End, bool> _ends = new();
     private readonly Random _random = new(seed);
     private TaskCompletionSource? _healed;
@@ -25,13 +26,16 @@ internal sealed class Link(TimeProvider time, int seed = 0)
     /// <summary>Closes both ends of every connection, and discards the bytes in flight.</summary>
     public void Reset() => _ends.Keys.ToList().ForEach(end => end.Dispose());
 
+    /// <summary>Closes the dialer's end of every connection. The listener does not notice, as after a NAT has dropped its mapping.</summary>
+    public void ResetDialers() => _ends.Where(end => end.Value).ToList().ForEach(end => end.Key.CloseSilently());
+
     /// <summary>Waits for one round trip.</summary>
     public Task HandshakeAsync(CancellationToken cancellationToken) => TravelAsync(Delay * 2, cancellationToken);
 
     public (End Dialer, End Listener) Connect()
     {
         var (dialer, listener) = (new End(this), new End(this));
-        (dialer.Other, listener.Other, _ends[dialer], _ends[listener]) = (listener, dialer, true, true);
+        (dialer.Other, listener.Other, _ends[dialer], _ends[listener]) = (listener, dialer, true, false);
         return (dialer, listener);
     }
 
@@ -85,6 +89,12 @@ internal sealed class Link(TimeProvider time, int seed = 0)
             }
 
             return ValueTask.CompletedTask;
+        }
+
+        public void CloseSilently()
+        {
+            link._ends.TryRemove(this, out _);
+            _ = _closed.CancelAsync();
         }
 
         protected override void Dispose(bool disposing)

@@ -4,6 +4,7 @@ namespace Hyperspace.Tests.Network;
 internal sealed class PeerClock(TimeProvider network) : TimeProvider
 {
     private long _skewTicks;
+    private long _skippedSeconds;
 
     /// <summary>The amount by which the wall time is ahead. A change is a step, like one made by NTP or by waking from sleep.</summary>
     public TimeSpan Skew
@@ -14,9 +15,12 @@ internal sealed class PeerClock(TimeProvider network) : TimeProvider
 
     public override long TimestampFrequency => network.TimestampFrequency;
 
-    public override long GetTimestamp() => network.GetTimestamp();
+    public override long GetTimestamp() => network.GetTimestamp() + (Volatile.Read(ref _skippedSeconds) * TimestampFrequency);
 
-    public override DateTimeOffset GetUtcNow() => network.GetUtcNow() + Skew;
+    public override DateTimeOffset GetUtcNow() => network.GetUtcNow().AddSeconds(Volatile.Read(ref _skippedSeconds)) + Skew;
+
+    /// <summary>Advances the wall time and the uptime, but no timer, so that a skipped month does not fire a month of heartbeats.</summary>
+    public void Skip(TimeSpan time) => Interlocked.Add(ref _skippedSeconds, (long)time.TotalSeconds);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
         network.CreateTimer(callback, state, dueTime, period);

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client.Api;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Network;
@@ -20,6 +21,7 @@ internal sealed class TestNetwork : IAsyncDisposable
     private static readonly TimeSpan MaxCallDuration = TimeSpan.FromMinutes(15);
 
     private readonly ConcurrentDictionary<(int, int), Link> _links = new();
+    private readonly ConcurrentDictionary<int, (WebApplication App, MemoryHttp Http)> _sites = new();
     private ImmutableList<TestPeer> _peers = [];
     private int _lastNumber;
 
@@ -81,6 +83,21 @@ internal sealed class TestNetwork : IAsyncDisposable
             await PollAsync(() => peer.CallAsync(new CircleMembers(name)), known => known.Count == members.Count);
         }
     }
+
+    /// <summary>Starts a web site that stops with the network. On virtual time, HTTP tools can reach only these sites.</summary>
+    public async Task<WebApplication> StartSiteAsync(Action<WebApplication> map)
+    {
+        var http = new MemoryHttp();
+        var site = await LoopbackSite.StartAsync(map, http.AddTo);
+        _sites[new Uri(site.Urls.First()).Port] = (site, http);
+        return site;
+    }
+
+    /// <summary>Connects to a site in memory. This method is a <see cref="SocketsHttpHandler.ConnectCallback"/>.</summary>
+    public ValueTask<Stream> ConnectToSiteAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
+        _sites.TryGetValue(context.DnsEndPoint.Port, out var site)
+            ? site.Http.ConnectAsync(context, cancellationToken)
+            : throw new IOException("Connection refused.");
 
     public Link GetLink(TestPeer a, TestPeer b) =>
         _links.GetOrAdd((Math.Min(a.Number, b.Number), Math.Max(a.Number, b.Number)), ends => new Link(Time, (((Seed * 256) + ends.Item1) * 256) + ends.Item2));
@@ -153,6 +170,7 @@ internal sealed class TestNetwork : IAsyncDisposable
     {
         using var clock = Time as VirtualClock;
         await Task.WhenAll(Peers.Select(peer => peer.StopAsync()));
+        await Task.WhenAll(_sites.Values.Select(site => site.App.DisposeAsync().AsTask()));
         _peers.ForEach(peer => peer.Disk.Dispose());
     }
 }

@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -6,12 +7,15 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Actors.Transport;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
@@ -19,6 +23,7 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Host;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -41,6 +46,7 @@ internal sealed class TestPeer
     private static readonly JsonSerializerOptions RequestJson = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
     private readonly Action<IServiceCollection>? _configureServices;
+    private readonly Dictionary<string, string> _arguments = [];
     private MemoryHttp _http = new();
     private PeerProcess? _process;
 
@@ -81,14 +87,17 @@ internal sealed class TestPeer
     public string Id { get; private set; } = "";
 
     /// <summary>The address that other peers dial, with the peer id.</summary>
-    public string Address => Network.UsesTcp ? Process.Listen[0] : $"{ListenAddress}/p2p/{Id}";
+    public string Address => Network.UsesTcp ? Child?.Listen ?? Process.Listen[0] : $"{ListenAddress}/p2p/{Id}";
 
     public PeerId PeerId => PeerId.Parse(Id);
 
     /// <summary>The RPC service of the current run.</summary>
     public RpcTap Rpc => (RpcTap)Get<IRpc>();
 
-    public bool IsRunning => _process is not null;
+    public bool IsRunning => _process is not null || Child is not null;
+
+    /// <summary>The process that <see cref="StartProcessAsync"/> started, or null.</summary>
+    public ChildPeer? Child { get; private set; }
 
     public PeerProcess Process => _process ?? throw new InvalidOperationException($"Peer {Name} is not running.");
 
@@ -118,9 +127,43 @@ internal sealed class TestPeer
         (Id, Api) = (_process.PeerId, new ApiClient(CreateHttpClient(), _process.Api, PeerLocation.Read(DataDirectory)!.Token));
     }
 
+    /// <summary>Sets a command-line option for later starts. Unlike <see cref="Options"/>, it also applies to a child process.</summary>
+    public TestPeer Set(string option, string value)
+    {
+        var setting = PeerSettings.All.Single(setting => setting.Option == option);
+        (Options, _arguments[option]) = (setting.Apply(Options, setting.CreateValue(value, option)), value);
+        return this;
+    }
+
+    /// <summary>Starts the peer in a child process, for a real <c>kill -9</c>. That is expensive, so recover with <see cref="StartAsync"/>.</summary>
+    public async Task StartProcessAsync()
+    {
+        Assert.True(Network.UsesTcp, "A child process requires a network that uses TCP.");
+        Network.History.Add($"{Name} starts in a child process");
+        string[] arguments = [.. _arguments.SelectMany(option => (string[])[option.Key, option.Value])];
+        Child = await ChildPeer.StartAsync(new(Name, DataDirectory, Arguments: arguments, IsFaultInjectionEnabled: true), default);
+        (Id, Api) = (Child.PeerId, new ApiClient(Child.ApiUrl, Child.Token));
+    }
+
+    /// <summary>Waits until the child process has died of SIGKILL, as it does at a fault point.</summary>
+    public async Task WaitForCrashAsync()
+    {
+        Assert.Equal(137, await Child!.WaitForExitAsync(default).WaitAsync(HangGuard.Timeout));
+        await StopAsync();
+    }
+
     /// <summary>Stops the peer gracefully, if it is running.</summary>
     public async Task StopAsync()
     {
+        if (Child is { } child)
+        {
+            Child = null;
+            await child.DisposeAsync();
+            Network.History.Add($"{Name} has exited. Log: {await File.ReadAllTextAsync(child.LogFile)}");
+            File.Delete(child.LogFile);
+            File.Delete(DataDirectory + ".fault");
+        }
+
         if (Interlocked.Exchange(ref _process, null) is { } process)
         {
             Network.History.Add($"{Name} stops");
@@ -134,6 +177,7 @@ internal sealed class TestPeer
     public async Task KillAsync()
     {
         Network.History.Add($"{Name} is killed");
+        Child?.Kill();
         Disconnect();
         Disk.Fail();
         await StopAsync();
@@ -169,6 +213,32 @@ internal sealed class TestPeer
     /// <inheritdoc cref="CallAsync{TResult}(IRequest{TResult})"/>
     public async Task<JsonNode> CallAsync(string method, object? parameters = null) =>
         (await Network.RunAsync(Api.CallAsync(method, JsonSerializer.SerializeToNode(parameters)?.AsObject())))!;
+
+    /// <summary>Returns the whole JSON-RPC response to a call, even an error. Validates a result against its documented record.</summary>
+    public async Task<JsonNode> RequestAsync(string method, JsonObject? parameters = null)
+    {
+        using var http = CreateHttpClient();
+        http.DefaultRequestHeaders.Authorization = new("Bearer", Api.Address.Token);
+        using var response = await Network.RunAsync(
+            http.PostAsJsonAsync(
+                "rpc",
+                new
+                {
+                    jsonrpc = "2.0",
+                    id = 1,
+                    method,
+                    @params = parameters ?? [],
+                }
+            )
+        );
+        var reply = JsonNode.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync())!;
+        if (reply["result"] is { } result)
+        {
+            ApiResultContract.Check(Process.Methods.Single(m => m.Name == method).Result, result);
+        }
+
+        return reply;
+    }
 
     /// <summary>Sends a message to the actor that is registered under <typeparamref name="TKey"/>, and returns the reply.</summary>
     public Task<TReply> AskAsync<TKey, TReply>(object message) => Network.RunAsync(Get<ActorRegistry>().Get<TKey>().Ask<TReply>(message, HangGuard.Timeout));
@@ -223,6 +293,11 @@ internal sealed class TestPeer
         }
 
         AfterCreating<AkkaConfigurationBuilder>(services, akka => akka.AddHocon(PoolDispatchers, HoconAddMode.Prepend));
+        if (Network.Time is VirtualClock)
+        {
+            services.AddSingleton<HttpRunner.Connector>(Network.ConnectToSiteAsync);
+        }
+
         _http.AddTo(services);
         _configureServices?.Invoke(services);
     }

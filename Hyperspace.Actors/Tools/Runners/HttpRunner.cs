@@ -17,7 +17,8 @@ namespace Hyperspace.Actors.Tools.Runners;
 /// as text, or as a content block if the body is binary. Private addresses are allowed, because this peer's owner chose the URL. Redirects are not followed.
 /// </summary>
 /// <param name="signer">Adds signed call details to each request, or null to send unsigned requests.</param>
-internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner, IDisposable
+/// <param name="connect">Opens a connection, or null to use a socket.</param>
+internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Connector? connect = null) : IToolRunner, IDisposable
 {
     // The SDKs set this header. An HTTP status means nothing to the caller of a function.
     private const string FunctionHeader = "Hyperspace-Function";
@@ -28,6 +29,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
             AllowAutoRedirect = false,
             UseCookies = false,
             AutomaticDecompression = DecompressionMethods.All,
+            ConnectCallback = connect is null ? null : connect.Invoke,
             ConnectTimeout = TimeSpan.FromSeconds(10),
             PooledConnectionLifetime = TimeSpan.FromMinutes(5),
         }
@@ -37,6 +39,9 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null) : IToolRunner
     };
 
     public const string TypeName = "http";
+
+    /// <summary>An optional service that replaces sockets, so that tests can reach tools in memory.</summary>
+    public delegate ValueTask<Stream> Connector(SocketsHttpConnectionContext context, CancellationToken cancellationToken);
 
     public string Type => TypeName;
 
