@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -47,9 +48,13 @@ public sealed class A2aAgentsFixture : IAsyncLifetime
 }
 
 /// <summary>Tests unmodified A2A agents that are announced on one peer and are discovered, called and paid through another.</summary>
-[Collection(PaidPairCollection.Name)]
-public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partner) : IClassFixture<A2aAgentsFixture>
+public sealed class A2aAgentsTests(A2aAgentsFixture partner) : RealTimeTest, IClassFixture<A2aAgentsFixture>
 {
+    private TestPeer _payer = null!;
+    private TestPeer _payee = null!;
+
+    public override async Task InitializeAsync() => (_payer, _payee, _) = await Network.StartTradeAsync();
+
     [SkippableTheory]
     [InlineData("streamed", null)]
     [InlineData("asked for", """{"streaming":false}""")]
@@ -57,7 +62,6 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     [InlineData("0.3", null)]
     public async Task Agent_is_called_and_paid_by_another_peer(string way, string? capabilities)
     {
-        var pair = await pairs.ReadyAsync();
         using var http = new HttpClient();
         var card = JsonNode.Parse(await http.GetStringAsync(partner.Url + (way == "0.3" ? "/old-card.json" : "/.well-known/agent-card.json")))!;
         card["name"] = $"Agent {way}";
@@ -67,21 +71,21 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
             card["supportedInterfaces"]!.AsArray().RemoveAt(0);
         }
 
-        var id = await AnnounceAsync(pair, card.DeepClone());
-        var hello = await CallAsync(pair, id, new { message = "hello Ada", data = new { seats = 2 } });
+        var id = await AnnounceAsync(card.DeepClone());
+        var hello = await CallAsync(id, new { message = "hello Ada", data = new { seats = 2 } });
         Assert.Equal(("Hello, Ada.", 2), (hello["content"]!.GetValue<string>(), hello["structured"]!["seats"]!.GetValue<int>()));
         Assert.Equal(0.002m, hello["cost"]!.GetValue<decimal>());
 
-        var report = await CallAsync(pair, id, new { message = "report" });
+        var report = await CallAsync(id, new { message = "report" });
         Assert.StartsWith("They fly.\n# Zeppelins\n[image zeppelin.png image/png, ", report["content"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal(2, report["structured"]!["pages"]!.GetValue<int>());
         Assert.Equal(["text", "resource", "image"], report["blocks"]!.AsArray().Select(b => b!["type"]!.GetValue<string>()));
 
-        Assert.Equal("The total is 1250 EUR.", (await CallAsync(pair, id, new { message = "total" }))["content"]!.GetValue<string>());
+        Assert.Equal("The total is 1250 EUR.", (await CallAsync(id, new { message = "total" }))["content"]!.GetValue<string>());
 
         // The agent replies only in status updates.
-        Assert.Equal("The total is 1250 EUR.", (string?)(await CallAsync(pair, id, new { message = "narrate The| to|tal| is 1|2|50 EUR." }))["content"]);
-        Assert.Equal("Step 1\n250 EUR", (string?)(await CallAsync(pair, id, new { message = "narrate Step 1|250 EUR" }))["content"]);
+        Assert.Equal("The total is 1250 EUR.", (string?)(await CallAsync(id, new { message = "narrate The| to|tal| is 1|2|50 EUR." }))["content"]);
+        Assert.Equal("Step 1\n250 EUR", (string?)(await CallAsync(id, new { message = "narrate Step 1|250 EUR" }))["content"]);
 
         var pdf = new
         {
@@ -89,7 +93,7 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
             mimeType = "application/pdf",
             data = "JVBERv8A",
         };
-        var file = (await CallAsync(pair, id, new { message = "echo", files = new[] { pdf } }))["blocks"]![1]!;
+        var file = (await CallAsync(id, new { message = "echo", files = new[] { pdf } }))["blocks"]![1]!;
         Assert.Equal(
             pdf,
             new
@@ -100,15 +104,15 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
             }
         );
 
-        var question = await CallAsync(pair, id, new { message = "ask" });
+        var question = await CallAsync(id, new { message = "ask" });
         Assert.StartsWith("Which city?\n", question["content"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal("input-required", question["structured"]!["state"]!.GetValue<string>());
         Assert.Equal(
             "Oslo it is.",
-            (await CallAsync(pair, id, new { message = "Oslo", taskId = question["structured"]!["taskId"]!.GetValue<string>() }))["content"]!.GetValue<string>()
+            (await CallAsync(id, new { message = "Oslo", taskId = question["structured"]!["taskId"]!.GetValue<string>() }))["content"]!.GetValue<string>()
         );
 
-        var failed = await CallAsync(pair, id, new { message = "fail" });
+        var failed = await CallAsync(id, new { message = "fail" });
         Assert.StartsWith("TOOL_FAILED: The archive is closed.", failed["error"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.Equal((0, 0.002m), (failed["cost"]!.GetValue<decimal>(), failed["refunded"]!.GetValue<decimal>()));
     }
@@ -120,10 +124,9 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     [InlineData("JSONRPC", false)]
     public async Task Official_client_completes_a_task_using_only_the_agent_card(string binding, bool isAnnouncedByAnother)
     {
-        var pair = await pairs.ReadyAsync();
-        var id = await AnnounceAsync(pair, partner.Url);
-        var card = $"{pair.Payer.ApiUrl}{(isAnnouncedByAnother ? $"a2a/{id}/" : "")}.well-known/agent-card.json";
-        var seen = await A2aAgentsFixture.RunClientAsync(card, pair.Payer.Token, binding, "hello Ada");
+        var id = await AnnounceAsync(partner.Url);
+        var card = $"{_payer.Process.Api}{(isAnnouncedByAnother ? $"a2a/{id}/" : "")}.well-known/agent-card.json";
+        var seen = await A2aAgentsFixture.RunClientAsync(card, _payer.Api.Address.Token, binding, "hello Ada");
         Assert.Equal(isAnnouncedByAnother ? "Zeppelin Researcher" : "Hyperspace", seen["card"]!.GetValue<string>());
         Assert.Equal("""["TASK_STATE_COMPLETED","Hello, Ada."]""", seen["done"]!.ToJsonString());
         Assert.Equal(0.002m, seen["spent"]!.GetValue<decimal>());
@@ -141,9 +144,13 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     [SkippableFact]
     public async Task Official_client_exchanges_files_and_answers_a_question_in_one_live_task()
     {
-        var pair = await pairs.ReadyAsync();
-        var id = await AnnounceAsync(pair, partner.Url);
-        var seen = await NpmFolder.RunScriptAsync("a2a", "parts-client.mjs", $"{pair.Payer.ApiUrl}a2a/{id}/.well-known/agent-card.json", pair.Payer.Token);
+        var id = await AnnounceAsync(partner.Url);
+        var seen = await NpmFolder.RunScriptAsync(
+            "a2a",
+            "parts-client.mjs",
+            $"{_payer.Process.Api}a2a/{id}/.well-known/agent-card.json",
+            _payer.Api.Address.Token
+        );
         var expected = JsonNode.Parse(
             """
             {
@@ -168,13 +175,12 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     [SkippableFact]
     public async Task Client_of_version_0_3_completes_a_task()
     {
-        var pair = await pairs.ReadyAsync();
-        var id = await AnnounceAsync(pair, partner.Url);
+        var id = await AnnounceAsync(partner.Url);
         var seen = await NpmFolder.RunScriptAsync(
             "a2a",
             "old-client.mjs",
-            $"{pair.Payer.ApiUrl}a2a/{id}/.well-known/agent-card.json",
-            pair.Payer.Token,
+            $"{_payer.Process.Api}a2a/{id}/.well-known/agent-card.json",
+            _payer.Api.Address.Token,
             "hello Ada"
         );
         var expected = JsonNode.Parse(
@@ -197,10 +203,9 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     [SkippableFact]
     public async Task Agent_question_is_a_thread_event_that_a_command_can_answer()
     {
-        var pair = await pairs.ReadyAsync();
-        var id = await AnnounceAsync(pair, partner.Url);
-        using var client = new HttpClient { BaseAddress = new Uri(pair.Payer.ApiUrl, $"agent-protocol/threads/{Guid.NewGuid()}/") };
-        client.DefaultRequestHeaders.Authorization = new("Bearer", pair.Payer.Token);
+        var id = await AnnounceAsync(partner.Url);
+        using var client = new HttpClient { BaseAddress = new Uri(_payer.Process.Api, $"agent-protocol/threads/{Guid.NewGuid()}/") };
+        client.DefaultRequestHeaders.Authorization = new("Bearer", _payer.Api.Address.Token);
         var begun = await CommandAsync("run.start", new JsonObject { ["assistantId"] = id, ["input"] = "ask" });
         Assert.NotNull(begun["result"]!["runId"]);
         using var request = new HttpRequestMessage(HttpMethod.Post, "stream")
@@ -256,10 +261,9 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     [SkippableFact]
     public async Task Agent_Protocol_client_holds_a_conversation_with_an_agent_in_a_thread()
     {
-        var pair = await pairs.ReadyAsync();
-        var id = await AnnounceAsync(pair, partner.Url);
-        using var client = new HttpClient { BaseAddress = new Uri(pair.Payer.ApiUrl, "agent-protocol/") };
-        client.DefaultRequestHeaders.Authorization = new("Bearer", pair.Payer.Token);
+        var id = await AnnounceAsync(partner.Url);
+        using var client = new HttpClient { BaseAddress = new Uri(_payer.Process.Api, "agent-protocol/") };
+        client.DefaultRequestHeaders.Authorization = new("Bearer", _payer.Api.Address.Token);
         var agent = JsonNode.Parse(await client.GetStringAsync($"agents/{Uri.EscapeDataString(id)}"))!;
         Assert.Equal(id, agent["agent_id"]!.GetValue<string>());
         var thread = Guid.NewGuid();
@@ -284,7 +288,6 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     [SkippableFact]
     public async Task Task_fails_with_the_price_when_the_agent_exceeds_the_message_budget()
     {
-        var pair = await pairs.ReadyAsync();
         var card = new JsonObject
         {
             ["name"] = "dear",
@@ -292,9 +295,9 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
             ["url"] = $"{partner.Url}/rpc",
             ["protocolVersion"] = "1.0",
         };
-        var id = await AnnounceAsync(pair, card, price: 5);
-        using var client = new HttpClient { BaseAddress = pair.Payer.ApiUrl };
-        client.DefaultRequestHeaders.Authorization = new("Bearer", pair.Payer.Token);
+        var id = await AnnounceAsync(card, price: 5);
+        using var client = new HttpClient { BaseAddress = _payer.Process.Api };
+        client.DefaultRequestHeaders.Authorization = new("Bearer", _payer.Api.Address.Token);
         using var response = await client.PostAsync($"a2a/{id}/message:send", new StringContent("""{"message":{"parts":[{"text":"hello"}]}}"""));
         var status = JsonNode.Parse(await response.Content.ReadAsStringAsync())!["task"]!["status"]!;
         Assert.Equal("TASK_STATE_FAILED", status["state"]!.GetValue<string>());
@@ -304,17 +307,14 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
     [SkippableFact]
     public async Task Timed_out_call_cancels_the_agents_task()
     {
-        var pair = await pairs.ReadyAsync();
-        var id = await AnnounceAsync(pair, partner.Url);
-        var session = (await pair.Payee.Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))![
-            "id"
-        ]!.GetValue<string>();
+        var id = await AnnounceAsync(partner.Url);
+        var session = (await _payee.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))!["id"]!.GetValue<string>();
 
         // The first call may time out before the agent has returned its task id.
-        await pair.UntilAsync("a task is canceled", async () =>
+        await Network.UntilAsync(async () =>
         {
             var error = await Assert.ThrowsAsync<CommandException>(() =>
-                pair.Payee.Api.CallAsync(
+                _payee.CallAsync(
                     "tool.invoke",
                     new JsonObject
                     {
@@ -326,37 +326,35 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
                 )
             );
             Assert.Contains("timed out after 500 ms", error.Message, StringComparison.Ordinal);
-            return (await CallAsync(pair, id, new { message = "cancelled" }))["structured"]!["cancelled"]!.GetValue<int>() > 0;
+            return (await CallAsync(id, new { message = "cancelled" }))["structured"]!["cancelled"]!.GetValue<int>() > 0;
         });
     }
 
     [SkippableFact]
     public async Task Agent_without_an_address_is_discoverable_but_not_callable()
     {
-        var pair = await pairs.ReadyAsync();
         var announced = (
-            await pair.Payee.Api.CallAsync(
+            await _payee.CallAsync(
                 "bridge.announceA2AAgent",
                 JsonNode.Parse("""{"audience":"public","agentCard":{"name":"xylographer","skills":[{"name":"Woodcuts"}]}}""")!.AsObject()
             )
         )!;
         Assert.Contains("supportedInterfaces", announced["note"]!.GetValue<string>(), StringComparison.Ordinal);
         var id = announced["toolId"]!.GetValue<string>();
-        await pair.UntilAsync("the agent is discovered", async () => await Finds("tool.discover") && await Finds("matrix.search"));
-        var card = (await pair.Payer.Api.CallAsync("bridge.agentCard", new JsonObject { ["toolId"] = id }))!;
-        Assert.Equal((pair.Payee.PeerId, "Woodcuts"), (card["provider"]!.GetValue<string>(), card["card"]!["skills"]![0]!["name"]!.GetValue<string>()));
-        var error = await Assert.ThrowsAsync<CommandException>(() => CallAsync(pair, id, new { message = "hello" }));
+        await Network.UntilAsync(async () => await Finds("tool.discover") && await Finds("matrix.search"));
+        var card = (await _payer.CallAsync("bridge.agentCard", new JsonObject { ["toolId"] = id }))!;
+        Assert.Equal((_payee.Id, "Woodcuts"), (card["provider"]!.GetValue<string>(), card["card"]!["skills"]![0]!["name"]!.GetValue<string>()));
+        var error = await Assert.ThrowsAsync<CommandException>(() => CallAsync(id, new { message = "hello" }));
         Assert.Contains("is discoverable but not callable", error.Message, StringComparison.Ordinal);
 
         async Task<bool> Finds(string method) =>
-            (await pair.Payer.Api.CallAsync(method, new JsonObject { ["query"] = "woodcuts" }))!.AsArray().Any(found => found!["id"]!.GetValue<string>() == id);
+            (await _payer.CallAsync(method, new JsonObject { ["query"] = "woodcuts" }))!.AsArray().Any(found => found!["id"]!.GetValue<string>() == id);
     }
 
     [SkippableFact]
     public async Task Plan_answers_the_question_of_an_agent_and_returns_its_files()
     {
-        var pair = await pairs.ReadyAsync();
-        var id = await AnnounceAsync(pair, partner.Url);
+        var id = await AnnounceAsync(partner.Url);
         var plan = $$"""{"steps":[{"id":"city","tool":"{{id}}","input":"ask"},{"id":"report","tool":"{{id}}","input":"report","after":["city"]}]}""";
         var run = new JsonObject
         {
@@ -364,18 +362,18 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
             ["budget"] = 1,
             ["plan"] = JsonNode.Parse(plan),
         };
-        var asking = (await pair.Payer.Api.CallAsync("recursive.run", run))!;
+        var asking = (await _payer.CallAsync("recursive.run", run))!;
         Assert.Equal("Which city?", asking["questions"]![0]!["text"]!.GetValue<string>());
 
         var answer = new JsonObject { ["taskId"] = asking["taskId"]!.DeepClone(), ["input"] = "Oslo" };
-        var done = (await pair.Payer.Api.CallAsync("recursive.answer", answer))!;
+        var done = (await _payer.CallAsync("recursive.answer", answer))!;
         Assert.Equal(("Oslo it is.", 2), (done["steps"]![0]!["output"]!.GetValue<string>(), done["output"]!["pages"]!.GetValue<int>()));
         Assert.Equal(["text", "resource", "image"], done["blocks"]!.AsArray().Select(b => b!["type"]!.GetValue<string>()));
     }
 
-    private static async Task<string> AnnounceAsync(PaidPair pair, JsonNode card, decimal price = 0.002m)
+    private async Task<string> AnnounceAsync(JsonNode card, decimal price = 0.002m)
     {
-        var announced = await pair.Payee.Api.CallAsync(
+        var announced = await _payee.CallAsync(
             "bridge.announceA2AAgent",
             new JsonObject
             {
@@ -386,22 +384,22 @@ public sealed class A2aAgentsTests(PaidPairFixture pairs, A2aAgentsFixture partn
         );
         Assert.Null(announced!["note"]);
         var id = announced["toolId"]!.GetValue<string>();
-        await pair.UntilAsync("the payer has discovered the agent", async () =>
-            (await pair.Payer.Api.CallAsync("tool.discover", new JsonObject { ["query"] = "zeppelins", ["limit"] = 50 }))!
+        await Network.UntilAsync(async () =>
+            (await _payer.CallAsync("tool.discover", new JsonObject { ["query"] = "zeppelins", ["limit"] = 50 }))!
                 .AsArray()
                 .Any(t => t!["id"]!.GetValue<string>() == id)
         );
         return id;
     }
 
-    private static async Task<JsonNode> CallAsync(PaidPair pair, string id, object parameters) =>
+    private async Task<JsonNode> CallAsync(string id, object parameters) =>
         (
-            await pair.Payer.Api.CallAsync(
+            await _payer.CallAsync(
                 "tool.invoke",
                 new JsonObject
                 {
                     ["toolId"] = id,
-                    ["sessionId"] = await pair.BeginAsync(1),
+                    ["sessionId"] = (await _payer.BeginAsync(_payee)).Id,
                     ["params"] = System.Text.Json.JsonSerializer.SerializeToNode(parameters),
                 }
             )

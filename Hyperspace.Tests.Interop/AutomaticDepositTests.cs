@@ -1,20 +1,18 @@
-using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Tests.Host;
-using Hyperspace.Tests.Micropayments.Quotas;
-using Microsoft.Extensions.DependencyInjection;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Tests when a buyer deposits by itself, with in-process peers on anvil. A call or a token costs 1,000 micro-units.</summary>
-public class AutomaticDepositTests(BaseChainFixture fixture) : IClassFixture<BaseChainFixture>
+public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTest, IClassFixture<BaseChainFixture>
 {
     private const ulong FundsMicro = 1_000_000;
     private static readonly DepositOptions Small = new() { PerSellerMicro = 10_000 };
@@ -23,24 +21,25 @@ public class AutomaticDepositTests(BaseChainFixture fixture) : IClassFixture<Bas
     public async Task Buyer_switches_from_credit_to_a_deposit_that_calls_and_streams_top_up()
     {
         var chain = await fixture.ChainAsync();
-        await using var peers = await StartAsync(chain, Small, seller => seller with { StrangerCreditMicro = 1_000 });
-        Assert.Null(await peers.InvokeAsync());
-        Assert.Contains("hyperspace wallet fund", await GetErrorAsync(peers), StringComparison.Ordinal);
+        var (buyer, seller, session) = await StartAsync(chain, Small, options => options with { StrangerCreditMicro = 1_000 });
+        Assert.Null(await session.InvokeAsync().ErrorCodeAsync());
+        Assert.Contains("hyperspace wallet fund", await GetErrorAsync(session), StringComparison.Ordinal);
 
-        await chain.FundAsync(GetWallet(peers.Buyer), FundsMicro);
-        Assert.All(await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => peers.InvokeAsync())), Assert.Null);
-        Assert.Equal(FundsMicro - 20_000, await chain.TokensOfAsync(GetWallet(peers.Buyer)));
-        Assert.Null(await peers.StreamAsync(12));
-        Assert.Contains("--deposit-per-seller", await GetErrorAsync(peers, "dear"), StringComparison.Ordinal);
-        await CloseAsync(peers);
+        await chain.FundAsync(buyer.GetWallet().Address, FundsMicro);
+        Assert.All(await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => session.InvokeAsync().ErrorCodeAsync())), Assert.Null);
+        Assert.Equal(FundsMicro - 20_000, await chain.TokensOfAsync(buyer.GetWallet().Address));
+        await seller.SellTokensAsync(buyer, Trading.Price, perTokens: 1);
+        Assert.Null(await session.StreamAsync(12, maxCost: 10).ErrorCodeAsync());
+        Assert.Contains("--deposit-per-seller", await GetErrorAsync(session, "dear"), StringComparison.Ordinal);
+        await CloseAsync(buyer);
 
-        Assert.Equal(FundsMicro - 24_000, await chain.TokensOfAsync(GetWallet(peers.Buyer)));
-        Assert.Equal(24_000, await chain.TokensOfAsync(GetWallet(peers.Seller.Peer)));
-        await AuditAsync(peers);
+        Assert.Equal(FundsMicro - 24_000, await chain.TokensOfAsync(buyer.GetWallet().Address));
+        Assert.Equal(24_000, await chain.TokensOfAsync(seller.GetWallet().Address));
+        Assert.Empty((await buyer.AuditAsync()).Skipped);
 
         // The deposit, two top-ups and the refund each have their own transaction.
         var wallet = Account.Wallet(chain.Options.ChainId, chain.Options.Token.Address.Span);
-        var statement = await AskAsync<ActorKeys.Ledger, LedgerStatement>(peers, new LedgerCommands.GetStatement(wallet.Name, null, 0, 10));
+        var statement = await AskAsync<ActorKeys.Ledger, LedgerStatement>(buyer, new LedgerCommands.GetStatement(wallet.Name, null, 0, 10));
         Assert.Equal(4, statement.Lines.Select(line => line.Transaction?.Hash).OfType<string>().Distinct().Count());
     }
 
@@ -48,44 +47,35 @@ public class AutomaticDepositTests(BaseChainFixture fixture) : IClassFixture<Bas
     public async Task Buyer_whose_wallet_runs_empty_closes_the_channel_and_continues_on_credit()
     {
         var chain = await fixture.ChainAsync();
-        await using var peers = await StartAsync(chain, Small with { PerSellerMicro = 2_000 });
-        await chain.FundAsync(GetWallet(peers.Buyer), 2_000);
+        var (buyer, _, session) = await StartAsync(chain, Small with { PerSellerMicro = 2_000 });
+        await chain.FundAsync(buyer.GetWallet().Address, 2_000);
 
-        Assert.All(await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => peers.InvokeAsync())), Assert.Null);
+        Assert.All(await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => session.InvokeAsync().ErrorCodeAsync())), Assert.Null);
 
         Assert.Equal(
             [(true, ChannelPhase.Closed, 2_000UL), (false, ChannelPhase.Open, 1_000UL)],
-            (await GetChannelsAsync(peers)).Select(c => (c.OnChain, c.Phase, c.Accepted.MicroUnits))
+            (await GetChannelsAsync(buyer)).Select(c => (c.OnChain, c.Phase, c.Accepted.MicroUnits))
         );
-        await AuditAsync(peers);
+        Assert.Empty((await buyer.AuditAsync()).Skipped);
     }
 
     [ThoroughFact]
     public async Task Trusted_seller_is_paid_on_credit_unless_a_channel_is_funded_by_hand()
     {
         var chain = await fixture.ChainAsync();
-        await using var peers = await StartAsync(chain, Small);
-        await chain.FundAsync(GetWallet(peers.Buyer), FundsMicro);
-        await TradingPeers.ResultAsync(peers.Buyer, "trust.set", new() { ["peerId"] = peers.Seller.Peer.PeerId });
-        Assert.Null(await peers.InvokeAsync());
-        Assert.False(Assert.Single(await GetChannelsAsync(peers)).OnChain);
-        await CloseAsync(peers);
+        var (buyer, seller, session) = await StartAsync(chain, Small);
+        await chain.FundAsync(buyer.GetWallet().Address, FundsMicro);
+        await buyer.TrustAsync(seller.Id);
+        Assert.Null(await session.InvokeAsync().ErrorCodeAsync());
+        Assert.False(Assert.Single(await GetChannelsAsync(buyer)).OnChain);
+        await CloseAsync(buyer);
 
         var held = await chain.TokensOfAsync(BatchContract.Address);
-        await TradingPeers.ResultAsync(
-            peers.Buyer,
-            "micropayments.channel.open",
-            new()
-            {
-                ["payee"] = peers.Seller.Peer.PeerId,
-                ["budget"] = 0.5m,
-                ["chain"] = 8453,
-            }
-        );
+        await buyer.OpenChannelAsync(seller, 0.5m, chain: 8453);
         Assert.Equal(held + 500_000, await chain.TokensOfAsync(BatchContract.Address));
-        Assert.Null(await peers.InvokeAsync());
-        await CloseAsync(peers);
-        Assert.Equal(FundsMicro - 1_000, await chain.TokensOfAsync(GetWallet(peers.Buyer)));
+        Assert.Null(await session.InvokeAsync().ErrorCodeAsync());
+        await CloseAsync(buyer);
+        Assert.Equal(FundsMicro - 1_000, await chain.TokensOfAsync(buyer.GetWallet().Address));
     }
 
     [ThoroughTheory]
@@ -96,56 +86,50 @@ public class AutomaticDepositTests(BaseChainFixture fixture) : IClassFixture<Bas
     {
         var chain = await fixture.ChainAsync();
         var delay = TimeSpan.FromDays(option == "--max-withdraw-delay" ? 8 : 7);
-        await using var peers = await TradingPeers.StartAsync(
-            buyer =>
-                buyer with
+        var (buyer, seller, _) = await Network.StartTradeAsync(
+            areStrangers: true,
+            payer: options =>
+                options with
                 {
                     Chains = [chain.Options],
                     Deposits = option == "--deposit-total" ? Small with { TotalMicro = 999 } : Small,
                     DailyLimitMicro = option == "--daily-limit" ? 999 : FundsMicro,
                 },
-            seller => seller with { Chains = [chain.Options with { WithdrawDelay = delay }], StrangerCreditMicro = 0 }
+            payee: options => options with { Chains = [chain.Options with { WithdrawDelay = delay }], StrangerCreditMicro = 0 }
         );
-        await chain.FundAsync(GetWallet(peers.Buyer), FundsMicro);
+        await chain.FundAsync(buyer.GetWallet().Address, FundsMicro);
 
-        Assert.Contains(option, await GetErrorAsync(peers), StringComparison.Ordinal);
-        Assert.Equal(FundsMicro, await chain.TokensOfAsync(GetWallet(peers.Buyer)));
+        Assert.Contains(option, await GetErrorAsync(await buyer.BeginAsync(seller)), StringComparison.Ordinal);
+        Assert.Equal(FundsMicro, await chain.TokensOfAsync(buyer.GetWallet().Address));
     }
 
-    private static async Task<TradingPeers> StartAsync(LocalChain chain, DepositOptions deposits, Func<PeerOptions, PeerOptions>? seller = null)
+    private async Task<(TestPeer Buyer, TestPeer Seller, BuyerSession Session)> StartAsync(
+        LocalChain chain,
+        DepositOptions deposits,
+        Func<PeerOptions, PeerOptions>? configureSeller = null
+    )
     {
-        var peers = await TradingPeers.StartAsync(
-            options => options with { Chains = [chain.Options], Deposits = deposits },
-            options => (seller?.Invoke(options) ?? options) with { Chains = [chain.Options] }
+        var (buyer, seller, tool) = await Network.StartTradeAsync(
+            areStrangers: true,
+            payer: options => options with { Chains = [chain.Options], Deposits = deposits },
+            payee: options => (configureSeller?.Invoke(options) ?? options) with { Chains = [chain.Options] }
         );
-        await chain.FundAsync(GetWallet(peers.Seller.Peer), 0);
-        return peers;
+        await seller.OfferAsync(tool.Url, "dear", 1);
+        await chain.FundAsync(seller.GetWallet().Address, 0);
+        return (buyer, seller, await buyer.BeginAsync(seller, 100));
     }
 
-    private static ReadOnlyMemory<byte> GetWallet(PeerProcessFixture peer) => peer.Services.GetRequiredService<PeerIdentity>().Wallet.Address;
+    private static Task<T> AskAsync<TKey, T>(TestPeer buyer, object message) => buyer.Get<ActorRegistry>().Get<TKey>().Ask<T>(message, HangGuard.Timeout);
 
-    private static Task<T> AskAsync<TKey, T>(TradingPeers peers, object message) =>
-        peers.Buyer.Services.GetRequiredService<ActorRegistry>().Get<TKey>().Ask<T>(message, HangGuard.Timeout);
+    private static async Task<IReadOnlyList<PayerChannelView>> GetChannelsAsync(TestPeer buyer) =>
+        (await AskAsync<ActorKeys.Channels, ChannelTotals>(buyer, new GetChannelTotals())).Paying;
 
-    private static async Task<IReadOnlyList<PayerChannelView>> GetChannelsAsync(TradingPeers peers) =>
-        (await AskAsync<ActorKeys.Channels, ChannelTotals>(peers, new GetChannelTotals())).Paying;
+    private static async Task<string> GetErrorAsync(BuyerSession session, string tool = "count") =>
+        (await Assert.ThrowsAsync<CommandException>(() => session.InvokeAsync(tool: tool))).Message;
 
-    private static async Task<string> GetErrorAsync(TradingPeers peers, string tool = "count") =>
-        (await peers.Buyer.CallAsync("tool.invoke", peers.CreateCall(tool, [])))["error"]!["message"]!.GetValue<string>();
-
-    private static async Task CloseAsync(TradingPeers peers)
+    private static async Task CloseAsync(TestPeer buyer)
     {
-        await TradingPeers.ResultAsync(
-            peers.Buyer,
-            "micropayments.channel.close",
-            new() { ["channelId"] = (await GetChannelsAsync(peers))[^1].ChannelId!.Value.Value }
-        );
-        await Eventually.TrueAsync(async () => (await GetChannelsAsync(peers)).All(channel => channel.Phase == ChannelPhase.Closed));
-    }
-
-    private static async Task AuditAsync(TradingPeers peers)
-    {
-        var audit = await TradingPeers.ResultAsync(peers.Buyer, "ledger.audit");
-        Assert.True(audit["ok"]!.GetValue<bool>() && audit["skipped"] is JsonArray { Count: 0 }, audit.ToJsonString());
+        await buyer.CallAsync("micropayments.channel.close", new { channelId = (await GetChannelsAsync(buyer))[^1].ChannelId!.Value.Value });
+        await Eventually.TrueAsync(async () => (await GetChannelsAsync(buyer)).All(channel => channel.Phase == ChannelPhase.Closed));
     }
 }

@@ -1,38 +1,22 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Client.Api;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>
 /// Kills the buyer or the seller, as <c>kill -9</c> would, at the steps of a funded channel. Each test covers several crash points in one history, because
-/// each restart is expensive.
+/// a child process is expensive. A peer runs in this process unless it is about to crash at a fault point.
 /// </summary>
-public sealed class DepositFaultTests : IAsyncLifetime
+public sealed class DepositFaultTests() : RealTimeTest(usesTcp: true)
 {
     private const ulong FundsMicro = 1_000_000;
     private const ulong DepositMicro = 1_500;
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-deposit-");
-    private readonly List<ChildPeer> _peers = [];
-    private ChildPeer _seller = null!;
-    private ChildPeer _buyer = null!;
-
-    private string ChainsFile => Path.Combine(_directory.FullName, "chains.json");
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
-    {
-        foreach (var peer in _peers)
-        {
-            await peer.DisposeAsync();
-        }
-
-        _directory.Delete(recursive: true);
-    }
+    private TestPeer _seller = null!;
+    private TestPeer _buyer = null!;
 
     [ThoroughTheory]
     [InlineData(true)]
@@ -40,37 +24,40 @@ public sealed class DepositFaultTests : IAsyncLifetime
     public async Task Deposit_returns_without_a_command_despite_crashes_and_a_seller_killed_for_good(bool isBatch)
     {
         await using var chain = await (isBatch ? LocalChain.StartBaseAsync() : LocalChain.StartAsync(808080));
-        await using var tool = await CountingTool.StartAsync();
-        var wallet = await StartFundedPairAsync(chain, tool, isBatch);
+        await FundAsync(chain, isBatch);
+        await Task.WhenAll(_seller.StartAsync(), _buyer.StartProcessAsync());
+        var (tool, wallet) = (await _seller.SellCountAsync(), _buyer.GetWallet().Address);
+        _buyer.Set("--bootstrap", _seller.Address);
 
         // The two escrows share one state machine, so they divide the crash points before and after each transaction between them.
-        await CrashAsync(isBatch ? ChannelFaults.PayerFunded : "payer.proposed", () => PaidPair.WaitForFailureAsync(InvokeAsync()), "1h");
+        await CrashAsync(isBatch ? ChannelFaults.PayerFunded : "payer.proposed", () => AssertFailsAsync(InvokeAsync()));
+        await _buyer.StartProcessAsync();
         await PayAsync();
-        await CrashAsync(isBatch ? "payer.top-up-begun" : ChannelFaults.PayerTopUpAnswered, () => PaidPair.WaitForFailureAsync(InvokeAsync()), "1h");
+        await CrashAsync(isBatch ? "payer.top-up-begun" : ChannelFaults.PayerTopUpAnswered, () => AssertFailsAsync(InvokeAsync()));
+        await _buyer.StartAsync();
         await PayAsync();
         Assert.Equal(FundsMicro - DepositMicro - 1_000, await chain.TokensOfAsync(wallet));
 
-        _seller.Kill();
-        _buyer.Kill();
-        await _buyer.DisposeAsync();
+        await Task.WhenAll(_seller.KillAsync(), _buyer.KillAsync());
         await chain.CallRpcAsync("anvil_setBalance", Hex.Encode(wallet.Span), "0x0");
-        await StartBuyerAsync("1s");
+        await _buyer.Set("--deposit-idle", "1s").StartProcessAsync();
 
         // The log is read first, because an API call would start the channel's actor.
-        await UntilAsync("the buyer logs that it needs gas", async () => AsksForGas(await File.ReadAllTextAsync(_buyer.LogFile)));
+        await Network.UntilAsync(async () => AsksForGas(await File.ReadAllTextAsync(_buyer.Child!.LogFile)));
         foreach (var method in (string[])["wallet.get", "node.diagnose"])
         {
-            await UntilAsync($"{method} asks for gas", async () => AsksForGas((await _buyer.Api.CallAsync(method))!.ToJsonString()));
+            await Network.UntilAsync(async () => AsksForGas((await _buyer.Api.CallAsync(method))!.ToJsonString()));
         }
 
-        await CrashAsync(ChannelFaults.PayerWithdrawalStarted, () => chain.FundAsync(wallet, 0), "1s");
-        await CrashAsync(ChannelFaults.PayerWithdrawalFinished, () => chain.AdvanceAsync(TimeSpan.FromDays(7)), "1s");
+        await CrashAsync(ChannelFaults.PayerWithdrawalStarted, () => chain.FundAsync(wallet, 0));
+        await _buyer.StartProcessAsync();
+        await CrashAsync(ChannelFaults.PayerWithdrawalFinished, () => chain.AdvanceAsync(TimeSpan.FromDays(7)));
+        await _buyer.StartAsync();
 
         // The seller never claimed its two calls.
         Assert.Equal((2, FundsMicro), (tool.Served, (ulong)await chain.TokensOfAsync(wallet)));
-        await UntilAsync("the channel is closed", IsClosedAsync);
-        var audit = (await _buyer.Api.CallAsync("ledger.audit"))!;
-        Assert.True(audit["ok"]!.GetValue<bool>() && audit["skipped"] is JsonArray { Count: 0 }, audit.ToJsonString());
+        await Network.UntilAsync(IsClosedAsync);
+        Assert.Empty((await _buyer.AuditAsync()).Skipped);
         var account = $"wallet:{chain.Options.ChainId}:{Hex.Encode(chain.Options.Token.Address.Span)}";
         var lines = (await _buyer.Api.CallAsync("ledger.statement", new JsonObject { ["account"] = account }))!["lines"]!.AsArray();
         Assert.Equal([-0.0015m, -0.001m, 0.0025m], lines.Select(line => line!["amount"]!.GetValue<decimal>()));
@@ -82,72 +69,55 @@ public sealed class DepositFaultTests : IAsyncLifetime
     public async Task Seller_gets_exactly_its_served_calls_despite_crashes_while_opening_paying_and_closing(bool isBatch)
     {
         await using var chain = await (isBatch ? LocalChain.StartBaseAsync() : LocalChain.StartAsync(808080));
-        await using var tool = await CountingTool.StartAsync();
-        var wallet = await StartFundedPairAsync(chain, tool, isBatch);
+        await FundAsync(chain, isBatch);
+        await Task.WhenAll(_seller.StartProcessAsync(), _buyer.StartProcessAsync());
+        var (tool, wallet) = (await _seller.SellCountAsync(), _buyer.GetWallet().Address);
 
-        await CrashSellerAsync("payee.opened");
+        await CrashSellerAsync("payee.opened", _seller.StartProcessAsync);
         await PayAsync();
-        await CrashSellerAsync("payee.voucher-taken");
+        await CrashSellerAsync("payee.voucher-taken", _seller.StartAsync);
         await PayAsync();
 
         // A closed channel can no longer refund the call that the crash interrupted.
-        await UntilAsync("only served calls are charged", async () => (await GetChannelAsync())["accepted"]!.GetValue<decimal>() == tool.Served * 0.001m);
-        await CrashAsync(isBatch ? "payer.closing-begun" : ChannelFaults.PayerCloseAnswered, () => PaidPair.WaitForFailureAsync(CloseAsync()), "1s");
-        await UntilAsync("the channel is closed", IsClosedAsync);
+        await Network.UntilAsync(async () => (await GetChannelAsync()).Accepted == tool.Served * 0.001m);
+        await CrashAsync(isBatch ? "payer.closing-begun" : ChannelFaults.PayerCloseAnswered, () => AssertFailsAsync(CloseAsync()));
+        await _buyer.Set("--deposit-idle", "1s").Set("--bootstrap", _seller.Address).StartAsync();
+        await Network.UntilAsync(IsClosedAsync);
 
         var earnedMicro = (ulong)tool.Served * 1_000;
-        await UntilAsync($"the seller has {earnedMicro}", async () => await chain.TokensOfAsync(GetWallet("seller")) >= earnedMicro);
+        await Network.UntilAsync(async () => await chain.TokensOfAsync(_seller.GetWallet().Address) >= earnedMicro);
         Assert.Equal(
             (FundsMicro - earnedMicro, earnedMicro),
-            ((ulong)await chain.TokensOfAsync(wallet), (ulong)await chain.TokensOfAsync(GetWallet("seller")))
+            ((ulong)await chain.TokensOfAsync(wallet), (ulong)await chain.TokensOfAsync(_seller.GetWallet().Address))
         );
 
-        async Task<JsonNode?> CloseAsync()
-        {
-            var channel = await GetChannelAsync();
-            return await _buyer.Api.CallAsync("micropayments.channel.close", new JsonObject { ["channelId"] = channel["channelId"]!.DeepClone() });
-        }
+        async Task CloseAsync() => await _buyer.CallAsync(new MicropaymentsChannelClose((await GetChannelAsync()).ChannelId!));
     }
 
-    private async Task<ReadOnlyMemory<byte>> StartFundedPairAsync(LocalChain chain, CountingTool tool, bool isBatch)
+    private async Task FundAsync(LocalChain chain, bool isBatch)
     {
-        await File.WriteAllTextAsync(ChainsFile, isBatch ? chain.BaseChainsFile() : GetNativeChainsFile(chain));
-        await StartSellerAsync();
-        await _seller.Api.CallAsync(
-            "tool.register",
-            new JsonObject
-            {
-                ["name"] = "count",
-                ["description"] = "Counts its calls.",
-                ["inputSchema"] = new JsonObject { ["type"] = "object" },
-                ["price"] = 0.001m,
-                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = tool.Url.ToString() },
-                ["audience"] = "public",
-            }
-        );
-        await StartBuyerAsync("1h");
-        await chain.FundAsync(GetWallet("buyer"), FundsMicro);
-        await chain.FundAsync(GetWallet("seller"), 0);
-        return GetWallet("buyer");
+        var chains = isBatch ? chain.BaseChainsFile() : GetNativeChainsFile(chain);
+        _seller = Network.Add("seller").SetChains(chains).Set("--stranger-credit", "0");
+        _buyer = Network.Add("buyer").SetChains(chains).Set("--deposit-per-seller", "0.0015");
+        await chain.FundAsync(_buyer.GetWallet().Address, FundsMicro);
+        await chain.FundAsync(_seller.GetWallet().Address, 0);
     }
 
-    private async Task CrashSellerAsync(string point)
+    private async Task CrashSellerAsync(string point, Func<Task> restart)
     {
-        _seller.CrashAt(point);
-        var call = Record.ExceptionAsync(InvokeAsync);
-        await UntilAsync($"the seller reaches {point}", () => Task.FromResult(!_seller.IsRunning));
-        Assert.Equal(137, await _seller.WaitForExitAsync(default));
-        await _seller.DisposeAsync();
-        await StartSellerAsync();
-        await _buyer.Api.CallAsync("node.connect", new JsonObject { ["multiaddr"] = _seller.Listen });
+        _seller.Child!.CrashAt(point);
+        var call = InvokeAsync().ErrorCodeAsync();
+        await _seller.WaitForCrashAsync();
+        await restart();
+        await _buyer.ReconnectAsync(_seller);
         await call;
     }
 
-    private async Task StartSellerAsync() => _seller = await StartAsync("seller", null, "--stranger-credit", "0");
+    private async Task<Channel> GetChannelAsync() => (await _buyer.ListChannelsAsync()).Single();
 
-    private async Task<JsonNode> GetChannelAsync() => (await _buyer.Api.CallAsync("micropayments.channel.list"))!.AsArray().Single()!;
+    private async Task<bool> IsClosedAsync() => (await GetChannelAsync()).Phase == "closed";
 
-    private async Task<bool> IsClosedAsync() => (await GetChannelAsync())["phase"]!.GetValue<string>() == "closed";
+    private static async Task AssertFailsAsync(Task call) => Assert.NotNull(await call.ErrorCodeAsync());
 
     private static bool AsksForGas(string text) =>
         text.Contains("has not returned a deposit", StringComparison.Ordinal) && text.Contains("Send a little ETH", StringComparison.Ordinal);
@@ -159,53 +129,18 @@ public sealed class DepositFaultTests : IAsyncLifetime
         return file.ToJsonString();
     }
 
-    private async Task CrashAsync(string point, Func<Task> trigger, string idle)
+    private async Task CrashAsync(string point, Func<Task> trigger)
     {
-        _buyer.CrashAt(point);
+        _buyer.Child!.CrashAt(point);
         await trigger();
-        await UntilAsync($"the buyer reaches {point}", () => Task.FromResult(!_buyer.IsRunning));
-        Assert.Equal(137, await _buyer.WaitForExitAsync(default));
-        await _buyer.DisposeAsync();
-        await StartBuyerAsync(idle);
+        await _buyer.WaitForCrashAsync();
     }
 
-    private Task PayAsync() => UntilAsync("a call is paid", async () => (await InvokeAsync())!["ok"]!.GetValue<bool>());
+    private Task PayAsync() => Network.PollAsync(() => InvokeAsync().ErrorCodeAsync(), error => error is null);
 
-    private async Task<JsonNode?> InvokeAsync()
+    private async Task<ToolResult> InvokeAsync()
     {
-        await _buyer.Api.CallAsync("node.connect", new JsonObject { ["multiaddr"] = _seller.Listen });
-        var session = (await _buyer.Api.CallAsync("state.begin", new JsonObject { ["budget"] = 1 }))!["id"]!.GetValue<string>();
-        return await _buyer.Api.CallAsync(
-            "tool.invoke",
-            new JsonObject
-            {
-                ["toolId"] = $"{_seller.PeerId}/count",
-                ["params"] = new JsonObject(),
-                ["sessionId"] = session,
-                ["maxPrice"] = 1,
-                ["timeoutMs"] = HangGuard.Milliseconds,
-            }
-        );
+        await _buyer.ConnectAsync(_seller);
+        return await (await _buyer.BeginAsync(_seller)).InvokeAsync();
     }
-
-    private async Task StartBuyerAsync(string idle) =>
-        _buyer = await StartAsync("buyer", _seller.Listen, "--deposit-per-seller", "0.0015", "--deposit-idle", idle);
-
-    private async Task<ChildPeer> StartAsync(string name, string? bootstrap, params string[] arguments)
-    {
-        var options = new ChildPeerOptions(
-            name,
-            Path.Combine(_directory.FullName, name),
-            bootstrap,
-            IsFaultInjectionEnabled: true,
-            Arguments: ["--chains", ChainsFile, .. arguments]
-        );
-        _peers.Add(await ChildPeer.StartAsync(options, default));
-        return _peers[^1];
-    }
-
-    private ReadOnlyMemory<byte> GetWallet(string name) =>
-        IdentityStore.LoadOrCreate(Path.Combine(_directory.FullName, name), TimeProvider.System).Wallet.Address;
-
-    private Task UntilAsync(string what, Func<Task<bool>> condition) => ChildPeers.UntilAsync(what, condition, ("buyer", _buyer), ("seller", _seller));
 }

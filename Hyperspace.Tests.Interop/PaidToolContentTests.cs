@@ -5,23 +5,28 @@ using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
 
 /// <summary>Verifies that content from real MCP servers reaches a peer that buys the call from another peer.</summary>
-[Collection(PaidPairCollection.Name)]
-public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixture fixture) : IClassFixture<McpServersFixture>, IAsyncLifetime
+public sealed class PaidToolContentTests(McpServersFixture partner) : RealTimeTest, IClassFixture<McpServersFixture>
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("hyperspace-content-");
-    private readonly PaidPair _pair = fixture.Value;
+    private TestPeer _payer = null!;
+    private TestPeer _payee = null!;
     private string _session = "";
 
-    public async Task InitializeAsync() => _session = await (await fixture.ReadyAsync()).BeginAsync(1);
-
-    public Task DisposeAsync()
+    public override async Task InitializeAsync()
     {
+        (_payer, _payee, _) = await Network.StartTradeAsync();
+        _session = (await _payer.BeginAsync(_payee)).Id;
+    }
+
+    public override async Task DisposeAsync()
+    {
+        await base.DisposeAsync();
         _folder.Delete(recursive: true);
-        return Task.CompletedTask;
     }
 
     [ThoroughFact]
@@ -36,7 +41,7 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
         Assert.Equal([0x89, .. "PNG"u8], bytes[..4]);
         Assert.Contains($"[image image/png, {bytes.Length} bytes]", picture["content"]!.GetValue<string>(), StringComparison.Ordinal);
         Assert.False(picture["truncated"]!.GetValue<bool>());
-        Assert.Equal(PaidPair.Price, picture["cost"]!.GetValue<decimal>());
+        Assert.Equal(Trading.Price, picture["cost"]!.GetValue<decimal>());
 
         var annotated = await InvokeAsync(tools["get-annotated-message"], new JsonObject { ["messageType"] = "success", ["includeImage"] = true });
         Assert.Equal("user", annotated["blocks"]![0]!["annotations"]!["audience"]![0]!.GetValue<string>());
@@ -47,7 +52,7 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
         Assert.Contains("resource_link", Types(await InvokeAsync(tools["get-resource-links"])));
 
         // The session trace, which is used for learning and display, contains only text.
-        var trace = (await _pair.SessionAsync(_session))["trace"]!.ToJsonString();
+        var trace = (await _payer.CallAsync("state.get", new { sessionId = _session }))["trace"]!.ToJsonString();
         Assert.Contains("[image image/png", trace, StringComparison.Ordinal);
         Assert.DoesNotContain(Convert.ToBase64String(bytes[..30]), trace, StringComparison.Ordinal);
     }
@@ -62,7 +67,7 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
         var saved = _folder.CreateSubdirectory("saved").FullName;
         await File.WriteAllTextAsync(Path.Combine(saved, "result-1.png"), "mine");
 
-        string[] invoke = ["invoke", tool, new JsonObject { ["path"] = original }.ToJsonString(), "--max-price", "0.001", "--data", _pair.PayerData];
+        string[] invoke = ["invoke", tool, new JsonObject { ["path"] = original }.ToJsonString(), "--max-price", "0.001", "--data", _payer.DataDirectory];
         var result = await Cli.RunAsync(null, [.. invoke, "--out", saved]);
         Assert.True(result.ExitCode == 0, result.Errors);
         Assert.Contains($"saved {Path.Combine(saved, "result-2.png")} (image/png, {picture.Length} bytes)", result.Output, StringComparison.Ordinal);
@@ -77,10 +82,10 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
 
     private static IEnumerable<string> Types(JsonNode result) => result["blocks"]!.AsArray().Select(b => b!["type"]!.GetValue<string>());
 
-    /// <summary>Offers a server's tools on the payee for <see cref="PaidPair.Price"/>. Returns the tool ids, keyed by the server's tool names.</summary>
+    /// <summary>Offers a server's tools on the payee for <see cref="Trading.Price"/>. Returns the tool ids, keyed by the server's tool names.</summary>
     private async Task<Dictionary<string, string>> SellAsync(McpServerSpec spec, params string[] tools)
     {
-        var registered = await _pair.Payee.Api.CallAsync(
+        var registered = await _payee.CallAsync(
             "bridge.registerMCPServer",
             new JsonObject
             {
@@ -88,7 +93,7 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
                 ["args"] = new JsonArray([.. spec.Args.Select(a => (JsonNode?)a)]),
                 ["allowRead"] = JsonSerializer.SerializeToNode(spec.Sandbox?.AllowRead),
                 ["tools"] = new JsonArray([.. tools.Select(t => (JsonNode?)t)]),
-                ["price"] = PaidPair.Price,
+                ["price"] = Trading.Price,
                 ["audience"] = "public",
                 ["noSandbox"] = SandboxNetwork.UnavailableReason is not null,
             }
@@ -99,14 +104,14 @@ public sealed class PaidToolContentTests(McpServersFixture partner, PaidPairFixt
     private async Task<JsonNode> InvokeAsync(string toolId, JsonObject? parameters = null)
     {
         var result = (
-            await _pair.Payer.Api.CallAsync(
+            await _payer.CallAsync(
                 "tool.invoke",
                 new JsonObject
                 {
                     ["toolId"] = toolId,
                     ["params"] = parameters ?? [],
                     ["sessionId"] = _session,
-                    ["maxPrice"] = PaidPair.Price,
+                    ["maxPrice"] = Trading.Price,
                 }
             )
         )!;

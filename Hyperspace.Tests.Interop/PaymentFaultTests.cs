@@ -1,9 +1,11 @@
-using System.Diagnostics;
-using System.Globalization;
+using System.Text.Json;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Fetch;
-using Hyperspace.Host.Cli.Demo;
-using Xunit.Abstractions;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -11,71 +13,36 @@ namespace Hyperspace.Tests.Interop;
 /// Kills the buyer or the seller once, as with kill -9, at each step of an HTTP payment. After the restart, the call is retried with the same idempotency key.
 /// The session, the seller's ledger and the chain must then show exactly one payment, without manual intervention.
 /// </summary>
-public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper output) : IClassFixture<PaymentFaultTests.Pair>
+public sealed class PaymentFaultTests() : RealTimeTest(usesTcp: true)
 {
-    private const int PriceUnits = 1000;
-    private static readonly TimeSpan Timeout = HangGuard.Timeout;
+    private const decimal Price = Trading.Price;
+    private const ulong PriceUnits = 1000;
+    private const ulong BuyerFunds = 1_000_000;
+    private readonly string _shop = $"127.0.0.1:{PaidPair.FreePort()}";
+    private LocalChain _chain = null!;
+    private TestPeer _buyer = null!;
+    private TestPeer _seller = null!;
 
     public static TheoryData<string> Points => [.. ChargeFaults.All.Where(point => point != ChargeFaults.Refunded), .. FetchFaults.All];
+
+    public override async Task DisposeAsync()
+    {
+        await base.DisposeAsync();
+        await (_chain?.DisposeAsync() ?? ValueTask.CompletedTask);
+    }
 
     [ThoroughTheory]
     [MemberData(nameof(Points))]
     public async Task Price_is_paid_exactly_once_after_a_crash_at_any_fault_point(string point)
     {
-        var pair = await fixture.Value;
-        await pair.EnsureRunningAsync();
-        var isSeller = ChargeFaults.All.Contains(point);
-        var (tokens, books, runs) = (await pair.TokensAsync(), await pair.GetSellerLedgerAsync(), pair.Tool.Served);
+        var (victim, tool, session) = await StartAsync(point);
+        await FetchAsync(session, point);
+        await (point is ChargeFaults.Failed or ChargeFaults.Retried ? FailToSettleAsync(point) : RecoverAsync(victim));
 
-        // Delay settlement if the fault point is in the settlement step. Otherwise the seller settles immediately.
-        if (point is ChargeFaults.Settled or ChargeFaults.Failed or ChargeFaults.Retried)
-        {
-            await RestartAsync(pair, isSeller, BuyerSellerPair.SettleAfterDelay);
-        }
-
-        (isSeller ? pair.Seller : pair.Buyer).CrashAt(point);
-        var session = await pair.BeginAsync();
-        var clock = Stopwatch.StartNew();
-        using var timeout = new CancellationTokenSource(Timeout);
-        var exited = (isSeller ? pair.Seller : pair.Buyer).WaitForExitAsync(timeout.Token);
-        var first = await pair.FetchAsync(session, point);
-        if (point is ChargeFaults.Failed or ChargeFaults.Retried)
-        {
-            await FailToSettleAsync(pair, point, exited);
-        }
-        else
-        {
-            // Exit code 128 + SIGKILL shows that the injected fault ended the process.
-            Assert.Equal(137, await exited);
-            await RestartAsync(pair, isSeller, BuyerSellerPair.SettleImmediately);
-        }
-
-        var last = "";
-        await pair.UntilAsync("the retried call succeeds", async () =>
-            (last = await pair.FetchAsync(session, point)).EndsWith(" paid", StringComparison.Ordinal)
-        );
-        await pair.UntilAsync("the price is settled on chain and in the seller's ledger, and no budget is reserved", async () =>
-            await pair.TokensAsync() != tokens
-            && await pair.GetSellerLedgerAsync() is (var earned, 0)
-            && earned != books.Earned
-            && await pair.BudgetAsync(session) is (_, 0)
-        );
-        output.WriteLine(
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{point}: first '{first}', then '{last}'; the tool ran {pair.Tool.Served - runs} times; {clock.Elapsed.TotalSeconds:0.0} s"
-            )
-        );
-
-        Assert.Equal(Expected(point), (last, pair.Tool.Served - runs));
-        Assert.Equal((BuyerSellerPair.Price, 0m), await pair.BudgetAsync(session));
-        Assert.Equal((tokens.Buyer - PriceUnits, tokens.Seller + PriceUnits), await pair.TokensAsync());
-        Assert.Equal((books.Earned + BuyerSellerPair.Price, 0m), await pair.GetSellerLedgerAsync());
-        foreach (var peer in (ChildPeer[])[pair.Buyer, pair.Seller])
-        {
-            var audit = (await peer.Api.CallAsync("ledger.audit"))!;
-            Assert.True(audit["ok"]!.GetValue<bool>(), $"{peer.Name}: {audit.ToJsonString()}");
-        }
+        var last = await Network.PollAsync(() => FetchAsync(session, point), answer => answer.EndsWith(" paid", StringComparison.Ordinal));
+        await session.UntilSpentAsync(Price);
+        await AssertSettledOnceAsync();
+        Assert.Equal(Expected(point), (last, tool.Served));
     }
 
     /// <summary>
@@ -85,31 +52,16 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     [ThoroughFact]
     public async Task Refund_survives_a_seller_crash_before_the_response_is_sent()
     {
-        var pair = await fixture.Value;
-        await pair.EnsureRunningAsync();
-        var (tokens, books, session) = (await pair.TokensAsync(), await pair.GetSellerLedgerAsync(), await pair.BeginAsync());
-        pair.Seller.CrashAt(ChargeFaults.Refunded);
-        using var timeout = new CancellationTokenSource(Timeout);
-        var exited = pair.Seller.WaitForExitAsync(timeout.Token);
-        pair.Tool.Break(true);
-        Assert.StartsWith("PAYMENT_PENDING", await pair.FetchAsync(session, "given-back"), StringComparison.Ordinal);
-        Assert.Equal(137, await exited);
-        pair.Tool.Break(false);
+        var (victim, tool, session) = await StartAsync(ChargeFaults.Refunded);
+        tool.Break(true);
+        Assert.StartsWith("PAYMENT_PENDING", await FetchAsync(session, "given-back"), StringComparison.Ordinal);
+        tool.Break(false);
 
-        await RestartAsync(pair, isSeller: true, BuyerSellerPair.SettleImmediately);
-        Assert.Equal("402 refused", await pair.FetchAsync(session, "given-back"));
-        Assert.Equal("200 paid", await pair.FetchAsync(session, "given-back"));
-        await pair.UntilAsync("the price is settled once", async () =>
-            await pair.TokensAsync() != tokens && await pair.GetSellerLedgerAsync() is (var earned, 0) && earned != books.Earned
-        );
-        Assert.Equal((tokens.Buyer - PriceUnits, tokens.Seller + PriceUnits), await pair.TokensAsync());
-        Assert.Equal((books.Earned + BuyerSellerPair.Price, 0m), await pair.GetSellerLedgerAsync());
-        Assert.Equal((BuyerSellerPair.Price, BuyerSellerPair.Price), await pair.BudgetAsync(session));
-        foreach (var peer in (ChildPeer[])[pair.Buyer, pair.Seller])
-        {
-            var audit = (await peer.Api.CallAsync("ledger.audit"))!;
-            Assert.True(audit["ok"]!.GetValue<bool>(), $"{peer.Name}: {audit.ToJsonString()}");
-        }
+        await RecoverAsync(victim);
+        Assert.Equal("402 refused", await FetchAsync(session, "given-back"));
+        Assert.Equal("200 paid", await FetchAsync(session, "given-back"));
+        await AssertSettledOnceAsync();
+        Assert.Equal((Price, Price), await session.GetBudgetAsync());
     }
 
     /// <summary>
@@ -128,61 +80,84 @@ public class PaymentFaultTests(PaymentFaultTests.Pair fixture, ITestOutputHelper
     /// Makes settlement fail on chain by moving the buyer's tokens away, then funds the buyer again. The buyer's next request makes the seller settle the
     /// outstanding debt before it serves the buyer again.
     /// </summary>
-    private static async Task FailToSettleAsync(BuyerSellerPair pair, string point, Task<int> exited)
+    private async Task FailToSettleAsync(string point)
     {
-        var taken = await pair.DrainBuyerAsync();
-        var another = await pair.BeginAsync();
+        var wallet = _buyer.GetWallet();
+        byte[] elsewhere = [.. new byte[19], 7];
+        Assert.True((await _chain.SendAsync(wallet, _chain.Options.Token.Address, TokenCalls.Transfer(elsewhere, BuyerFunds))).Succeeded);
+        var another = await _buyer.BeginAsync(_seller);
         if (point == ChargeFaults.Failed)
         {
-            Assert.Equal(137, await exited);
-            await RestartAsync(pair, isSeller: true, BuyerSellerPair.SettleImmediately);
-            await pair.FundBuyerAsync(taken);
-            Assert.Equal("402 refused", await pair.FetchAsync(another, "after-" + point));
+            await RecoverAsync(_seller);
+            await _chain.FundAsync(wallet.Address, BuyerFunds);
+            Assert.Equal("402 refused", await FetchAsync(another, "after-" + point));
         }
         else
         {
-            await pair.UntilAsync("the seller logs the failed settlement", async () =>
-                (await File.ReadAllTextAsync(pair.Seller.LogFile)).Contains("the amount is now owed", StringComparison.Ordinal)
+            await Network.PollAsync(
+                () => File.ReadAllTextAsync(_seller.Child!.LogFile),
+                log => log.Contains("the amount is now owed", StringComparison.Ordinal)
             );
-            await pair.FundBuyerAsync(taken);
-            await pair.FetchAsync(another, "after-" + point);
-            Assert.Equal(137, await exited);
-            await RestartAsync(pair, isSeller: true, BuyerSellerPair.SettleImmediately);
+            await _chain.FundAsync(wallet.Address, BuyerFunds);
+            await FetchAsync(another, "after-" + point);
+            await RecoverAsync(_seller);
         }
     }
 
-    private static async Task RestartAsync(BuyerSellerPair pair, bool isSeller, IReadOnlyList<string> settling)
+    /// <summary>Starts both peers. The peer that has the fault point runs in a child process, which will crash there.</summary>
+    private async Task<(TestPeer Victim, CountingTool Tool, BuyerSession Session)> StartAsync(string point)
     {
-        if (isSeller)
+        _chain = await LocalChain.StartAsync(808080);
+        _buyer = Network.Add("buyer").SetChains(_chain.ChainsFile);
+        _seller = Network.Add("seller").SetChains(_chain.ChainsFile).Set("--pay-listen", _shop);
+
+        // Delay settlement if the fault point is in the settlement step. Otherwise the seller settles immediately.
+        var (option, value) = point is ChargeFaults.Settled or ChargeFaults.Failed or ChargeFaults.Retried
+            ? ("--pay-settle-after", "3")
+            : ("--pay-settle-at", "0.001");
+        _seller.Set(option, value);
+
+        // The seller pays for the gas.
+        await _chain.FundAsync(_seller.GetWallet().Address, 0);
+        await _chain.FundAsync(_buyer.GetWallet().Address, BuyerFunds);
+        var (victim, other) = ChargeFaults.All.Contains(point) ? (_seller, _buyer) : (_buyer, _seller);
+        await Task.WhenAll(victim.StartProcessAsync(), other.StartAsync());
+        victim.Child!.CrashAt(point);
+        return (victim, await _seller.SellCountAsync(), await _buyer.BeginAsync(_seller));
+    }
+
+    private async Task RecoverAsync(TestPeer victim)
+    {
+        await victim.WaitForCrashAsync();
+        _seller.Set("--pay-settle-at", "0.001");
+        await victim.StartAsync();
+    }
+
+    /// <summary>Calls the seller's tool. Returns the HTTP status and payment status, or the error code and message.</summary>
+    private async Task<string> FetchAsync(BuyerSession session, string key)
+    {
+        try
         {
-            await pair.Seller.DisposeAsync();
-            await pair.StartSellerAsync(settling);
+            var (url, body) = ($"http://{_shop}/pay/count", JsonSerializer.SerializeToElement(new { number = 1 }));
+            var answer = await _buyer.CallAsync(
+                new MicropaymentsFetch(url, session.Id, Price, Method: "POST", Body: body, IdempotencyKey: key, TimeoutMs: 10_000)
+            );
+            return $"{answer.Status} {answer.Payment}";
         }
-        else
+        catch (CommandException e)
         {
-            await pair.Buyer.DisposeAsync();
-            await pair.StartBuyerAsync();
+            return $"{e.Code}: {e.Message}";
         }
     }
 
-    /// <summary>
-    /// Shares one buyer and seller between tests, so a process that survives one test is reused in the next. The first test starts both, and is skipped if no
-    /// local chain is available.
-    /// </summary>
-    public sealed class Pair : IAsyncLifetime
+    private async Task AssertSettledOnceAsync()
     {
-        private readonly Lazy<Task<BuyerSellerPair>> _value = new(BuyerSellerPair.StartAsync);
-
-        internal Task<BuyerSellerPair> Value => _value.Value;
-
-        public Task InitializeAsync() => Task.CompletedTask;
-
-        public async Task DisposeAsync()
-        {
-            if (_value is { IsValueCreated: true, Value.IsCompletedSuccessfully: true })
-            {
-                await (await Value).DisposeAsync();
-            }
-        }
+        var (buyer, seller) = (_buyer.GetWallet().Address, _seller.GetWallet().Address);
+        await Network.UntilAsync(async () =>
+            await _chain.TokensOfAsync(seller) > 0 && await _seller.GetBalanceAsync("income") != 0 && await _seller.GetBalanceAsync("peer:") == 0
+        );
+        Assert.Equal((BuyerFunds - PriceUnits, PriceUnits), ((ulong)await _chain.TokensOfAsync(buyer), (ulong)await _chain.TokensOfAsync(seller)));
+        Assert.Equal(-Price, await _seller.GetBalanceAsync("income"));
+        await Task.WhenAll(_buyer.AuditAsync(), _seller.AuditAsync());
     }
 }

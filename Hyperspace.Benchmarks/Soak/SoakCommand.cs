@@ -1,7 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using Hyperspace.Actors.Transport;
+using Hyperspace.Libp2p;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Retention;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Benchmarks.Soak;
 
@@ -56,8 +61,13 @@ internal static class SoakCommand
 
     private static async Task<(List<SoakMonth> Months, bool IsAudited)> RunAsync(int calls, Action<string> print, CancellationToken cancellationToken)
     {
-        await using var pair = await AgingPair.StartAsync();
-        await pair.PassAsync(TimeSpan.Zero);
+        await using var network = TestNetwork.OnRealTime(usesTcp: true);
+        var (payer, payee) = (await network.StartAsync("buyer", null, RemoveWiretap), await network.StartAsync("seller", null, RemoveWiretap));
+        await Task.WhenAll(payer.TrustAsync(payee.Id), payee.TrustAsync(payer.Id));
+        var tool = await CountingTool.StartAsync(network);
+        tool.Padding = 10_000;
+        await payee.OfferAsync(tool.Url, "count", 0.000_01m);
+        await network.AgeAsync(TimeSpan.Zero);
         var (months, made) = (new List<SoakMonth>(), 0);
         print("| Month | Calls | Buyer, MB | Seller, MB | Heap, MB | Working set, MB | Largest stores of the buyer; of the seller |");
         print("|---|---|---|---|---|---|---|");
@@ -66,17 +76,19 @@ internal static class SoakCommand
             var due = (int)((long)calls * day / Days) - made;
             if (due > 0)
             {
-                await pair.RunTaskAsync();
+                await payer.ConnectAsync(payee);
+                await payer.RunPaidTaskAsync(payee);
                 await Parallel.ForEachAsync(Enumerable.Range(0, due - 1).Chunk(CallsPerSession), cancellationToken, async (session, _) =>
-                    await pair.CallAsync(session.Length)
+                    await (await payer.BeginAsync(payee)).BuyAsync(session.Length)
                 );
             }
 
             made += due;
-            await pair.PassAsync(TimeSpan.FromDays(1));
+            network.Peers.ToList().ForEach(peer => peer.Rpc.Calls.Clear());
+            await network.AgeAsync(TimeSpan.FromDays(1));
             if (day == Days * (months.Count + 1) / Months)
             {
-                var (buyer, seller) = (await MeasureAsync(pair.Buyer), await MeasureAsync(pair.Seller));
+                var (buyer, seller) = (await MeasureAsync(payer), await MeasureAsync(payee));
                 var m = new SoakMonth(months.Count + 1, made, buyer.Total, seller.Total, GC.GetTotalMemory(true) / 1e6, Environment.WorkingSet / 1e6);
                 months.Add(m);
                 print(
@@ -89,11 +101,14 @@ internal static class SoakCommand
             }
         }
 
-        return (months, (bool)(await pair.Buyer.CallAsync("ledger.audit"))["ok"]! && (bool)(await pair.Seller.CallAsync("ledger.audit"))["ok"]!);
+        return (months, (bool)(await payer.CallAsync("ledger.audit"))["ok"]! && (bool)(await payee.CallAsync("ledger.audit"))["ok"]!);
     }
 
+    // A wiretap retains every received byte.
+    private static void RemoveWiretap(IServiceCollection services) => services.AddSingleton<ISwitch>(s => s.GetRequiredService<NeighborSwitch>());
+
     // The total includes undeclared files, so that a store without a manifest cannot grow unnoticed.
-    private static async Task<(double Total, string Largest)> MeasureAsync(AgingPeer peer)
+    private static async Task<(double Total, string Largest)> MeasureAsync(TestPeer peer)
     {
         var stores = (await peer.CallAsync("node.disk"))["stores"]!.AsArray().Take(4);
         return (

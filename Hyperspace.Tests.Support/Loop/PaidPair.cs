@@ -2,10 +2,7 @@ using System.Net.NetworkInformation;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
-using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Tests.Circles;
-using Hyperspace.Tests.Libp2p.Switch;
 
 namespace Hyperspace.Tests.Loop;
 
@@ -38,9 +35,6 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public string ToolId { get; private set; } = "";
 
-    /// <summary>The proxy that carries the connection between the peers until the payer redials, or null if there is no proxy.</summary>
-    public SilentProxy? Proxy { get; private set; }
-
     /// <summary>The first payee's data directory.</summary>
     public string PayeeData => Path.Combine(_directory.FullName, "payee");
 
@@ -49,16 +43,10 @@ internal sealed class PaidPair : IAsyncDisposable
 
     /// <param name="environment">Returns the environment variables for a side, <c>payer</c> or <c>payee</c>. Null sets no variables.</param>
     /// <param name="payeeProgram">The path of the payee's <c>hyperspace.dll</c>, or null to use the current build.</param>
-    /// <param name="hasProxy">Whether to connect the peers through a <see cref="Proxy"/>.</param>
-    public static async Task<PaidPair> StartAsync(
-        Func<string, IReadOnlyDictionary<string, string>>? environment = null,
-        string? payeeProgram = null,
-        bool hasProxy = false
-    )
+    public static async Task<PaidPair> StartAsync(Func<string, IReadOnlyDictionary<string, string>>? environment = null, string? payeeProgram = null)
     {
         var pair = new PaidPair(await CountingTool.StartAsync(), environment, payeeProgram);
         await pair.StartPayeeAsync();
-        pair.Proxy = hasProxy ? new SilentProxy(Multiaddr.Parse(pair.Payee.Listen)) : null;
         await pair.StartPayerAsync();
         await pair.TrustAsync(pair.Payer);
         pair.ToolId = await pair.OfferAsync(pair.Payee);
@@ -114,33 +102,9 @@ internal sealed class PaidPair : IAsyncDisposable
 
     public async Task StartPayerAsync() =>
         Payer = await ChildPeer.StartAsync(
-            new ChildPeerOptions(
-                "payer",
-                PayerData,
-                Bootstrap: Proxy?.Address.WithPeer(PeerId.Parse(Payee.PeerId)).ToString() ?? Payee.Listen,
-                IsFaultInjectionEnabled: true
-            )
-            {
-                Environment = EnvironmentOf("payer"),
-            },
+            new ChildPeerOptions("payer", PayerData, Bootstrap: Payee.Listen, IsFaultInjectionEnabled: true) { Environment = EnvironmentOf("payer") },
             CancellationToken.None
         );
-
-    /// <summary>Restarts any peer that is not running, for example after a failed test.</summary>
-    public async Task ReviveAsync()
-    {
-        if (!Payee.IsRunning)
-        {
-            await Payee.DisposeAsync();
-            await StartPayeeAsync();
-        }
-
-        if (!Payer.IsRunning)
-        {
-            await Payer.DisposeAsync();
-            await StartPayerAsync();
-        }
-    }
 
     public async Task<string> BeginAsync(decimal budget, ChildPeer? payer = null) =>
         (await (payer ?? Payer).Api.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = budget } }))!["id"]!.GetValue<string>();
@@ -220,15 +184,6 @@ internal sealed class PaidPair : IAsyncDisposable
         );
     }
 
-    /// <summary>
-    /// Returns the total refunds for failed calls that one side has recorded. If a second field is named, adds that field's value from the same snapshot.
-    /// </summary>
-    public static async Task<decimal> RefundsAsync(ChildPeer peer, string side, string? and = null) =>
-        (await peer.Api.CallAsync("micropayments.channel.list"))!
-            .AsArray()
-            .Where(c => c!["side"]!.GetValue<string>() == side)
-            .Sum(c => c!["callRefunds"]!.GetValue<decimal>() + (and is null ? 0 : c[and]!.GetValue<decimal>()));
-
     public Task UntilAsync(string what, Func<Task<bool>> holds) => ChildPeers.UntilAsync(what, holds, (nameof(Payer), Payer), (nameof(Payee), Payee));
 
     public async ValueTask DisposeAsync()
@@ -240,7 +195,6 @@ internal sealed class PaidPair : IAsyncDisposable
 
         await Payee.DisposeAsync();
         await Tool.DisposeAsync();
-        await (Proxy?.DisposeAsync() ?? ValueTask.CompletedTask);
         _directory.Delete(recursive: true);
     }
 

@@ -1,12 +1,10 @@
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Host.Common;
-using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Interop;
-using Hyperspace.Tests.Micropayments.Quotas;
-using Microsoft.Extensions.DependencyInjection;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.CommandLine;
 
@@ -41,9 +39,9 @@ public sealed class ChainDeployTests : IDisposable
     public async Task Two_peers_agree_on_the_escrow_after_one_transaction_and_use_it_without_a_restart()
     {
         await using var chain = await LocalChain.StartAsync(ChainId);
-        await using var peers = await TradingPeers.StartAsync();
-        var (buyer, seller) = (peers.Buyer, peers.Seller.Peer);
-        await chain.FundAsync(GetWallet(buyer), 1_000_000);
+        await using var network = TestNetwork.OnRealTime();
+        var (buyer, seller, _) = await network.StartTradeAsync(areStrangers: true);
+        await chain.FundAsync(buyer.GetWallet().Address, 1_000_000);
         await chain.FundAsync(IdentityStore.LoadOrCreate(_stopped, TimeProvider.System).Wallet.Address, 0);
 
         var stopped = await DeployAsync(chain, _stopped, "--yes");
@@ -56,19 +54,13 @@ public sealed class ChainDeployTests : IDisposable
         var second = await DeployAsync(chain, seller.DataDirectory);
         Assert.Equal(("", ""), (first.Errors, second.Errors));
         Assert.Contains($"already exists on local at {Address}", second.Output, StringComparison.Ordinal);
-        Assert.Equal(1UL, await chain.Node.GetTransactionCountAsync(GetWallet(buyer), pending: true, default));
+        Assert.Equal(1UL, await chain.Node.GetTransactionCountAsync(buyer.GetWallet().Address, pending: true, default));
 
         var fee = (await Cli.RunAsync(null, "ledger", "export", "--data", buyer.DataDirectory)).Output.Split("\r\n")[1].Split(',');
         Assert.Equal(("fee", "31337", 66), (fee[2], fee[7], fee[8].Length));
         Assert.Contains($"Transaction: {fee[8]}", first.Output, StringComparison.Ordinal);
 
-        var open = new JsonObject
-        {
-            ["payee"] = seller.PeerId,
-            ["budget"] = 0.5m,
-            ["chain"] = ChainId,
-        };
-        await TradingPeers.ResultAsync(buyer, "micropayments.channel.open", open);
+        await buyer.OpenChannelAsync(seller, 0.5m, (int)ChainId);
         Assert.Equal(500_000, await chain.TokensOfAsync(EscrowDeployment.Address));
     }
 
@@ -76,28 +68,19 @@ public sealed class ChainDeployTests : IDisposable
     public async Task Concurrent_requests_share_one_transaction_and_a_reset_chain_gets_another()
     {
         await using var chain = await LocalChain.StartAsync(ChainId);
-        var peer = new PeerProcessFixture { Configure = options => options with { Chains = [chain.Options] } };
-        await peer.InitializeAsync();
-        try
+        await using var network = TestNetwork.OnRealTime();
+        var peer = await network.StartAsync("deployer", options => options with { Chains = [chain.Options] });
+        await chain.FundAsync(peer.GetWallet().Address, 0);
+        foreach (var transactions in (ulong[])[1, 2])
         {
-            await chain.FundAsync(GetWallet(peer), 0);
-            foreach (var transactions in (ulong[])[1, 2])
-            {
-                await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => TradingPeers.ResultAsync(peer, "wallet.deployEscrow", new() { ["chainId"] = ChainId })));
+            await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => peer.CallAsync("wallet.deployEscrow", new { chainId = ChainId })));
 
-                Assert.True((await EscrowDeployment.PlanAsync(chain.Options, GetWallet(peer), default)).Exists);
-                Assert.Equal(transactions, await chain.Node.GetTransactionCountAsync(GetWallet(peer), pending: true, default));
-                await chain.CallRpcAsync("anvil_setCode", Address, "0x");
-                await chain.CallRpcAsync("anvil_setNonce", Address, "0x0");
-            }
-        }
-        finally
-        {
-            await peer.DisposeAsync();
+            Assert.True((await EscrowDeployment.PlanAsync(chain.Options, peer.GetWallet().Address, default)).Exists);
+            Assert.Equal(transactions, await chain.Node.GetTransactionCountAsync(peer.GetWallet().Address, pending: true, default));
+            await chain.CallRpcAsync("anvil_setCode", Address, "0x");
+            await chain.CallRpcAsync("anvil_setNonce", Address, "0x0");
         }
     }
-
-    private static ReadOnlyMemory<byte> GetWallet(PeerProcessFixture peer) => peer.Services.GetRequiredService<PeerIdentity>().Wallet.Address;
 
     private static async Task<CliResult> DeployAsync(LocalChain chain, string data, params string[] options)
     {

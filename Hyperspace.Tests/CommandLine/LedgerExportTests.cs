@@ -1,6 +1,7 @@
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Commands;
-using Hyperspace.Tests.Micropayments.Quotas;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 using Microsoft.VisualBasic.FileIO;
 
 namespace Hyperspace.Tests.CommandLine;
@@ -57,13 +58,14 @@ public sealed class LedgerExportTests
     [ThoroughFact]
     public async Task Closed_credit_channel_is_not_called_settled_until_the_user_records_a_payment()
     {
-        await using var peers = await TradingPeers.StartAsync();
-        var channel = await peers.OpenAsync(1);
-        Assert.Null(await peers.PayAsync(channel, 0.25m));
+        await using var network = TestNetwork.OnRealTime();
+        var (buyer, seller, _) = await network.StartTradeAsync(areStrangers: true);
+        var channel = await buyer.OpenChannelAsync(seller, 1);
+        await buyer.PayAsync(channel, 0.25m);
 
-        var closed = await Cli.RunAsync(null, "channel", "close", channel, "--data", peers.Buyer.DataDirectory);
-        await TradingPeers.ResultAsync(peers.Buyer, "ledger.paid", new() { ["peer"] = peers.Seller.Peer.PeerId, ["amount"] = 0.1m });
-        var rows = Parse((await Cli.RunAsync(null, "ledger", "export", "--data", peers.Buyer.DataDirectory)).Output);
+        var closed = await Cli.RunAsync(null, "channel", "close", channel, "--data", buyer.DataDirectory);
+        await buyer.CallAsync("ledger.paid", new { peer = seller.Id, amount = 0.1m });
+        var rows = Parse((await Cli.RunAsync(null, "ledger", "export", "--data", buyer.DataDirectory)).Output);
 
         Assert.Matches(@"onCredit +0\.25\s+This channel ran on credit", closed.Output);
         Assert.DoesNotMatch("settled|refunded", closed.Output);

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests.Network;
 using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Loop;
@@ -11,21 +12,21 @@ namespace Hyperspace.Tests.Loop;
 /// Repeatedly kills a peer with <c>kill -9</c> while it learns. No acknowledged write may be lost or counted twice, and the counters that the peer reports must
 /// never decrease.
 /// </summary>
-public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetime
+public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(usesTcp: true)
 {
     private static readonly string[] Databases = ["learning.db", "matrix.db", "journal.db"];
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-killed-");
     private readonly int _port = PaidPair.FreePort();
-    private ChildPeer _neighbour = null!;
+    private TestPeer _neighbour = null!;
     private ChildPeer _victim = null!;
 
     private string Data => Path.Combine(_directory.FullName, "victim");
 
-    private string NeighboursData => Path.Combine(_directory.FullName, "neighbour");
+    private string NeighboursData => _neighbour.DataDirectory;
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        _neighbour = await ChildPeer.StartAsync(new ChildPeerOptions("neighbour", NeighboursData), CancellationToken.None);
+        _neighbour = await Network.StartAsync("neighbour");
         await StartAsync();
 
         // Outcomes are published only for capabilities that the peer knows to be public.
@@ -40,14 +41,14 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
 
         await Eventually.PollAsync(
             () => _victim.Api.CallAsync("matrix.search", new JsonObject { ["query"] = "storm", ["limit"] = 100 }),
-            hits => hits!.AsArray().Count(hit => (string?)hit!["provider"] == _neighbour.PeerId) == 2 * LearningStorm.Capabilities
+            hits => hits!.AsArray().Count(hit => (string?)hit!["provider"] == _neighbour.Id) == 2 * LearningStorm.Capabilities
         );
     }
 
-    public async Task DisposeAsync()
+    public override async Task DisposeAsync()
     {
         await _victim.DisposeAsync();
-        await _neighbour.DisposeAsync();
+        await base.DisposeAsync();
         _directory.Delete(recursive: true);
     }
 
@@ -55,7 +56,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
     public async Task Acknowledged_writes_are_present_exactly_once_after_each_kill()
     {
         var random = new Random(5);
-        var storm = new LearningStorm(_neighbour.PeerId);
+        var storm = new LearningStorm(_neighbour.Id);
         await _neighbour.Api.CallAsync("learning.follow", new JsonObject { ["taskType"] = LearningStorm.TaskType });
         await storm.BeginAsync(_victim);
         var held = new Dictionary<string, BulletEvidence>(StringComparer.Ordinal);
@@ -99,7 +100,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : IAsyncLifetim
 
     private async Task StartAsync() =>
         _victim = await ChildPeer.StartAsync(
-            new ChildPeerOptions("victim", Data, Bootstrap: _neighbour.Listen, Listen: $"/ip4/127.0.0.1/tcp/{_port}", Arguments: ["--share", "public"]),
+            new ChildPeerOptions("victim", Data, Bootstrap: _neighbour.Address, Listen: $"/ip4/127.0.0.1/tcp/{_port}", Arguments: ["--share", "public"]),
             CancellationToken.None
         );
 

@@ -1,36 +1,35 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Learning;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Loop;
 
-/// <summary>Kills a peer with <c>kill -9</c> while a slow model reflects on the peer's runs.</summary>
-public sealed class KilledReflectorTests : IAsyncLifetime
+/// <summary>Kills a peer while a slow model reflects on the peer's runs. The first kill is a real <c>kill -9</c>.</summary>
+public sealed class KilledReflectorTests() : RealTimeTest(usesTcp: true)
 {
     private const string TaskType = "slow";
     private const string Sentence = "Use few words.";
     private const int Runs = ReflectionQueueActor.MaxQueueLength;
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-reflector-");
     private readonly SemaphoreSlim _turns = new(0);
     private StubModel _model = null!;
-    private ChildPeer _peer = null!;
+    private TestPeer _peer = null!;
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
         // The model tags no bullets, so each run that it analyzes counts as neutral.
         _model = await StubModel.StartAsync();
         (_model.ResponseGate, _model.ResponseText) = (_turns, _ => """{"tags":[],"insights":[]}""");
-        await StartAsync();
+        _peer = Network.Add("reflecting").Set("--share", "public").Set("--reflector", $"ollama={_model.Url},model=slow");
+        await _peer.StartProcessAsync();
     }
 
-    public async Task DisposeAsync()
+    public override async Task DisposeAsync()
     {
-        await _peer.DisposeAsync();
+        await base.DisposeAsync();
         await _model.DisposeAsync();
         _turns.Dispose();
-        _directory.Delete(recursive: true);
     }
 
     [ThoroughFact]
@@ -98,22 +97,10 @@ public sealed class KilledReflectorTests : IAsyncLifetime
         return parameters;
     }
 
-    private async Task StartAsync() =>
-        _peer = await ChildPeer.StartAsync(
-            new ChildPeerOptions(
-                "reflecting",
-                Path.Combine(_directory.FullName, "peer"),
-                Arguments: ["--share", "public", "--reflector", $"ollama={_model.Url},model=slow"]
-            ),
-            CancellationToken.None
-        );
-
     private async Task KillAsync()
     {
-        _peer.Kill();
-        Assert.Equal(137, await _peer.WaitForExitAsync(CancellationToken.None));
-        await _peer.DisposeAsync();
-        await StartAsync();
+        await _peer.KillAsync();
+        await _peer.StartAsync();
     }
 
     private async Task UntilCountedAsync(BulletEvidence evidence)
@@ -124,7 +111,7 @@ public sealed class KilledReflectorTests : IAsyncLifetime
     private Task<BulletEvidence> CountedAsync() =>
         Task.FromResult(
             LearnerFiles
-                .Counters(Path.Combine(_directory.FullName, "peer"), _peer.PeerId, TaskType)
+                .Counters(_peer.DataDirectory, _peer.Id, TaskType)
                 .Bullets.GetValueOrDefault(PlaybookRules.ComputeBulletId(TaskType, PlaybookSections.Insights, Sentence))
         );
 }

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
+using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
@@ -9,9 +9,9 @@ namespace Hyperspace.Tests.Loop;
 /// <summary>Tests a peer's local tools, which are available to its own agents from startup and hidden from other peers until they are registered.</summary>
 public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<LocalToolsTests.Pair>
 {
-    private ChildPeer Owner => pair.Owner;
+    private TestPeer Owner => pair.Owner;
 
-    private ChildPeer Other => pair.Other;
+    private TestPeer Other => pair.Other;
 
     [Theory]
     [InlineData("""{"query":"web-research","minReputation":0.8}""", "web-research")]
@@ -23,7 +23,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     {
         var first = (await CallAsync(Owner, "tool.discover", discover))[0]!;
         Assert.Equal(
-            (name, $"{Owner.PeerId}/{name}", "registry", 0m),
+            (name, $"{Owner.Id}/{name}", "registry", 0m),
             (first["name"]!.GetValue<string>(), first["id"]!.GetValue<string>(), first["tier"]!.GetValue<string>(), first["price"]!.GetValue<decimal>())
         );
     }
@@ -45,7 +45,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
     [Fact]
     public async Task Docs_search_finds_documents_in_the_tool_folder()
     {
-        var found = await InvokeAsync(Owner, $"{Owner.PeerId}/docs-search", """{"query":"zebra stripes"}""");
+        var found = await InvokeAsync(Owner, $"{Owner.Id}/docs-search", """{"query":"zebra stripes"}""");
         Assert.Equal("notes.md", found["structured"]!["passages"]![0]!["file"]!.GetValue<string>());
     }
 
@@ -57,7 +57,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         var session = (await CallAsync(Owner, "state.begin", """{"budget":{"max":1}}"""))["id"]!.GetValue<string>();
         var call = new JsonObject
         {
-            ["toolId"] = $"{Owner.PeerId}/table-query",
+            ["toolId"] = $"{Owner.Id}/table-query",
             ["sessionId"] = session,
             ["params"] = new JsonObject { ["file"] = "sales.csv", ["sql"] = "SELECT * FROM data" },
             ["folder"] = folder.FullName,
@@ -114,7 +114,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
             Assert.DoesNotContain(query, Names(await CallAsync(Other, "matrix.search", $$"""{"query":"{{query}}"}""")));
         }
 
-        var id = $"{Owner.PeerId}/table-query";
+        var id = $"{Owner.Id}/table-query";
         Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => InvokeAsync(Other, id, """{"file":"x.csv"}""")));
         Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => StreamAsync(Other, id)));
 
@@ -122,7 +122,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         await RegisterAsync("tables", "table-query", pair.Open);
         Assert.Equal(["marker", "tables"], await FoundByOtherAsync("tables"));
         Assert.Equal("TOOL_NOT_FOUND", await RefusalAsync(() => InvokeAsync(Other, id, """{"file":"x.csv"}""")));
-        id = $"{Owner.PeerId}/tables";
+        id = $"{Owner.Id}/tables";
         var answer = await InvokeAsync(Other, id, """{"file":"open.csv","sql":"SELECT sum(n) AS total FROM data"}""");
         Assert.Equal(5, answer["structured"]!["rows"]![0]![0]!.GetValue<int>());
         var closed = await InvokeAsync(Other, id, $$"""{"file":"{{Path.Combine(pair.Closed, "closed.csv")}}"}""");
@@ -130,10 +130,10 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         Assert.True((await InvokeAsync(Owner, id, """{"file":"open.csv"}"""))["ok"]!.GetValue<bool>());
     }
 
-    private static async Task<JsonNode> CallAsync(ChildPeer peer, string method, string parameters) =>
+    private static async Task<JsonNode> CallAsync(TestPeer peer, string method, string parameters) =>
         (await peer.Api.CallAsync(method, JsonNode.Parse(parameters)!.AsObject()))!;
 
-    private static async Task<JsonNode> InvokeAsync(ChildPeer peer, string tool, string parameters)
+    private static async Task<JsonNode> InvokeAsync(TestPeer peer, string tool, string parameters)
     {
         var session = await CallAsync(peer, "state.begin", """{"budget":{"max":1}}""");
         var call = new JsonObject
@@ -145,7 +145,7 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         return (await peer.Api.CallAsync("tool.invoke", call))!;
     }
 
-    private static async Task<JsonNode> StreamAsync(ChildPeer peer, string tool)
+    private static async Task<JsonNode> StreamAsync(TestPeer peer, string tool)
     {
         var session = await CallAsync(peer, "state.begin", """{"budget":{"max":1}}""");
         var call = new JsonObject
@@ -161,17 +161,8 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
 
     private static List<string> Names(JsonNode tools) => [.. tools.AsArray().Select(tool => tool!["name"]!.GetValue<string>())];
 
-    private async Task<List<string>> FoundByOtherAsync(string name)
-    {
-        List<string> found = [];
-        await ChildPeers.UntilAsync(
-            $"the other peer finds {name}",
-            async () => (found = Names(await CallAsync(Other, "tool.discover", "{}"))).Contains(name),
-            (nameof(Owner), Owner),
-            (nameof(Other), Other)
-        );
-        return found;
-    }
+    private Task<List<string>> FoundByOtherAsync(string name) =>
+        Other.Network.PollAsync(async () => Names(await CallAsync(Other, "tool.discover", "{}")), found => found.Contains(name));
 
     private Task RegisterAsync(string name, string tool, string? folder = null) =>
         Owner.Api.CallAsync(
@@ -192,20 +183,20 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
         );
 
     /// <summary>A fixture with a peer that has local tools, a second peer, and a stub SearXNG search server.</summary>
-    public sealed class Pair : IAsyncLifetime
+    public sealed class Pair : RealTimeTest
     {
         private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-local-");
         private WebApplication _site = null!;
 
-        internal ChildPeer Owner { get; private set; } = null!;
+        internal TestPeer Owner { get; private set; } = null!;
 
-        internal ChildPeer Other { get; private set; } = null!;
+        internal TestPeer Other { get; private set; } = null!;
 
         internal string Open => Path.Combine(_directory.FullName, "open");
 
         internal string Closed => Path.Combine(_directory.FullName, "closed");
 
-        public async Task InitializeAsync()
+        public override async Task InitializeAsync()
         {
             await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Open).FullName, "open.csv"), "n\n2\n3\n");
             await File.WriteAllTextAsync(Path.Combine(Directory.CreateDirectory(Closed).FullName, "closed.csv"), "n\n7\n");
@@ -233,22 +224,17 @@ public sealed class LocalToolsTests(LocalToolsTests.Pair pair) : IClassFixture<L
                     )
                 );
             });
-            Owner = await StartAsync("owner", null, "--search-url", $"{_site.Urls.First()}/search", "--tool-folder", Closed);
-            Other = await StartAsync("other", Owner.Listen);
+            Owner = Network.Add("owner").Set("--search-url", $"{_site.Urls.First()}/search").Set("--tool-folder", Closed);
+            await Owner.StartAsync();
+            Other = Network.Add("other").Set("--local-tools", "none").Set("--bootstrap", Owner.Address);
+            await Other.StartAsync();
         }
 
-        public async Task DisposeAsync()
+        public override async Task DisposeAsync()
         {
-            await Other.DisposeAsync();
-            await Owner.DisposeAsync();
+            await base.DisposeAsync();
             await _site.DisposeAsync();
             _directory.Delete(recursive: true);
         }
-
-        private Task<ChildPeer> StartAsync(string name, string? bootstrap, params string[] arguments) =>
-            ChildPeer.StartAsync(
-                new ChildPeerOptions(name, Path.Combine(_directory.FullName, name), bootstrap, Arguments: arguments) { HasLocalTools = name == "owner" },
-                CancellationToken.None
-            );
     }
 }

@@ -1,5 +1,7 @@
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.CommandLine;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Loop;
 
@@ -8,39 +10,40 @@ public class UnreachableProviderTests
     [ThoroughFact]
     public async Task Paid_call_to_an_unreachable_provider_is_refused_and_reserves_nothing()
     {
-        await using var pair = await PaidPair.StartAsync();
-        var session = await pair.BeginAsync(1);
-        await pair.InvokeAsync(session, 1);
-        pair.Payee.Kill();
-        await pair.UntilAsync("the payer has detected the disconnect", async () => (await pair.Payer.Api.CallAsync("node.peers"))!.AsArray().Count == 0);
+        await using var network = TestNetwork.OnRealTime();
+        var (payer, payee, _) = await network.StartTradeAsync();
+        var session = await payer.BeginAsync(payee);
+        await session.BuyAsync();
+        await payee.KillAsync();
+        await network.UntilAsync(async () => (await payer.CallAsync(new NodePeers())).Count == 0);
         for (var i = 2; i < 5; i++)
         {
-            var failure = await Assert.ThrowsAsync<CommandException>(() => pair.InvokeAsync(session, i));
+            var failure = await Assert.ThrowsAsync<CommandException>(() => session.InvokeAsync(i));
             Assert.Equal("PEER_UNREACHABLE", failure.Code);
             Assert.Matches("Nothing was (signed or )?paid", failure.Message);
         }
 
-        var budget = (await pair.SessionAsync(session))["budget"]!;
-        Assert.Equal((PaidPair.Price, 0m), (budget["spent"]!.GetValue<decimal>(), budget["reserved"]!.GetValue<decimal>()));
+        Assert.Equal((Trading.Price, 0m), await session.GetBudgetAsync());
 
-        var channel = (await pair.Payer.Api.CallAsync("micropayments.channel.list"))![0]!["channelId"]!.GetValue<string>();
-        string[] pay = ["channel", "pay", channel, "0.001", "--data", pair.PayerData];
+        var channel = (await payer.ListChannelsAsync())[0].ChannelId!;
+        string[] pay = ["channel", "pay", channel, "0.001", "--data", payer.DataDirectory];
         string[] named = [.. pay, "--request-id", "by hand"];
         Assert.Equal(1, (await Cli.RunAsync(null, named)).ExitCode);
 
-        await pair.StartPayeeAsync();
-        await pair.UntilAsync("the payee has reconnected", async () => (await pair.Payer.Api.CallAsync("node.peers"))!.AsArray().Count > 0);
+        await payee.StartAsync();
+        await network.UntilAsync(async () => (await payer.CallAsync(new NodePeers())).Count > 0);
 
         // The retry now succeeds, unless an earlier status query caused the payee to void the request.
         var hasArrived = false;
-        await pair.UntilAsync("the outcome of the manual payment is known", async () =>
+        await network.UntilAsync(async () =>
         {
             var again = await Cli.RunAsync(null, named);
             hasArrived = again.ExitCode == 0;
             return hasArrived || again.Errors.StartsWith("CONFLICT", StringComparison.Ordinal);
         });
         Assert.Equal(0, (await Cli.RunAsync(null, pay)).ExitCode);
-        await pair.InvokeAsync(session, 5);
-        Assert.Equal((2 * PaidPair.Price) + (hasArrived ? 0.002m : 0.001m), await PaidPair.RefundsAsync(pair.Payee, "payee", and: "spent"));
+        await session.InvokeAsync(5);
+        var sums = await payee.SumChannelsAsync();
+        Assert.Equal((2 * Trading.Price) + (hasArrived ? 0.002m : 0.001m), sums.Spent + sums.Refunds);
     }
 }

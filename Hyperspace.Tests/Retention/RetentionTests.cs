@@ -12,8 +12,8 @@ using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Clusters;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
-using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
 
 namespace Hyperspace.Tests.Retention;
@@ -85,8 +85,9 @@ public class RetentionTests
 
     internal static async Task RunFourMonthsAsync(DatabaseOptions? database, string traceStore)
     {
-        await using var pair = await AgingPair.StartAsync(database);
-        var (buyer, seller) = (pair.Buyer, pair.Seller);
+        await using var network = TestNetwork.OnRealTime();
+        var (buyer, seller, tool) = await network.StartTradeAsync(payer: options => options with { Database = database });
+        tool.Padding = 10_000;
         await buyer.CallAsync("memory.store", new { content = "Airships float." });
         await buyer.CallAsync("lessons.add", new { text = "Check the wind first." });
         var exemplar = await buyer.CallAsync(
@@ -98,30 +99,32 @@ public class RetentionTests
                 reward = 1,
             }
         );
-        var (idle, task, active) = (await pair.CallAsync(80), await pair.RunTaskAsync(), await pair.BeginAsync());
-        await pair.InvokeAsync(active, -1, "once");
-        var run = new AgentRun("run", 1, buyer.Process.Services.GetRequiredService<IHyperspaceApi>(), pair.Time);
+        var (idle, active) = (await buyer.BeginAsync(seller), await buyer.BeginAsync(seller));
+        await idle.BuyAsync(80);
+        var task = await buyer.RunPaidTaskAsync(seller);
+        await active.InvokeAsync(-1, "once");
+        var run = new AgentRun("run", 1, buyer.Get<IHyperspaceApi>(), buyer.Clock);
         var runSession = await run.GetSessionIdAsync(default);
         await using var client = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = buyer.DataDirectory });
         await CallFirstInDefaultSessionAsync("early");
-        await Eventually.TrueAsync(async () => (await GetBalancesAsync(seller)).Contains("income -0.00082", StringComparison.Ordinal));
+        await Eventually.TrueAsync(async () => (await GetBalancesAsync(seller)).Contains("income -0.082", StringComparison.Ordinal));
         await Eventually.TrueAsync(() => CountRows(buyer, Journals.Default, "task-list") == 2);
-        await pair.PassAsync(TimeSpan.FromHours(1));
+        await PassAsync(TimeSpan.FromHours(1));
 
-        await pair.PassAsync(TimeSpan.FromDays(29));
+        await PassAsync(TimeSpan.FromDays(29));
         Assert.Equal(80, (await GetTraceAsync(idle)).Count);
-        await pair.InvokeAsync(active, -2);
+        await active.InvokeAsync(-2);
         var bytes = await GetBytesAsync();
 
         await using (database is null ? null : await BeginSnapshotAsync(database))
         {
-            await pair.PassAsync(TimeSpan.FromDays(2));
+            await PassAsync(TimeSpan.FromDays(2));
         }
 
         await Assert.ThrowsAsync<CommandException>(() => GetTraceAsync(idle));
         await Assert.ThrowsAsync<CommandException>(() => buyer.CallAsync("recursive.get", new { taskId = task }));
         Assert.DoesNotContain(task, (await buyer.CallAsync("recursive.list")).ToJsonString(), StringComparison.Ordinal);
-        Assert.Equal(active, (string?)Assert.Single((await buyer.CallAsync("state.list")).AsArray())!["id"]);
+        Assert.Equal(active.Id, (string?)Assert.Single((await buyer.CallAsync("state.list")).AsArray())!["id"]);
         if (database is not null)
         {
             // The snapshot kept the deleted rows, so a later sweep must reclaim them. Autovacuum can delay that sweep too.
@@ -137,16 +140,16 @@ public class RetentionTests
         var trace = await GetTraceAsync(active);
         Assert.Equal(SessionLimits.ExpiredPlaceholder, (string?)trace[0]!["output"]);
         Assert.StartsWith("served", (string?)trace[1]!["output"], StringComparison.Ordinal);
-        await Record.ExceptionAsync(() => pair.InvokeAsync(active, -1, "once"));
-        Assert.Equal(83, pair.Tool.Served);
+        await Record.ExceptionAsync(() => active.InvokeAsync(-1, "once"));
+        Assert.Equal(83, tool.Served);
 
         var before = (await GetBalancesAsync(buyer), await GetBalancesAsync(seller), (await seller.CallAsync("ledger.income")).ToJsonString());
-        await pair.PassAsync(TimeSpan.FromDays(60));
-        foreach (var peer in (AgingPeer[])[buyer, seller])
+        await PassAsync(TimeSpan.FromDays(60));
+        foreach (var peer in network.Peers)
         {
             // The 82 old calls wrote at least one row each. The rows of the recent call remain.
             Assert.InRange(CountRows(peer, Journals.Payments, "paye"), 2, 20);
-            await AuditAsync(peer);
+            await peer.AuditAsync();
         }
 
         Assert.Contains(LedgerCompaction.ExpiredSessions, (await buyer.CallAsync("ledger.balances")).ToJsonString(), StringComparison.Ordinal);
@@ -154,12 +157,18 @@ public class RetentionTests
         // The channels recover from their snapshots, and the ledgers from their checkpoints.
         await RestartAsync();
         Assert.Equal(before, (await GetBalancesAsync(buyer), await GetBalancesAsync(seller), (await seller.CallAsync("ledger.income")).ToJsonString()));
-        await pair.CallAsync(2);
-        await AuditAsync(buyer);
-        await AuditAsync(seller);
+        await (await buyer.BeginAsync(seller)).BuyAsync(2);
+        await buyer.AuditAsync();
+        await seller.AuditAsync();
         Assert.Contains("Airships", (await buyer.CallAsync("memory.list")).ToJsonString(), StringComparison.Ordinal);
         await WaitForTextAsync("Check the wind first.", "lessons.list", new { });
         await WaitForTextAsync((string)exemplar["trajectoryId"]!, "selfImproving.query", new { taskType = "flight" });
+
+        async Task PassAsync(TimeSpan time)
+        {
+            await network.AgeAsync(time);
+            await buyer.ConnectAsync(seller);
+        }
 
         async Task<bool> SweepAndCheckSizeAsync()
         {
@@ -176,19 +185,20 @@ public class RetentionTests
             Assert.Equal(0, (await client.CallToolAsync(offer.ToolId)).Step!.Index);
         }
 
-        async Task<JsonArray> GetTraceAsync(string sessionId) => (await buyer.CallAsync("state.get", new { sessionId }))["trace"]!.AsArray();
+        async Task<JsonArray> GetTraceAsync(BuyerSession session) => (await buyer.CallAsync("state.get", new { sessionId = session.Id }))["trace"]!.AsArray();
 
         async Task<long> GetBytesAsync() =>
             (long)(await buyer.CallAsync("node.disk"))["stores"]!.AsArray().Single(store => (string?)store!["name"] == traceStore)!["bytes"]!;
 
         async Task RestartAsync()
         {
-            await pair.StopPeersAsync();
+            await Task.WhenAll(buyer.StopAsync(), seller.StopAsync());
             SqliteFile.Delete(Path.Combine(seller.DataDirectory, LedgerFile.FileName));
-            await pair.StartPeersAsync();
+            await seller.StartAsync();
+            await buyer.StartAsync();
 
             // Time that is skipped before a process's first sweep counts as downtime.
-            await pair.PassAsync(TimeSpan.Zero);
+            await PassAsync(TimeSpan.Zero);
         }
     }
 
@@ -201,13 +211,7 @@ public class RetentionTests
         return connection;
     }
 
-    private static async Task AuditAsync(AgingPeer peer)
-    {
-        var audit = await peer.CallAsync("ledger.audit");
-        Assert.True((bool)audit["ok"]!, audit.ToJsonString());
-    }
-
-    private static async Task<string> GetBalancesAsync(AgingPeer peer) =>
+    private static async Task<string> GetBalancesAsync(TestPeer peer) =>
         string.Join(
             '\n',
             from balance in (await peer.CallAsync("ledger.balances"))["balances"]!.AsArray()
@@ -215,9 +219,9 @@ public class RetentionTests
             select $"{balance["account"]} {balance["balance"]}"
         );
 
-    private static int CountRows(AgingPeer peer, string journal, string prefix)
+    private static int CountRows(TestPeer peer, string journal, string prefix)
     {
-        using var reader = JournalAccess.OpenReader(peer.Options, journal);
+        using var reader = JournalAccess.OpenReader(peer.Get<PeerOptions>(), journal);
         return reader.Read(0, 10_000).Count(row => row.PersistenceId.StartsWith(prefix, StringComparison.Ordinal));
     }
 }

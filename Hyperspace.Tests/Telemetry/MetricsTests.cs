@@ -7,24 +7,22 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Libp2p;
 using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
-using Hyperspace.Tests.Tools.Invocation;
 
 namespace Hyperspace.Tests.Telemetry;
 
 /// <summary>Tests the Prometheus metrics of peers that buy and sell, and checks them against the docs and the dashboard.</summary>
-public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixture seller)
-    : IClassFixture<PeerProcessFixture>,
-        IClassFixture<PaidPeerFixture>,
-        IAsyncLifetime,
-        IDisposable
+public sealed partial class MetricsTests(PeerProcessFixture buyer) : RealTimeTest(usesTcp: true), IClassFixture<PeerProcessFixture>, IDisposable
 {
     private readonly ConcurrentDictionary<string, Instrument> _instruments = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, ConcurrentDictionary<string, byte>> _attributes = new(StringComparer.Ordinal);
     private readonly MeterListener _listener = new();
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
+        var seller = await Network.StartAsync("seller");
+        await seller.SellCountAsync();
         _listener.InstrumentPublished = (instrument, listener) =>
         {
             if (instrument.Meter.Name is PeerTelemetry.Name or Libp2pTelemetry.Name)
@@ -39,7 +37,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
 
         // Metrics collection starts with the first scrape.
         await ScrapeAsync();
-        await buyer.CallAsync("node.connect", new JsonObject { ["multiaddr"] = seller.Peer.Address.ToString() });
+        await buyer.CallAsync("node.connect", new JsonObject { ["multiaddr"] = seller.Address });
         var session = (await buyer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 5 } }))["result"]![
             "id"
         ]!.GetValue<string>();
@@ -49,7 +47,7 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
                 "tool.invoke",
                 new JsonObject
                 {
-                    ["toolId"] = $"{seller.PeerId}/count",
+                    ["toolId"] = $"{seller.Id}/count",
                     ["params"] = new JsonObject { ["fail"] = fail },
                     ["sessionId"] = session,
                     ["maxPrice"] = 0.001m,
@@ -59,13 +57,10 @@ public sealed partial class MetricsTests(PeerProcessFixture buyer, PaidPeerFixtu
         }
 
         // A peer that joins looks up its own key in the DHT.
-        await using var network = TestNetwork.OnRealTime(usesTcp: true);
-        var joiner = await network.StartAsync("joiner");
-        await joiner.CallAsync("node.connect", new { multiaddr = seller.Peer.Address.ToString() });
+        var joiner = await Network.StartAsync("joiner");
+        await joiner.ConnectAsync(seller);
         await Eventually.TrueAsync(() => _attributes.ContainsKey("hyperspace.dht.lookup.duration"));
     }
-
-    public Task DisposeAsync() => Task.CompletedTask;
 
     public void Dispose() => _listener.Dispose();
 

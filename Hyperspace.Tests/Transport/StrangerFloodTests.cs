@@ -165,36 +165,37 @@ public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
     [Fact]
     public async Task Closed_channel_is_deleted_but_its_debt_remains_and_it_cannot_be_replayed()
     {
-        await using var pair = await AgingPair.StartAsync();
-        await pair.Seller.CallAsync("tool.register", Offer(pair.Tool, "public"));
+        await using var network = TestNetwork.OnRealTime(usesTcp: true);
+        var payee = await network.StartAsync("payee");
+        await payee.SellCountAsync();
         await using var stranger = await HostilePeer.StartAsync();
-        var seller = await stranger.Switch.DialAsync(Multiaddr.Parse(pair.Seller.Process.Listen[0]));
-        var (terms, _) = await stranger.OpenAsync(seller, GetTerms(pair.Seller.Process.Services));
-        var (open, _) = await stranger.OpenAsync(seller, GetTerms(pair.Seller.Process.Services));
+        var seller = await stranger.Switch.DialAsync(Multiaddr.Parse(payee.Address));
+        var (terms, _) = await stranger.OpenAsync(seller, payee.GetTerms());
+        var (open, _) = await stranger.OpenAsync(seller, payee.GetTerms());
         Assert.Equal("", await PayAsync(terms));
         await CallAsync(RpcMethods.ChannelClose, new CloseChannel { Voucher = stranger.Sign(terms, 1000) }, ChannelReply.Parser);
 
         for (var week = 0; week < 16; week++)
         {
-            await pair.PassAsync(TimeSpan.FromDays(7));
+            await network.AgeAsync(TimeSpan.FromDays(7));
         }
 
-        await pair.StopPeersAsync();
-        using (var journal = SqliteJournals.Open(pair.Seller.DataDirectory, Journals.Payments))
+        await payee.StopAsync();
+        using (var journal = SqliteJournals.Open(payee.DataDirectory, Journals.Payments))
         using (var count = journal.CreateCommand())
         {
             count.CommandText = "SELECT count(DISTINCT persistence_id) FROM journal WHERE persistence_id LIKE 'payee-channel-%'";
             Assert.Equal(1L, await count.ExecuteScalarAsync());
         }
 
-        await pair.StartPeersAsync();
-        await stranger.DialAsync(pair.Seller.Process.Listen[0]);
+        await payee.StartAsync();
+        await stranger.DialAsync(payee.Address);
         var reopened = await CallAsync(RpcMethods.ChannelOpen, new OpenChannel { Terms = terms, Binding = stranger.Binding }, OpenChannelReply.Parser);
         Assert.StartsWith("The channel is closed.", reopened.RefusedMessage, StringComparison.Ordinal);
         Assert.Equal((ErrorCodes.ChannelNotFound, ""), (await PayAsync(terms), await PayAsync(open)));
         var credit = (await CallAsync(RpcMethods.ChannelTerms, new ChannelTermsQuery(), ChannelTermsReply.Parser)).Credit;
         Assert.Equal(open.DepositMicro + 1000, credit.LimitMicro - credit.RoomMicro);
-        Assert.Empty((await pair.Seller.CallAsync("ledger.audit"))["differences"]!.AsArray());
+        Assert.Empty((await payee.CallAsync("ledger.audit"))["differences"]!.AsArray());
 
         async Task<string> PayAsync(ChannelTerms channel) =>
             (

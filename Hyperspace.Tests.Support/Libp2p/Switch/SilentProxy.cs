@@ -42,17 +42,6 @@ internal sealed class SilentProxy : IAsyncDisposable
         _link = new Link();
     }
 
-    /// <summary>Like <see cref="Silence"/>, but also closes the dialer's sockets, so that the dialer detects the failure immediately.</summary>
-    public void Cut()
-    {
-        var link = _link;
-        Silence();
-        foreach (var near in link.Near)
-        {
-            near.Dispose();
-        }
-    }
-
     /// <summary>Drops all further traffic on existing connections and stops accepting new connections.</summary>
     public void Close()
     {
@@ -80,7 +69,6 @@ internal sealed class SilentProxy : IAsyncDisposable
                 await far.ConnectAsync(_target, _stop.Token);
                 (near.NoDelay, far.NoDelay) = (true, true);
                 var link = _link;
-                link.Near.Add(near);
                 _pumps.Add(PumpAsync(near, far, link));
                 _pumps.Add(PumpAsync(far, near, link));
             }
@@ -126,7 +114,5 @@ internal sealed class SilentProxy : IAsyncDisposable
     private sealed class Link
     {
         public volatile bool Silent;
-
-        public ConcurrentBag<Socket> Near { get; } = [];
     }
 }

@@ -4,7 +4,8 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Client;
 using Hyperspace.Host.Endpoints.Mcp;
-using Hyperspace.Tests.Tools.Invocation;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 using ModelContextProtocol;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
@@ -12,21 +13,25 @@ using ModelContextProtocol.Protocol;
 namespace Hyperspace.Tests.Host.Mcp;
 
 /// <summary>Tests the peer's MCP server over HTTP with the C# SDK client. A second peer sells the tools.</summary>
-public sealed partial class McpEndpointTests : IAsyncLifetime
+public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
 {
     // Each test has its own peers, because the tests change prices and use up the channel between them.
     private readonly PeerProcessFixture _buyer = new();
-    private readonly PaidPeerFixture _seller = new();
+    private TestPeer _seller = null!;
+    private CountingTool _tool = null!;
     private readonly string _run = AgentRunCache.NewId();
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        await Task.WhenAll(_buyer.InitializeAsync(), _seller.InitializeAsync());
-        await _buyer.CallAsync("node.connect", new() { ["multiaddr"] = _seller.Peer.Address.ToString() });
-        await _buyer.CallAsync("trust.set", new() { ["peerId"] = _seller.Peer.PeerId });
+        await _buyer.InitializeAsync();
+        _seller = await Network.StartAsync("seller");
+        _tool = await _seller.SellCountAsync();
+        await _seller.OfferAsync(_tool.Url, "dear", 1);
+        await _buyer.CallAsync("node.connect", new() { ["multiaddr"] = _seller.Address });
+        await _buyer.CallAsync("trust.set", new() { ["peerId"] = _seller.Id });
     }
 
-    public Task DisposeAsync() => Task.WhenAll(_buyer.DisposeAsync(), _seller.DisposeAsync());
+    public override Task DisposeAsync() => Task.WhenAll(_buyer.DisposeAsync(), base.DisposeAsync());
 
     [Theory]
     [InlineData(true)]
@@ -54,7 +59,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
     [Fact]
     public async Task Seven_runs_together_cannot_exceed_the_daily_limit()
     {
-        await _seller.Peer.CallAsync("trust.set", new() { ["peerId"] = _buyer.PeerId });
+        await _seller.RequestAsync("trust.set", new() { ["peerId"] = _buyer.PeerId });
         for (var run = 1; run <= 7; run++)
         {
             await using var client = await ConnectAsync(AgentRunCache.NewId());
@@ -62,7 +67,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
                 "pay",
                 new Dictionary<string, object?>
                 {
-                    ["to"] = _seller.Peer.PeerId,
+                    ["to"] = _seller.Id,
                     ["amount"] = 1,
                     ["reason"] = "thanks",
                 }
@@ -70,13 +75,13 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
             Assert.Equal(run > 5, JsonSerializer.Serialize(result, McpJsonUtilities.DefaultOptions).Contains("--daily-limit", StringComparison.Ordinal));
         }
 
-        Assert.Equal(5, (await _seller.Peer.CallAsync("ledger.income"))["result"]![0]!["owed"]!.GetValue<decimal>());
+        Assert.Equal(5, (await _seller.RequestAsync("ledger.income"))["result"]![0]!["owed"]!.GetValue<decimal>());
     }
 
     [Fact]
     public async Task Lessons_from_a_paid_call_and_the_remaining_budget_carry_over_to_the_next_task()
     {
-        await _seller.RegisterAsync("count", 0.01m);
+        await _seller.OfferAsync(_tool.Url, "count", 0.01m);
         await using var client = await ConnectAsync(_run);
         var found = await CallSuccessfullyAsync(client, "find_tools", new() { ["task"] = "count how often it served" });
         Assert.Contains("count (0.01 USDC per call)", found, StringComparison.Ordinal);
@@ -137,10 +142,10 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
     [Fact]
     public async Task Call_that_is_canceled_and_retried_runs_and_is_paid_once()
     {
-        await _seller.RegisterAsync("slow", 0.01m);
+        await _seller.OfferAsync(_tool.Url, "slow", 0.01m);
         await using var client = await ConnectAsync(_run);
         await CallSuccessfullyAsync(client, "find_tools", new() { ["task"] = "slow" });
-        using var gate = _seller.Tool.Close();
+        using var gate = _tool.Close();
         using var timeout = new CancellationTokenSource();
         var impatient = client.CallToolAsync("call_tool", Call("slow"), cancellationToken: timeout.Token);
         await gate.Reached;
@@ -192,10 +197,10 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
     [ThoroughFact]
     public async Task Long_call_reports_progress_when_the_client_requests_it()
     {
-        await _seller.RegisterAsync("slow", 0.01m);
+        await _seller.OfferAsync(_tool.Url, "slow", 0.01m);
         await using var client = await ConnectAsync(_run);
         await CallSuccessfullyAsync(client, "find_tools", new() { ["task"] = "slow" });
-        using var gate = _seller.Tool.Close();
+        using var gate = _tool.Close();
         var progress = new ProgressRecorder();
         var call = client.CallToolAsync("call_tool", Call("slow"), progress).AsTask();
         var first = await progress.First.Task.WaitAsync(HangGuard.Timeout);
@@ -220,20 +225,17 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         Assert.Equal(before, await PaidAsync());
 
         // The deposit covers all payments below. Without it, the trace would also list the attempt that precedes each top-up.
-        await _buyer.CallAsync("micropayments.channel.open", new() { ["payee"] = _seller.PeerId.ToString(), ["budget"] = 1 });
+        await _buyer.CallAsync("micropayments.channel.open", new() { ["payee"] = _seller.Id, ["budget"] = 1 });
 
         // Repeating a payment after the first one has returned makes a second payment.
         for (var i = 1; i <= 2; i++)
         {
-            Assert.Equal(
-                $"Paid 0.3 USDC to {_seller.PeerId} on credit. The user now owes this amount.",
-                await CallSuccessfullyAsync(client, "pay", Payment(0.3m))
-            );
+            Assert.Equal($"Paid 0.3 USDC to {_seller.Id} on credit. The user now owes this amount.", await CallSuccessfullyAsync(client, "pay", Payment(0.3m)));
             Assert.Equal(before + (0.3m * i), await PaidAsync());
         }
 
         Assert.Equal(
-            $"0.4 USDC left; 0.6 spent for this task.{string.Concat(Enumerable.Repeat($"\npayment:{_seller.PeerId}: ok, 0.3 USDC", 2))}"
+            $"0.4 USDC left; 0.6 spent for this task.{string.Concat(Enumerable.Repeat($"\npayment:{_seller.Id}: ok, 0.3 USDC", 2))}"
                 + $"\nToday: {before + 0.6m:0.######} USDC spent of this peer's daily limit of 5.",
             await CallSuccessfullyAsync(client, "status", [])
         );
@@ -245,24 +247,24 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         using var others = new AgentRunCache(api, TimeProvider.System);
         var session = await others.GetOrCreate(_run, AgentRunCache.DefaultBudget).GetSessionIdAsync(default);
         var channel = (await api.CallAsync(new Client.Api.MicropaymentsChannelList())).First(c =>
-            c is { Side: "payer", Phase: "open" } && c.PeerId == _seller.PeerId.ToString()
+            c is { Side: "payer", Phase: "open" } && c.PeerId == _seller.Id
         );
         await api.CallAsync(new Client.Api.MicropaymentsChannelPay(channel.ChannelId!, 0.1m, "a review", "begun", session));
         var again = Payment(0.1m);
         again["unfinished"] = $"{session} {channel.ChannelId} begun";
-        Assert.Equal($"Paid 0.1 USDC to {_seller.PeerId} on credit. The user now owes this amount.", await CallSuccessfullyAsync(client, "pay", again));
+        Assert.Equal($"Paid 0.1 USDC to {_seller.Id} on credit. The user now owes this amount.", await CallSuccessfullyAsync(client, "pay", again));
         Assert.Equal(before + 0.7m, await PaidAsync());
 
         Dictionary<string, object?> Payment(decimal amount) =>
             new()
             {
-                ["to"] = _seller.PeerId.ToString(),
+                ["to"] = _seller.Id,
                 ["amount"] = amount,
                 ["reason"] = "a review",
             };
 
         async Task<decimal> PaidAsync() =>
-            (await _seller.Peer.CallAsync("micropayments.channel.list"))["result"]!
+            (await _seller.RequestAsync("micropayments.channel.list"))["result"]!
                 .AsArray()
                 .Where(c => c!["peerId"]!.GetValue<string>() == _buyer.PeerId)
                 .Sum(c => c!["spent"]!.GetValue<decimal>());
@@ -271,8 +273,8 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
     [Fact]
     public async Task Long_result_of_call_tool_or_a_pinned_tool_is_returned_in_parts_and_paid_once()
     {
-        _seller.Tool.Padding = 600_000;
-        await _seller.RegisterAsync("long", 0.01m);
+        _tool.Padding = 600_000;
+        await _seller.OfferAsync(_tool.Url, "long", 0.01m);
         await using var client = await ConnectAsync(_run);
         await CallSuccessfullyAsync(client, "find_tools", new() { ["task"] = "long" });
         var text = "";
@@ -287,7 +289,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         }
 
         Assert.Equal($"served 1{new string('.', 600_000)}", text);
-        Assert.Equal(1, _seller.Tool.Served);
+        Assert.Equal(1, _tool.Served);
 
         // A part can be read again, and a request for a missing part never runs the tool.
         foreach (var (part, isError) in new[] { (2, false), (999, true) })
@@ -306,17 +308,17 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
                 ["description"] = "Lists parts.",
                 ["inputSchema"] = JsonNode.Parse(schema),
                 ["price"] = 0.01m,
-                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _seller.Tool.Url.ToString() },
+                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _tool.Url.ToString() },
                 ["audience"] = "public",
             };
-            var (id, served) = ((await _seller.Peer.CallAsync("tool.register", registration))["result"]!["toolId"]!.ToString(), _seller.Tool.Served);
+            var (id, served) = ((await _seller.RequestAsync("tool.register", registration))["result"]!["toolId"]!.ToString(), _tool.Served);
             await using var pinned = await ConnectAsync(_run, id);
             await Eventually.TrueAsync(async () => (await pinned.ListToolsAsync()).Any(tool => tool.Name == name));
             var arguments = new Dictionary<string, object?> { ["part"] = argument == "part" ? 1 : 2 };
             Assert.Contains($"repeat the call with \"{argument}\": 2", await CallSuccessfullyAsync(pinned, name, arguments), StringComparison.Ordinal);
             arguments[argument] = 2;
             Assert.Matches(@"^\.+\nPart 2 of \d+\. [^\n]*$", await CallSuccessfullyAsync(pinned, name, arguments));
-            Assert.Equal(served + 1, _seller.Tool.Served);
+            Assert.Equal(served + 1, _tool.Served);
         }
 
         Assert.StartsWith("0.97 USDC left", await CallSuccessfullyAsync(client, "status", []), StringComparison.Ordinal);
@@ -325,7 +327,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
     [Fact]
     public async Task Pinned_tool_is_exposed_separately_and_is_blocked_when_its_definition_changes()
     {
-        var id = await _seller.RegisterAsync("pinned-one", 0.01m);
+        var id = await _seller.OfferAsync(_tool.Url, "pinned-one", 0.01m);
         await using (var client = await ConnectAsync(_run, id))
         {
             Assert.Equal("Counts how often it served. (0.01 USDC per call)", (await client.ListToolsAsync()).Single(t => t.Name == "pinned_one").Description);
@@ -337,7 +339,7 @@ public sealed partial class McpEndpointTests : IAsyncLifetime
         var refused = await later.CallToolAsync("pinned_one", new Dictionary<string, object?> { ["number"] = 1 });
         Assert.True(refused.IsError);
         Assert.Contains("has changed since it was pinned", Assert.IsType<TextContentBlock>(refused.Content[0]).Text, StringComparison.Ordinal);
-        Assert.Equal(1, _seller.Tool.Served);
+        Assert.Equal(1, _tool.Served);
     }
 
     [Fact]

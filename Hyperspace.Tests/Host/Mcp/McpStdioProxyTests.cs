@@ -3,12 +3,13 @@ using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Tests.CommandLine;
-using Hyperspace.Tests.Tools.Invocation;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Host.Mcp;
 
 /// <summary>Runs <c>hyperspace mcp</c> as an MCP client would, on a data directory with no running peer.</summary>
-public sealed class McpStdioProxyTests(PaidPeerFixture seller) : IClassFixture<PaidPeerFixture>, IAsyncLifetime
+public sealed class McpStdioProxyTests : IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-front-");
@@ -73,22 +74,24 @@ public sealed class McpStdioProxyTests(PaidPeerFixture seller) : IClassFixture<P
     [ThoroughFact]
     public async Task Paid_call_returns_its_result_when_the_peer_is_killed_during_the_call()
     {
-        await seller.RegisterAsync("slow", 0.01m);
+        await using var network = TestNetwork.OnRealTime(usesTcp: true);
+        var (seller, tool) = (await network.StartAsync("seller"), await CountingTool.StartAsync(network));
+        await seller.OfferAsync(tool.Url, "slow", 0.01m);
         await SendRequestAsync("initialize", new() { ["protocolVersion"] = "2025-11-25" });
         await StatusAsync();
-        await _api.CallAsync(new NodeConnect(seller.Peer.Address.ToString()));
-        await _api.CallAsync(new TrustSet(seller.Peer.PeerId));
+        await _api.CallAsync(new NodeConnect(seller.Address));
+        await _api.CallAsync(new TrustSet(seller.Id));
 
         // The seller announces its tools shortly after the connection is established.
         await Eventually.TrueAsync(async () => (await CallAsync("find_tools", new() { ["task"] = "slow" })).Contains("slow (0.01", StringComparison.Ordinal));
-        using var gate = seller.Tool.Close();
-        var served = seller.Tool.Served;
-        var call = CallAsync("call_tool", new() { ["tool"] = $"{seller.PeerId}/slow", ["arguments"] = new JsonObject() });
+        using var gate = tool.Close();
+        var served = tool.Served;
+        var call = CallAsync("call_tool", new() { ["tool"] = $"{seller.Id}/slow", ["arguments"] = new JsonObject() });
         await gate.Reached;
         await KillPeerAsync();
         gate.Open();
         Assert.Equal($"served {served + 1}", await call);
-        Assert.Equal(served + 1, seller.Tool.Served);
+        Assert.Equal(served + 1, tool.Served);
         Assert.StartsWith("0.99 USDC left", await StatusAsync(), StringComparison.Ordinal);
     }
 

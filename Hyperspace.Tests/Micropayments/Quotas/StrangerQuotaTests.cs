@@ -1,8 +1,11 @@
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 using Hyperspace.Tests.Tools.Invocation;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Micropayments.Quotas;
 
@@ -14,27 +17,21 @@ public class StrangerQuotaTests
     [Fact]
     public async Task Ten_fresh_identities_together_obtain_at_most_one_USDC_of_service()
     {
-        var seller = new PaidPeerFixture();
-        await seller.InitializeAsync();
-        try
-        {
-            await seller.RegisterAsync("count", 0.05m);
-            var outcomes = (await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => BuyAsync()))).SelectMany(frames => frames).ToList();
-            Assert.Equal((20, 80), (seller.Tool.Served, outcomes.Count(frame => frame.Refused?.Code == Exceeded)));
-            Assert.Contains("1 USDC of credit a day", outcomes.First(frame => frame.Refused is not null).Refused.Message, StringComparison.Ordinal);
-            var income = Assert.Single((await TradingPeers.ResultAsync(seller.Peer, "ledger.income")).AsArray())!;
-            Assert.Equal((0m, 1m), (income["paid"]!.GetValue<decimal>(), income["owed"]!.GetValue<decimal>()));
-        }
-        finally
-        {
-            await seller.DisposeAsync();
-        }
+        await using var network = TestNetwork.OnRealTime(usesTcp: true);
+        var seller = await network.StartAsync("seller");
+        var tool = await CountingTool.StartAsync(network);
+        await seller.OfferAsync(tool.Url, "count", 0.05m);
+        var outcomes = (await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => BuyAsync()))).SelectMany(frames => frames).ToList();
+        Assert.Equal((20, 80), (tool.Served, outcomes.Count(frame => frame.Refused?.Code == Exceeded)));
+        Assert.Contains("1 USDC of credit a day", outcomes.First(frame => frame.Refused is not null).Refused.Message, StringComparison.Ordinal);
+        var income = Assert.Single((await seller.CallAsync("ledger.income")).AsArray())!;
+        Assert.Equal((0m, 1m), (income["paid"]!.GetValue<decimal>(), income["owed"]!.GetValue<decimal>()));
 
         async Task<ToolInvocationFrame[]> BuyAsync()
         {
             await using var stranger = await HostilePeer.StartAsync();
-            await stranger.DialAsync(seller.Peer.Address.ToString());
-            var voucher = stranger.Sign((await stranger.OpenAsync(seller.PeerId, seller.Terms, 10_000_000)).Terms, 10_000_000);
+            await stranger.DialAsync(seller.Address);
+            var voucher = stranger.Sign((await stranger.OpenAsync(seller.PeerId, seller.GetTerms(), 10_000_000)).Terms, 10_000_000);
             return await Task.WhenAll(
                 Enumerable
                     .Range(0, 10)
@@ -59,60 +56,76 @@ public class StrangerQuotaTests
     [Fact]
     public async Task Only_amounts_paid_by_a_current_stranger_count_and_a_refused_stranger_pays_nothing()
     {
-        await using var peers = await TradingPeers.StartAsync(seller: options => options with { StrangerCreditMicro = 10_000, MaxCreditMicro = 1 });
-        var (seller, channel) = (peers.Seller.Peer, await peers.OpenAsync(5));
-        Assert.Null(await peers.PayAsync(channel, 0.003m));
-        Assert.Null(await peers.PayAsync(channel, 0.003m));
-        Assert.Equal(ErrorCodes.ToolFailed, await peers.InvokeAsync(fail: "broken"));
-        Assert.Equal(0.006m, await TradingPeers.TodayAsync(seller, "strangerCreditUsed"));
-        var credit = await TradingPeers.ResultAsync(seller, "ledger.credit", new() { ["peer"] = peers.Buyer.PeerId });
+        await using var network = TestNetwork.OnRealTime();
+        var (buyer, seller, tool) = await network.StartTradeAsync(areStrangers: true, payee: options =>
+            options with
+            {
+                StrangerCreditMicro = 10_000,
+                MaxCreditMicro = 1,
+            }
+        );
+        await seller.SellTokensAsync(buyer, Trading.Price, perTokens: 1);
+        var session = await buyer.BeginAsync(seller);
+        var channel = await buyer.OpenChannelAsync(seller, 5);
+        await buyer.PayAsync(channel, 0.003m);
+        await buyer.PayAsync(channel, 0.003m);
+        Assert.Equal(ErrorCodes.ToolFailed, await session.InvokeAsync(fail: "broken").ErrorCodeAsync());
+        Assert.Equal(0.006m, (await seller.CallAsync(new LedgerToday())).StrangerCreditUsed);
+        var credit = await seller.CallAsync("ledger.credit", new { peer = buyer.Id });
         Assert.Equal(0.004m, credit[0]!["left"]!.GetValue<decimal>());
 
-        Assert.Equal(Exceeded, await peers.PayAsync(channel, 0.005m));
-        Assert.Equal(Exceeded, await peers.StreamAsync(100));
-        Assert.Equal(Exceeded, await peers.StreamAsync(1));
-        Assert.Equal(Exceeded, await peers.InvokeAsync());
-        Assert.Equal((0.01m, (0.004m, 0m), 0), (await peers.ChargedAsync(), await peers.BudgetAsync(), peers.Seller.Tool.Served));
-        await Eventually.TrueAsync(async () => await TradingPeers.TodayAsync(peers.Buyer, "spent") == 0.01m);
+        Assert.Equal(Exceeded, await buyer.PayAsync(channel, 0.005m).ErrorCodeAsync());
+        Assert.Equal(Exceeded, await session.StreamAsync(100).ErrorCodeAsync());
+        Assert.Equal(Exceeded, await session.StreamAsync(1).ErrorCodeAsync());
+        Assert.Equal(Exceeded, await session.InvokeAsync().ErrorCodeAsync());
+        Assert.Equal((0.01m, (0.004m, 0m), 0), ((await seller.SumChannelsAsync()).Spent, await session.GetBudgetAsync(), tool.Served));
+        await Eventually.TrueAsync(async () => (await buyer.CallAsync(new LedgerToday())).Spent == 0.01m);
 
-        await TradingPeers.ResultAsync(seller, "trust.set", new() { ["peerId"] = peers.Buyer.PeerId });
-        Assert.Null(await peers.InvokeAsync());
-        await TradingPeers.ResultAsync(seller, "trust.set", new() { ["peerId"] = peers.Buyer.PeerId, ["relation"] = "stranger" });
-        Assert.Equal(Exceeded, await peers.InvokeAsync());
-        await TradingPeers.ResultAsync(peers.Buyer, "micropayments.channel.close", new() { ["channelId"] = channel });
-        Assert.Equal(0.011m, await peers.ChargedAsync());
+        await seller.TrustAsync(buyer.Id);
+        Assert.Null(await session.InvokeAsync().ErrorCodeAsync());
+        await seller.CallAsync("trust.set", new { peerId = buyer.Id, relation = "stranger" });
+        Assert.Equal(Exceeded, await session.InvokeAsync().ErrorCodeAsync());
+        await buyer.CallAsync("micropayments.channel.close", new { channelId = channel });
+        Assert.Equal(0.011m, (await seller.SumChannelsAsync()).Spent);
     }
 
     [Fact]
     public async Task Stranger_is_refused_when_the_journal_quota_is_used_up_but_pays_nothing_and_can_close()
     {
-        await using var peers = await TradingPeers.StartAsync();
-        var channel = await peers.OpenAsync(5);
-        Assert.Null(await peers.StreamAsync(5));
-        var journal = peers.Seller.Peer.Services.GetRequiredService<DailyQuotas>().StrangerJournal;
+        await using var network = TestNetwork.OnRealTime();
+        var (buyer, seller, tool) = await network.StartTradeAsync(areStrangers: true);
+        await seller.SellTokensAsync(buyer, Trading.Price, perTokens: 1);
+        var session = await buyer.BeginAsync(seller);
+        var channel = await buyer.OpenChannelAsync(seller, 5);
+        Assert.Null(await session.StreamAsync(5).ErrorCodeAsync());
+        var journal = seller.Get<DailyQuotas>().StrangerJournal;
         for (var bytes = journal.Limit; bytes > 0; bytes = await journal.TakeAsync(bytes) is null ? bytes : bytes / 2) { }
 
-        Assert.Equal(Exceeded, await peers.PayAsync(channel, 0.001m));
-        Assert.Equal(Exceeded, await peers.InvokeAsync());
-        Assert.Equal(Exceeded, await peers.StreamAsync(5));
-        await TradingPeers.ResultAsync(peers.Buyer, "micropayments.channel.close", new() { ["channelId"] = channel });
-        Assert.Equal((0.005m, (0.005m, 0m), 0), (await peers.ChargedAsync(), await peers.BudgetAsync(), peers.Seller.Tool.Served));
-        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => peers.OpenAsync(1));
+        Assert.Equal(Exceeded, await buyer.PayAsync(channel, 0.001m).ErrorCodeAsync());
+        Assert.Equal(Exceeded, await session.InvokeAsync().ErrorCodeAsync());
+        Assert.Equal(Exceeded, await session.StreamAsync(5).ErrorCodeAsync());
+        await buyer.CallAsync("micropayments.channel.close", new { channelId = channel });
+        Assert.Equal((0.005m, (0.005m, 0m), 0), ((await seller.SumChannelsAsync()).Spent, await session.GetBudgetAsync(), tool.Served));
+        var refused = await Assert.ThrowsAsync<CommandException>(() => buyer.OpenChannelAsync(seller, 1));
         Assert.Contains("bytes of payment records for untrusted peers", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Free_calls_and_streams_share_a_quota_from_which_trusted_peers_are_exempt()
     {
-        await using var peers = await TradingPeers.StartAsync(seller: options => options with { StrangerCalls = 4 });
-        Assert.Null(await peers.StreamAsync(2, "chat"));
-        var errors = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => peers.InvokeAsync("free")));
-        Assert.Equal((3, 5), (peers.Seller.Tool.Served, errors.Count(code => code == Exceeded)));
-        Assert.Equal(Exceeded, await peers.StreamAsync(2, "chat"));
-        Assert.Null(await peers.InvokeAsync());
+        await using var network = TestNetwork.OnRealTime();
+        var (buyer, seller, tool) = await network.StartTradeAsync(areStrangers: true, payee: options => options with { StrangerCalls = 4 });
+        await seller.OfferAsync(tool.Url, "free", 0);
+        await seller.SellTokensAsync(buyer, price: 0, perTokens: 1);
+        var session = await buyer.BeginAsync(seller);
+        Assert.Null(await session.StreamAsync(2).ErrorCodeAsync());
+        var errors = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => session.InvokeAsync(tool: "free").ErrorCodeAsync()));
+        Assert.Equal((3, 5), (tool.Served, errors.Count(code => code == Exceeded)));
+        Assert.Equal(Exceeded, await session.StreamAsync(2).ErrorCodeAsync());
+        Assert.Null(await session.InvokeAsync().ErrorCodeAsync());
 
-        await TradingPeers.ResultAsync(peers.Seller.Peer, "trust.set", new() { ["peerId"] = peers.Buyer.PeerId });
-        Assert.Null(await peers.InvokeAsync("free"));
-        Assert.Equal(4, await TradingPeers.TodayAsync(peers.Seller.Peer, "strangerCallsUsed"));
+        await seller.TrustAsync(buyer.Id);
+        Assert.Null(await session.InvokeAsync(tool: "free").ErrorCodeAsync());
+        Assert.Equal(4, (await seller.CallAsync(new LedgerToday())).StrangerCallsUsed);
     }
 }

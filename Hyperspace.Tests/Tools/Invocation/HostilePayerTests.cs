@@ -1,9 +1,10 @@
-using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
@@ -12,9 +13,10 @@ namespace Hyperspace.Tests.Tools.Invocation;
 /// <summary>
 /// Tests attacks by payers on a provider over real streams. The provider's channel totals and its tool's call count show whether an attack succeeded.
 /// </summary>
-public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFixture>
+public sealed class HostilePayerTests() : RealTimeTest(usesTcp: true)
 {
     private const ulong Deposit = 2_000_000;
+    private static readonly ChannelSums OnePayment = new(Trading.Price, Trading.Price, Refunds: 0, InFlight: false);
 
     private static readonly Dictionary<string, (Func<HostilePeer, ChannelTerms, Voucher> Voucher, string Code)> Forgeries = new()
     {
@@ -53,20 +55,30 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
         ["2^64 - 1"] = ((p, t) => p.Sign(t, ulong.MaxValue), ErrorCodes.PaymentOverDeposit),
     };
 
+    private TestPeer _payee = null!;
+    private CountingTool _tool = null!;
+
     public static TheoryData<string> ForgedVouchers => [.. Forgeries.Keys];
+
+    public override async Task InitializeAsync()
+    {
+        _payee = await Network.StartAsync("payee");
+        _tool = await _payee.SellCountAsync();
+        await _payee.OfferAsync(_tool.Url, "dear", 1);
+    }
 
     [Theory]
     [MemberData(nameof(ForgedVouchers))]
     public async Task Forged_voucher_is_rejected_without_running_the_tool(string scenario)
     {
         await using var payer = await StartAsync();
-        var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
-        var served = payee.Tool.Served;
+        var (terms, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
+        var served = _tool.Served;
         var (forge, code) = Forgeries[scenario];
 
         Assert.Equal(code, await RefusalAsync(payer, Request("r", forge(payer, terms))));
-        Assert.Equal((0UL, 0UL), await payee.GetChannelTotalsAsync(payer));
-        Assert.Equal(served, payee.Tool.Served);
+        Assert.Equal(new ChannelSums(0, 0, 0, false), await _payee.SumChannelsAsync());
+        Assert.Equal(served, _tool.Served);
 
         // The channel is still usable.
         Assert.Equal("served", await ServedAsync(payer, Request("good", payer.Sign(terms, 1_000))));
@@ -89,16 +101,16 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     public async Task Replayed_voucher_does_not_buy_a_second_run(string scenario)
     {
         await using var payer = await StartAsync();
-        var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
+        var (terms, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
         var request = Request("r", payer.Sign(terms, 1_000));
         Assert.Equal("served", await ServedAsync(payer, request));
-        var served = payee.Tool.Served;
+        var served = _tool.Served;
 
         var (change, code) = Replays[scenario];
-        var response = (await payer.InvokeAsync(payee.PeerId, change(request)))[^1];
+        var response = (await payer.InvokeAsync(_payee.PeerId, change(request)))[^1];
         Assert.Equal(code, response.PaymentRequired is not null ? ErrorCodes.PaymentRequired : response.Refused?.Code);
-        Assert.Equal(served, payee.Tool.Served);
-        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
+        Assert.Equal(served, _tool.Served);
+        Assert.Equal(OnePayment, await _payee.SumChannelsAsync());
     }
 
     [Fact]
@@ -106,36 +118,36 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     {
         await using var payer = await StartAsync();
         await using var thief = await StartAsync();
-        var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
+        var (terms, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
         var request = Request("r", payer.Sign(terms, 1_000));
         Assert.Equal(ErrorCodes.ChannelNotFound, await RefusalAsync(thief, request));
         Assert.Equal("served", await ServedAsync(payer, request));
         Assert.Equal(ErrorCodes.ChannelNotFound, await RefusalAsync(thief, request));
-        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
+        Assert.Equal(OnePayment, await _payee.SumChannelsAsync());
     }
 
     [Fact]
     public async Task Concurrent_calls_with_the_same_payment_run_the_tool_once()
     {
         await using var payer = await StartAsync();
-        var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
-        var served = payee.Tool.Served;
-        using var gate = payee.Tool.Close();
+        var (terms, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
+        var served = _tool.Served;
+        using var gate = _tool.Close();
         var request = Request("r", payer.Sign(terms, 1_000));
         using var hangUp = new CancellationTokenSource();
-        var first = payer.InvokeAsync(payee.PeerId, request, hangUp.Token);
+        var first = payer.InvokeAsync(_payee.PeerId, request, hangUp.Token);
         await gate.Reached;
 
         Assert.Equal(ErrorCodes.Conflict, await RefusalAsync(payer, With(request, r => r.Tool = "dear")));
         Assert.Equal(ErrorCodes.Conflict, await RefusalAsync(payer, With(request, r => r.Params = """{"n":2}""")));
-        var again = Enumerable.Range(0, 8).Select(_ => payer.InvokeAsync(payee.PeerId, request)).ToList();
+        var again = Enumerable.Range(0, 8).Select(_ => payer.InvokeAsync(_payee.PeerId, request)).ToList();
         await hangUp.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
         gate.Open();
 
         Assert.All(await Task.WhenAll(again), frames => Assert.Equal($"served {served + 1}", frames[^1].Outcome.Content));
-        Assert.Equal(served + 1, payee.Tool.Served);
-        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
+        Assert.Equal(served + 1, _tool.Served);
+        Assert.Equal(OnePayment, await _payee.SumChannelsAsync());
     }
 
     [Fact]
@@ -145,43 +157,30 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
         await using var site = await LoopbackSite.StartAsync(s =>
             s.MapPost("/", () => Results.Bytes(picture, $"image/x-run-{Interlocked.Increment(ref runs)}"))
         );
-        var registered = await payee.Peer.CallAsync(
-            "tool.register",
-            new JsonObject
-            {
-                ["name"] = "paint",
-                ["description"] = "Paints.",
-                ["inputSchema"] = new JsonObject { ["type"] = "object" },
-                ["price"] = 0.001m,
-                ["capabilities"] = new JsonArray(),
-                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = site.Urls.First() },
-                ["audience"] = "public",
-            }
-        );
-        Assert.NotNull(registered["result"]);
+        await _payee.OfferAsync(new Uri(site.Urls.First()), "paint", Trading.Price);
         await using var payer = await StartAsync();
-        var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
+        var (terms, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
         var request = With(Request("r", payer.Sign(terms, 1_000)), r => r.Tool = "paint");
 
-        var first = (await payer.InvokeAsync(payee.PeerId, request))[^1].Outcome;
-        var again = (await payer.InvokeAsync(payee.PeerId, request))[^1];
+        var first = (await payer.InvokeAsync(_payee.PeerId, request))[^1].Outcome;
+        var again = (await payer.InvokeAsync(_payee.PeerId, request))[^1];
         Assert.Equal(picture.Length, first.Blocks.Single().Data.Length);
         Assert.Null(again.Refused);
         Assert.Equal(first, again.Outcome);
         Assert.Equal(1, runs);
-        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
+        Assert.Equal(OnePayment, await _payee.SumChannelsAsync());
     }
 
     [Fact]
     public async Task Only_one_of_several_concurrent_requests_can_spend_a_voucher()
     {
         await using var payer = await StartAsync();
-        var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
-        var (served, voucher) = (payee.Tool.Served, payer.Sign(terms, 1_000));
-        var responses = await Task.WhenAll(Enumerable.Range(0, 16).Select(i => payer.InvokeAsync(payee.PeerId, Request($"r{i}", voucher))));
+        var (terms, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
+        var (served, voucher) = (_tool.Served, payer.Sign(terms, 1_000));
+        var responses = await Task.WhenAll(Enumerable.Range(0, 16).Select(i => payer.InvokeAsync(_payee.PeerId, Request($"r{i}", voucher))));
         Assert.Equal(15, responses.Count(frames => frames[^1].Refused?.Code == ErrorCodes.PaymentStaleVoucher));
-        Assert.Equal(served + 1, payee.Tool.Served);
-        Assert.Equal((1_000UL, 1_000UL), await payee.GetChannelTotalsAsync(payer));
+        Assert.Equal(served + 1, _tool.Served);
+        Assert.Equal(OnePayment, await _payee.SumChannelsAsync());
     }
 
     [Theory]
@@ -193,7 +192,7 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     public async Task Malformed_payload_is_rejected_as_an_invalid_argument(string method, string hex)
     {
         await using var payer = await StartAsync();
-        var error = await Assert.ThrowsAsync<RpcException>(() => payer.CallAsync(payee.PeerId, method, Convert.FromHexString(hex)));
+        var error = await Assert.ThrowsAsync<RpcException>(() => payer.CallAsync(_payee.PeerId, method, Convert.FromHexString(hex)));
         Assert.Equal(RpcStatus.InvalidArgument, error.Status);
     }
 
@@ -202,27 +201,27 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     {
         await using var payer = await StartAsync();
         await using var other = await StartAsync();
-        var otherTerms = With(payee.Terms, t => t.Payee = ByteString.CopyFrom(other.Identity.Wallet.Address.Span));
-        Assert.Equal(ErrorCodes.ChannelRefused, (await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit, other.Identity.Binding)).Reply.RefusedCode);
-        Assert.Equal(ErrorCodes.ChannelRefused, (await payer.OpenAsync(payee.PeerId, otherTerms, Deposit)).Reply.RefusedCode);
+        var otherTerms = With(_payee.GetTerms(), t => t.Payee = ByteString.CopyFrom(other.Identity.Wallet.Address.Span));
+        Assert.Equal(ErrorCodes.ChannelRefused, (await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit, other.Identity.Binding)).Reply.RefusedCode);
+        Assert.Equal(ErrorCodes.ChannelRefused, (await payer.OpenAsync(_payee.PeerId, otherTerms, Deposit)).Reply.RefusedCode);
         Assert.Equal(
             ErrorCodes.ChannelRefused,
-            (await payer.OpenAsync(payee.PeerId, With(payee.Terms, t => t.MaxCreditMicro *= 2), 10_000_001)).Reply.RefusedCode
+            (await payer.OpenAsync(_payee.PeerId, With(_payee.GetTerms(), t => t.MaxCreditMicro *= 2), 10_000_001)).Reply.RefusedCode
         );
-        Assert.Equal("", (await payer.OpenAsync(payee.PeerId, payee.Terms, 10_000_000)).Reply.RefusedCode);
-        Assert.Equal(ErrorCodes.ChannelRefused, (await payer.OpenAsync(payee.PeerId, payee.Terms, 1)).Reply.RefusedCode);
+        Assert.Equal("", (await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), 10_000_000)).Reply.RefusedCode);
+        Assert.Equal(ErrorCodes.ChannelRefused, (await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), 1)).Reply.RefusedCode);
     }
 
     [Fact]
     public async Task Paid_call_returns_a_receipt_bound_to_its_payer()
     {
         await using var payer = await StartAsync();
-        var (terms, _) = await payer.OpenAsync(payee.PeerId, payee.Terms, Deposit);
-        var accepted = (await payer.InvokeAsync(payee.PeerId, Request("rated", payer.Sign(terms, 1_000))))[0].PaymentAccepted;
+        var (terms, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
+        var accepted = (await payer.InvokeAsync(_payee.PeerId, Request("rated", payer.Sign(terms, 1_000))))[0].PaymentAccepted;
         var receipt = Ratings.ReadReceipt(accepted.ServiceReceipt.Memory, out var reason);
         Assert.True(receipt is not null, reason);
         Assert.Equal(
-            (payee.PeerId.ToString(), payer.Identity.PeerId.ToString(), "rated", "count", 1_000UL),
+            (_payee.Id, payer.Identity.PeerId.ToString(), "rated", "count", 1_000UL),
             (receipt.Payee, receipt.Content.Payer, receipt.Content.RequestId, receipt.Content.Tool, receipt.Content.AmountMicro)
         );
     }
@@ -247,15 +246,15 @@ public class HostilePayerTests(PaidPeerFixture payee) : IClassFixture<PaidPeerFi
     private async Task<HostilePeer> StartAsync()
     {
         var peer = await HostilePeer.StartAsync();
-        await peer.DialAsync(payee.Peer.Address.ToString());
+        await peer.DialAsync(_payee.Address);
         return peer;
     }
 
-    private async Task<string> RefusalAsync(HostilePeer payer, ToolInvocation request) => (await payer.InvokeAsync(payee.PeerId, request))[^1].Refused.Code;
+    private async Task<string> RefusalAsync(HostilePeer payer, ToolInvocation request) => (await payer.InvokeAsync(_payee.PeerId, request))[^1].Refused.Code;
 
     private async Task<string> ServedAsync(HostilePeer payer, ToolInvocation request)
     {
-        var frames = await payer.InvokeAsync(payee.PeerId, request);
+        var frames = await payer.InvokeAsync(_payee.PeerId, request);
         Assert.Equal(request.Voucher.CumulativeMicro, frames[0].PaymentAccepted.AcceptedMicro);
         return frames[1].Outcome.Content[.."served".Length];
     }

@@ -1,31 +1,23 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.CommandLine;
-using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests with two full peers that a call repeated with the same idempotency key runs once, is paid once and always returns its result.</summary>
-public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixture seller)
-    : IClassFixture<PeerProcessFixture>,
-        IClassFixture<PaidPeerFixture>,
-        IAsyncLifetime
+public sealed class IdempotentCallTests() : RealTimeTest(usesTcp: true)
 {
+    private TestPeer _buyer = null!;
+    private TestPeer _seller = null!;
+    private CountingTool _tool = null!;
     private string _session = "";
-    private int _served;
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        await buyer.CallAsync("node.connect", new JsonObject { ["multiaddr"] = seller.Peer.Address.ToString() });
-        _session = (await buyer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 5 } }))["result"]!["id"]!.GetValue<string>();
-        _served = seller.Tool.Served;
-    }
-
-    public Task DisposeAsync()
-    {
-        seller.Tool.Padding = 0;
-        return Task.CompletedTask;
+        (_buyer, _seller, _tool) = await Network.StartTradeAsync(areStrangers: true);
+        _session = (await _buyer.BeginAsync(_seller, 5)).Id;
     }
 
     public static TheoryData<string, decimal, int> Tools =>
@@ -43,7 +35,7 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
     [MemberData(nameof(Tools))]
     public async Task Repeated_call_returns_the_same_result_and_is_run_paid_and_traced_once(string kind, decimal price, int padding)
     {
-        seller.Tool.Padding = padding;
+        _tool.Padding = padding;
         var tool = await ToolAsync(kind, price);
         var first = Result(await InvokeAsync(tool, "a", 1));
         Assert.Equal((true, price), (first["ok"]!.GetValue<bool>(), first["cost"]!.GetValue<decimal>()));
@@ -59,9 +51,9 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
             Assert.Equal("CONFLICT", CodeOf(await InvokeAsync(other, "a", number)));
         }
 
-        Assert.Equal((price, 1, _served + 1), await GetTotalsAsync());
-        Assert.Equal($"served {_served + 2}", Result(await InvokeAsync(tool, "b", 2))["content"]!.GetValue<string>().Split('.')[0]);
-        Assert.Equal((2 * price, 2, _served + 2), await GetTotalsAsync());
+        Assert.Equal((price, 1, 1), await GetTotalsAsync());
+        Assert.Equal("served 2", Result(await InvokeAsync(tool, "b", 2))["content"]!.GetValue<string>().Split('.')[0]);
+        Assert.Equal((2 * price, 2, 2), await GetTotalsAsync());
     }
 
     [Theory]
@@ -71,7 +63,7 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
     public async Task Concurrent_calls_with_the_same_key_share_one_run_even_after_the_first_times_out(string kind, decimal price)
     {
         var tool = await ToolAsync(kind, price);
-        using var gate = seller.Tool.Close();
+        using var gate = _tool.Close();
         var shortDeadlineCall = InvokeAsync(tool, "a", 1, timeoutMs: CountingTool.ShortDeadlineMs);
         await gate.Reached;
         var calls = Enumerable.Range(0, 8).Select(_ => InvokeAsync(tool, "a", 1)).ToList();
@@ -80,8 +72,8 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
         Assert.Contains("idempotencyKey", late.ToJsonString(), StringComparison.Ordinal);
 
         gate.Open();
-        Assert.All(await Task.WhenAll(calls), reply => Assert.Equal($"served {_served + 1}", Result(reply)["content"]!.GetValue<string>()));
-        Assert.Equal((price, 1, _served + 1), await GetTotalsAsync());
+        Assert.All(await Task.WhenAll(calls), reply => Assert.Equal("served 1", Result(reply)["content"]!.GetValue<string>()));
+        Assert.Equal((price, 1, 1), await GetTotalsAsync());
     }
 
     [Fact]
@@ -98,8 +90,8 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
     {
         var tool = await ToolAsync("rising", 0.01m);
         var first = Result(await InvokeAsync(tool, "a", 1))["content"]!.GetValue<string>();
-        await seller.RegisterAsync("rising", 1m);
-        await buyer.CallAsync("state.end", new JsonObject { ["sessionId"] = _session });
+        await _seller.OfferAsync(_tool.Url, "rising", 1m);
+        await _buyer.RequestAsync("state.end", new JsonObject { ["sessionId"] = _session });
         Assert.Equal(first, Result(await InvokeAsync(tool, "a", 1))["content"]!.GetValue<string>());
         Assert.Equal("SESSION_ENDED", CodeOf(await InvokeAsync(tool, "b", 1, maxPrice: 1m)));
     }
@@ -108,14 +100,14 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
     public async Task Invoke_command_is_idempotent_without_a_session()
     {
         var tool = await ToolAsync("by-verb", 0.01m);
-        string[] arguments = ["invoke", tool, """{"number":1}""", "--max-price", "0.01", "--idempotency-key", "job 17", "--data", buyer.DataDirectory];
+        string[] arguments = ["invoke", tool, """{"number":1}""", "--max-price", "0.01", "--idempotency-key", "job 17", "--data", _buyer.DataDirectory];
         for (var again = 0; again < 2; again++)
         {
             var result = await Cli.RunAsync(null, arguments);
-            Assert.Equal((0, $"served {_served + 1}"), (result.ExitCode, result.Output.Trim()));
+            Assert.Equal((0, "served 1"), (result.ExitCode, result.Output.Trim()));
         }
 
-        Assert.Equal(_served + 1, seller.Tool.Served);
+        Assert.Equal(1, _tool.Served);
         arguments[2] = "{}";
         Assert.Equal("CONFLICT", JsonNode.Parse((await Cli.RunAsync(null, [.. arguments, "--json"])).Output)!["error"]!["code"]!.GetValue<string>());
     }
@@ -124,21 +116,21 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
     public async Task Invoke_command_can_be_retried_with_a_sufficient_budget()
     {
         var tool = await ToolAsync("dear-by-verb", 0.5m);
-        string[] arguments = ["invoke", tool, "{}", "--max-price", "0.5", "--idempotency-key", "order 1", "--data", buyer.DataDirectory];
+        string[] arguments = ["invoke", tool, "{}", "--max-price", "0.5", "--idempotency-key", "order 1", "--data", _buyer.DataDirectory];
         Assert.StartsWith("BUDGET_EXCEEDED", (await Cli.RunAsync(null, arguments)).Errors, StringComparison.Ordinal);
         for (var again = 0; again < 2; again++)
         {
             var result = await Cli.RunAsync(null, [.. arguments, "--budget", "1"]);
-            Assert.Equal((0, $"served {_served + 1}"), (result.ExitCode, result.Output.Trim()));
+            Assert.Equal((0, "served 1"), (result.ExitCode, result.Output.Trim()));
         }
     }
 
     [Fact]
     public async Task Cached_result_is_returned_after_the_tool_is_unregistered()
     {
-        await seller.RegisterAsync("gone", 0);
+        await _seller.OfferAsync(_tool.Url, "gone", 0);
         await using var caller = await HostilePeer.StartAsync();
-        await caller.DialAsync(seller.Peer.Address.ToString());
+        await caller.DialAsync(_seller.Address);
         var call = new ToolInvocation
         {
             RequestId = "r1",
@@ -146,10 +138,10 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
             Params = "{}",
             ToEnd = true,
         };
-        var first = await caller.InvokeAsync(seller.PeerId, call);
-        await seller.Peer.CallAsync("tool.unregister", new JsonObject { ["name"] = "gone" });
-        Assert.Equal(first[^1].Outcome, (await caller.InvokeAsync(seller.PeerId, call))[^1].Outcome);
-        Assert.Equal("TOOL_NOT_FOUND", (await caller.InvokeAsync(seller.PeerId, new ToolInvocation(call) { RequestId = "r2" }))[^1].Refused.Code);
+        var first = await caller.InvokeAsync(_seller.PeerId, call);
+        await _seller.RequestAsync("tool.unregister", new JsonObject { ["name"] = "gone" });
+        Assert.Equal(first[^1].Outcome, (await caller.InvokeAsync(_seller.PeerId, call))[^1].Outcome);
+        Assert.Equal("TOOL_NOT_FOUND", (await caller.InvokeAsync(_seller.PeerId, new ToolInvocation(call) { RequestId = "r2" }))[^1].Refused.Code);
     }
 
     /// <summary>Returns the result as JSON without its duration, step and budget.</summary>
@@ -167,26 +159,11 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
     private async Task<string> ToolAsync(string kind, decimal price)
     {
         var name = string.Concat(kind.Select(c => char.IsAsciiLetter(c) ? c : '-'));
-        return !kind.Contains("own", StringComparison.Ordinal)
-            ? await seller.RegisterAsync(name, price)
-            : Result(
-                await buyer.CallAsync(
-                    "tool.register",
-                    new JsonObject
-                    {
-                        ["name"] = name,
-                        ["description"] = "Counts how often it served.",
-                        ["capabilities"] = new JsonArray("count"),
-                        ["inputSchema"] = new JsonObject { ["type"] = "object" },
-                        ["provider"] = new JsonObject { ["type"] = "http", ["url"] = seller.Tool.Url.ToString() },
-                        ["audience"] = "public",
-                    }
-                )
-            )["toolId"]!.GetValue<string>();
+        return await (kind.Contains("own", StringComparison.Ordinal) ? _buyer : _seller).OfferAsync(_tool.Url, name, price);
     }
 
     private Task<JsonNode> InvokeAsync(string tool, string key, int number, int timeoutMs = HangGuard.Milliseconds, decimal maxPrice = 0.01m) =>
-        buyer.CallAsync(
+        _buyer.RequestAsync(
             "tool.invoke",
             new JsonObject
             {
@@ -202,8 +179,8 @@ public sealed class IdempotentCallTests(PeerProcessFixture buyer, PaidPeerFixtur
     /// <summary>Returns the session's spent amount, its step count and the number of tool runs.</summary>
     private async Task<(decimal Spent, int Steps, int Served)> GetTotalsAsync()
     {
-        var session = Result(await buyer.CallAsync("state.get", new JsonObject { ["sessionId"] = _session }));
+        var session = Result(await _buyer.RequestAsync("state.get", new JsonObject { ["sessionId"] = _session }));
         Assert.Equal(0, session["budget"]!["reserved"]!.GetValue<decimal>());
-        return (session["budget"]!["spent"]!.GetValue<decimal>(), session["trace"]!.AsArray().Count, seller.Tool.Served);
+        return (session["budget"]!["spent"]!.GetValue<decimal>(), session["trace"]!.AsArray().Count, _tool.Served);
     }
 }

@@ -1,35 +1,33 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Tests.CommandLine;
-using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests with two full peers that a caller never pays more than the quoted price, the last paid price or the call's maximum price.</summary>
-public sealed class PriceLimitTests : IAsyncLifetime
+public sealed class PriceLimitTests : RealTimeTest
 {
-    // One pair per test, because quotes, prices and the credit limit outlive a test.
-    private readonly PeerProcessFixture _buyer = new();
-    private readonly PaidPeerFixture _seller = new();
+    private TestPeer _buyer = null!;
+    private TestPeer _seller = null!;
+    private CountingTool _tool = null!;
     private string _session = "";
 
-    public async Task InitializeAsync()
+    public override async Task InitializeAsync()
     {
-        await Task.WhenAll(_buyer.InitializeAsync(), _seller.InitializeAsync());
-        await _seller.Peer.CallAsync("trust.set", new JsonObject { ["peerId"] = _buyer.PeerId });
-        await _buyer.CallAsync("node.connect", new JsonObject { ["multiaddr"] = _seller.Peer.Address.ToString() });
-        _session = (await _buyer.CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 5 } }))["result"]!["id"]!.GetValue<string>();
+        (_buyer, _seller, _tool) = await Network.StartTradeAsync(areStrangers: true);
+        await _seller.TrustAsync(_buyer.Id);
+        _session = (await _buyer.BeginAsync(_seller, 5)).Id;
     }
-
-    public Task DisposeAsync() => Task.WhenAll(_buyer.DisposeAsync(), _seller.DisposeAsync());
 
     [Fact]
     public async Task Increased_price_is_not_paid_until_it_is_quoted()
     {
-        var tool = await _seller.RegisterAsync("risen", 0.01m);
-        await DiscoverAsync(tool);
+        var tool = await _seller.OfferAsync(_tool.Url, "risen", 0.01m);
+        await _buyer.DiscoverAsync(tool);
         Assert.Equal(0.01m, CostOf(await InvokeAsync(tool)));
 
-        await _seller.RegisterAsync("risen", 1.5m);
+        await _seller.OfferAsync(_tool.Url, "risen", 1.5m);
         for (var again = 0; again < 3; again++)
         {
             var error = (await InvokeAsync(tool))["error"]!;
@@ -41,14 +39,14 @@ public sealed class PriceLimitTests : IAsyncLifetime
             Assert.Equal((0.01m, 0m), await BudgetAsync());
         }
 
-        await DiscoverAsync(tool, 1.5m);
+        await _buyer.DiscoverAsync(tool, 1.5m);
         Assert.Equal(1.5m, CostOf(await InvokeAsync(tool)));
     }
 
     [Fact]
     public async Task Unquoted_tool_requires_a_max_price_and_the_paid_price_becomes_the_limit()
     {
-        var tool = await _seller.RegisterAsync("unseen", 0.02m);
+        var tool = await _seller.OfferAsync(_tool.Url, "unseen", 0.02m);
         for (var again = 0; again < 2; again++)
         {
             var error = (await InvokeAsync(tool))["error"]!;
@@ -66,9 +64,9 @@ public sealed class PriceLimitTests : IAsyncLifetime
     [Fact]
     public async Task Increased_price_within_the_max_price_is_paid_immediately()
     {
-        var tool = await _seller.RegisterAsync("allowed", 0.01m);
-        await DiscoverAsync(tool);
-        await _seller.RegisterAsync("allowed", 0.03m);
+        var tool = await _seller.OfferAsync(_tool.Url, "allowed", 0.01m);
+        await _buyer.DiscoverAsync(tool);
+        await _seller.OfferAsync(_tool.Url, "allowed", 0.03m);
         Assert.Equal(0.03m, CostOf(await InvokeAsync(tool, maxPrice: 0.05m)));
         Assert.Equal((0.03m, 0m), await BudgetAsync());
     }
@@ -78,9 +76,9 @@ public sealed class PriceLimitTests : IAsyncLifetime
     [InlineData("500", 0)]
     public async Task Only_the_lower_price_is_charged_after_a_price_drop(string? fail, decimal cost)
     {
-        var tool = await _seller.RegisterAsync("fallen", 1.9m);
-        await DiscoverAsync(tool, 1.9m);
-        await _seller.RegisterAsync("fallen", 0.01m);
+        var tool = await _seller.OfferAsync(_tool.Url, "fallen", 1.9m);
+        await _buyer.DiscoverAsync(tool, 1.9m);
+        await _seller.OfferAsync(_tool.Url, "fallen", 0.01m);
         Assert.Equal(cost, CostOf(await InvokeAsync(tool, fail: fail)));
         Assert.Equal((cost, 0m), await BudgetAsync());
     }
@@ -88,10 +86,10 @@ public sealed class PriceLimitTests : IAsyncLifetime
     [Fact]
     public async Task Free_tool_needs_no_quote_and_is_not_paid_after_it_gets_a_price()
     {
-        var tool = await _seller.RegisterAsync("free", 0m);
+        var tool = await _seller.OfferAsync(_tool.Url, "free", 0m);
         Assert.Equal(0m, CostOf(await InvokeAsync(tool)));
-        await DiscoverAsync(tool, 0m);
-        await _seller.RegisterAsync("free", 0.01m);
+        await _buyer.DiscoverAsync(tool, 0m);
+        await _seller.OfferAsync(_tool.Url, "free", 0.01m);
         Assert.Equal("PRICE_CHANGED", (await InvokeAsync(tool))["error"]!["data"]!["code"]!.GetValue<string>());
         Assert.Equal((0m, 0m), await BudgetAsync());
     }
@@ -99,9 +97,9 @@ public sealed class PriceLimitTests : IAsyncLifetime
     [ThoroughFact]
     public async Task Invoke_command_enforces_the_quote_unless_max_price_is_given()
     {
-        var tool = await _seller.RegisterAsync("by-verb", 0.01m);
+        var tool = await _seller.OfferAsync(_tool.Url, "by-verb", 0.01m);
         Assert.Equal(0, (await Cli.RunAsync(null, "discover", "by-verb", "--data", _buyer.DataDirectory)).ExitCode);
-        await _seller.RegisterAsync("by-verb", 0.02m);
+        await _seller.OfferAsync(_tool.Url, "by-verb", 0.02m);
         var refused = await Cli.RunAsync(null, "invoke", tool, "{}", "--data", _buyer.DataDirectory);
         Assert.NotEqual(0, refused.ExitCode);
         Assert.Contains("0.02 USDC", refused.Errors, StringComparison.Ordinal);
@@ -113,16 +111,8 @@ public sealed class PriceLimitTests : IAsyncLifetime
     private static decimal CostOf(JsonNode reply) =>
         reply["result"] is { } result ? result["cost"]!.GetValue<decimal>() : throw new InvalidOperationException(reply.ToJsonString());
 
-    /// <summary>Repeats discovery until the results include the tool, at the given price if one is specified.</summary>
-    private Task DiscoverAsync(string tool, decimal? price = null) =>
-        Eventually.TrueAsync(async () =>
-            (await _buyer.CallAsync("tool.discover", new JsonObject { ["query"] = tool[(tool.IndexOf('/', StringComparison.Ordinal) + 1)..] }))["result"]!
-                .AsArray()
-                .Any(found => found!["id"]!.GetValue<string>() == tool && (price is null || found["price"]!.GetValue<decimal>() == price))
-        );
-
     private async Task<JsonNode> InvokeAsync(string tool, decimal? maxPrice = null, string? fail = null) =>
-        await _buyer.CallAsync(
+        await _buyer.RequestAsync(
             "tool.invoke",
             new JsonObject
             {
@@ -135,7 +125,7 @@ public sealed class PriceLimitTests : IAsyncLifetime
 
     private async Task<(decimal Spent, decimal Reserved)> BudgetAsync()
     {
-        var budget = (await _buyer.CallAsync("state.get", new JsonObject { ["sessionId"] = _session }))["result"]!["budget"]!;
+        var budget = (await _buyer.RequestAsync("state.get", new JsonObject { ["sessionId"] = _session }))["result"]!["budget"]!;
         return (budget["spent"]!.GetValue<decimal>(), budget["reserved"]!.GetValue<decimal>());
     }
 }

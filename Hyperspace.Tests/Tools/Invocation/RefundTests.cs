@@ -6,16 +6,21 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Tests.Host;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Micropayments.Channels;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Tools.Invocation;
 
 /// <summary>Tests refunds for paid calls whose tool fails, with two full peers connected over loopback.</summary>
-public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : IClassFixture<PaidPeerFixture>, IClassFixture<PeerProcessFixture>
+public sealed class RefundTests() : RealTimeTest(usesTcp: true)
 {
-    private const decimal Price = 0.001m;
+    private const decimal Price = Trading.Price;
+    private TestPeer _payer = null!;
+    private TestPeer _payee = null!;
+    private CountingTool _tool = null!;
+
+    public override async Task InitializeAsync() => _payer = await Network.StartAsync("payer");
 
     [Theory]
     [InlineData("status")]
@@ -23,7 +28,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     [InlineData(CountingTool.Cut)]
     public async Task Failed_call_is_refunded_on_both_peers_and_can_be_rated(string failureMode)
     {
-        await ConnectAsync();
+        await StartPayeeAsync();
         var (session, before) = (await BeginAsync(), await GetChannelTotalsAsync());
         var failed = await InvokeAsync(session, failureMode);
         Assert.Equal((false, 0m, Price), (failed["ok"]!.GetValue<bool>(), Money(failed["cost"]), Money(failed["refunded"])));
@@ -35,14 +40,14 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         Assert.Equal(before with { Refunds = before.Refunds + Price }, await GetChannelTotalsAsync());
 
         // Both ledgers record the payment and the refund.
-        foreach (var (peer, other) in new[] { (payer, payee.PeerId.ToString()), (payee.Peer, payer.PeerId) })
+        foreach (var (peer, other) in new[] { (_payer, _payee.Id), (_payee, _payer.Id) })
         {
-            var lines = Result(await peer.CallAsync("ledger.statement", new JsonObject { ["account"] = "peer:" + other, ["limit"] = 1000 }))[
+            var lines = Result(await peer.RequestAsync("ledger.statement", new JsonObject { ["account"] = "peer:" + other, ["limit"] = 1000 }))[
                 "lines"
             ]!.AsArray();
             Assert.StartsWith("given back: ", lines[^1]!["memo"]!.GetValue<string>(), StringComparison.Ordinal);
             Assert.Equal(0, Money(lines[^1]!["amount"]) + Money(lines[^2]!["amount"]));
-            Assert.True(Result(await peer.CallAsync("ledger.audit"))["ok"]!.GetValue<bool>());
+            Assert.True(Result(await peer.RequestAsync("ledger.audit"))["ok"]!.GetValue<bool>());
         }
 
         // The refund pays for the next call, and the failed call's receipt is used to rate the seller.
@@ -55,9 +60,9 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     [Fact]
     public async Task Call_that_fails_after_the_caller_times_out_is_refunded_when_the_payee_reports_it()
     {
-        await ConnectAsync();
+        await StartPayeeAsync();
         var (session, before) = (await BeginAsync(), await GetChannelTotalsAsync());
-        using (var gate = payee.Tool.Close())
+        using (var gate = _tool.Close())
         {
             var call = InvokeAsync(session, "status", timeoutMs: CountingTool.ShortDeadlineMs, key: "keeps the tool running");
             await gate.Reached;
@@ -72,9 +77,10 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
     [Fact]
     public async Task Refunds_are_limited_to_a_daily_quota_plus_the_amount_paid_for_successful_calls()
     {
+        await StartPayeeAsync();
         await using var cheat = await HostilePeer.StartAsync();
-        await cheat.DialAsync(payee.Peer.Address.ToString());
-        var (terms, _) = await cheat.OpenAsync(payee.PeerId, payee.Terms);
+        await cheat.DialAsync(_payee.Address);
+        var (terms, _) = await cheat.OpenAsync(_payee.PeerId, _payee.GetTerms());
         var (calls, owed) = (0, 0UL);
         for (var i = 0; i < ChannelLimits.RefundsPerWindow; i++)
         {
@@ -91,11 +97,11 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
         owed += HostilePeer.Price;
         Assert.Null(Refund(await CallAsync(fail: true)));
         owed += HostilePeer.Price;
-        (terms, _) = await cheat.OpenAsync(payee.PeerId, payee.Terms);
+        (terms, _) = await cheat.OpenAsync(_payee.PeerId, _payee.GetTerms());
         var paid = owed;
         owed = 0;
         Assert.Null(Refund(await CallAsync(fail: true)));
-        Assert.Equal(paid + HostilePeer.Price, (await payee.GetChannelTotalsAsync(cheat)).Spent);
+        Assert.Equal(paid + HostilePeer.Price, (await _payee.SumChannelsAsync()).Spent * Amount.Scale);
 
         async Task<ToolOutcome> CallAsync(bool fail)
         {
@@ -106,20 +112,21 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
                 Params = fail ? """{"fail":"status"}""" : "{}",
                 Voucher = cheat.Sign(terms, owed + HostilePeer.Price),
             };
-            return (await cheat.InvokeAsync(payee.PeerId, request))[^1].Outcome;
+            return (await cheat.InvokeAsync(_payee.PeerId, request))[^1].Outcome;
         }
 
         CallRefund? Refund(ToolOutcome outcome) =>
-            RefundRecords.Read(outcome.Refund.Memory, new ChannelKey(payee.PeerId.ToString(), Currency.Usdc), cheat.Identity.PeerId, $"r{calls - 1}");
+            RefundRecords.Read(outcome.Refund.Memory, new ChannelKey(_payee.Id, Currency.Usdc), cheat.Identity.PeerId, $"r{calls - 1}");
     }
 
     [Fact]
     public async Task Cancellations_use_up_the_refund_limit_and_the_allowance_for_strangers()
     {
+        await StartPayeeAsync();
         await using var cheat = await HostilePeer.StartAsync();
-        await cheat.DialAsync(payee.Peer.Address.ToString());
-        var (terms, _) = await cheat.OpenAsync(payee.PeerId, payee.Terms);
-        var (served, used) = (payee.Tool.Served, await GetUsedCreditAsync());
+        await cheat.DialAsync(_payee.Address);
+        var (terms, _) = await cheat.OpenAsync(_payee.PeerId, _payee.GetTerms());
+        var (served, used) = (_tool.Served, await GetUsedCreditAsync());
         for (var i = 0; i <= ChannelLimits.RefundsPerWindow; i++)
         {
             var request = new ToolInvocation
@@ -130,12 +137,12 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
                 Voucher = cheat.Sign(terms, HostilePeer.Price),
                 Cancel = true,
             };
-            Assert.Equal(i == ChannelLimits.RefundsPerWindow, (await cheat.InvokeAsync(payee.PeerId, request))[^1].Outcome.Refund.IsEmpty);
+            Assert.Equal(i == ChannelLimits.RefundsPerWindow, (await cheat.InvokeAsync(_payee.PeerId, request))[^1].Outcome.Refund.IsEmpty);
         }
 
-        Assert.Equal((served, used + ((ChannelLimits.RefundsPerWindow + 1) * Price)), (payee.Tool.Served, await GetUsedCreditAsync()));
+        Assert.Equal((served, used + ((ChannelLimits.RefundsPerWindow + 1) * Price)), (_tool.Served, await GetUsedCreditAsync()));
 
-        async Task<decimal> GetUsedCreditAsync() => Money(Result(await payee.Peer.CallAsync("ledger.today"))["strangerCreditUsed"]);
+        async Task<decimal> GetUsedCreditAsync() => Money(Result(await _payee.RequestAsync("ledger.today"))["strangerCreditUsed"]);
     }
 
     [Theory]
@@ -245,7 +252,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
             ChannelId = request.Voucher.ChannelId,
             AmountMicro = HostilePeer.Price,
             Currency = "USDC",
-            Payer = payer.PeerId,
+            Payer = _payer.Id,
         };
         return new ToolInvocationFrame
         {
@@ -270,7 +277,12 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
 
     private static JsonNode Result(JsonNode reply) => reply["result"] ?? throw new InvalidOperationException(reply.ToJsonString());
 
-    private Task ConnectAsync() => CallAsync("node.connect", new JsonObject { ["multiaddr"] = payee.Peer.Address.ToString() });
+    private async Task StartPayeeAsync()
+    {
+        _payee = await Network.StartAsync("payee");
+        _tool = await _payee.SellCountAsync();
+        await _payer.ConnectAsync(_payee);
+    }
 
     private async Task<string> BeginAsync() =>
         (await CallAsync("state.begin", new JsonObject { ["budget"] = new JsonObject { ["max"] = 1 } }))["id"]!.GetValue<string>();
@@ -280,7 +292,7 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
             "tool.invoke",
             new JsonObject
             {
-                ["toolId"] = $"{payee.PeerId}/count",
+                ["toolId"] = $"{_payee.Id}/count",
                 ["params"] = fail is null ? [] : new JsonObject { ["fail"] = fail },
                 ["sessionId"] = session,
                 ["maxPrice"] = 1,
@@ -289,20 +301,14 @@ public class RefundTests(PaidPeerFixture payee, PeerProcessFixture payer) : ICla
             }
         );
 
-    private async Task<JsonNode> CallAsync(string method, JsonObject parameters) => Result(await payer.CallAsync(method, parameters));
+    private async Task<JsonNode> CallAsync(string method, JsonObject parameters) => Result(await _payer.RequestAsync(method, parameters));
 
     private async Task<ChannelTotals> GetChannelTotalsAsync()
     {
-        var mine = await ChannelsAsync(payer, payee.PeerId.ToString());
-        var theirs = await ChannelsAsync(payee.Peer, payer.PeerId);
-        Assert.Equal(Sum(mine, "callRefunds"), Sum(theirs, "callRefunds"));
-        return new ChannelTotals(Sum(mine, "accepted"), Sum(theirs, "spent"), Sum(theirs, "callRefunds"));
+        var (mine, theirs) = (await _payer.SumChannelsAsync(), await _payee.SumChannelsAsync());
+        Assert.Equal(mine.Refunds, theirs.Refunds);
+        return new ChannelTotals(mine.Accepted, theirs.Spent, theirs.Refunds);
     }
-
-    private static decimal Sum(IEnumerable<JsonNode> channels, string field) => channels.Sum(c => Money(c[field]));
-
-    private static async Task<IReadOnlyList<JsonNode>> ChannelsAsync(PeerProcessFixture peer, string other) =>
-        [.. Result(await peer.CallAsync("micropayments.channel.list")).AsArray().Where(c => c!["peerId"]?.GetValue<string>() == other).Select(c => c!)];
 
     /// <summary>The amount paid according to the payer, the amount spent according to the payee, and the refunded amount that both agree on.</summary>
     private sealed record ChannelTotals(decimal Paid, decimal Spent, decimal Refunds);

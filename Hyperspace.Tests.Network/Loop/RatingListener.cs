@@ -3,29 +3,28 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Subscribes to the ratings of a peer, using the peer's WebSocket API.</summary>
 internal sealed class RatingListener : IDisposable
 {
-    private static readonly TimeSpan Timeout = HangGuard.Timeout;
+    private readonly TestNetwork _network;
     private readonly ClientWebSocket _socket = new();
 
-    private RatingListener() { }
+    private RatingListener(TestNetwork network) => _network = network;
 
-    public static async Task<RatingListener> StartAsync(ChildPeer peer)
+    public static async Task<RatingListener> StartAsync(TestPeer peer)
     {
-        var listener = new RatingListener();
-        listener._socket.Options.SetRequestHeader("Authorization", "Bearer " + peer.Token);
-        await listener._socket.ConnectAsync(new UriBuilder(peer.ApiUrl) { Scheme = "ws", Path = "/ws" }.Uri, CancellationToken.None);
+        var listener = new RatingListener(peer.Network);
+        await peer.Api.ConnectAsync(listener._socket, CancellationToken.None);
         var subscribe = new JsonObject
         {
             ["jsonrpc"] = "2.0",
             ["id"] = 1,
             ["method"] = "gossip.subscribe",
-            ["params"] = new JsonObject { ["topic"] = Topics.ReputationFor(peer.PeerId) },
+            ["params"] = new JsonObject { ["topic"] = Topics.ReputationFor(peer.Id) },
         };
         await listener._socket.SendAsync(
             Encoding.UTF8.GetBytes(subscribe.ToJsonString()),
@@ -41,20 +40,20 @@ internal sealed class RatingListener : IDisposable
     public async Task<(VerifiedRating Rating, byte[] Envelope)> NextAsync()
     {
         var envelope = Convert.FromBase64String((await ReceiveAsync())["params"]!["data"]!.GetValue<string>());
-        return (Ratings.Read(envelope, DateTimeOffset.UtcNow, out var reason) ?? throw new InvalidDataException(reason), envelope);
+        return (Ratings.Read(envelope, _network.Time.GetUtcNow(), out var reason) ?? throw new InvalidDataException(reason), envelope);
     }
 
     public void Dispose() => _socket.Dispose();
 
     private async Task<JsonNode> ReceiveAsync()
     {
-        using var deadline = new CancellationTokenSource(Timeout);
+        using var deadline = new CancellationTokenSource(HangGuard.Timeout, _network.Time);
         using var message = new MemoryStream();
         var buffer = new byte[16 * 1024];
         ValueWebSocketReceiveResult part;
         do
         {
-            part = await _socket.ReceiveAsync(buffer.AsMemory(), deadline.Token);
+            part = await _network.RunAsync(_socket.ReceiveAsync(buffer.AsMemory(), deadline.Token).AsTask());
             message.Write(buffer, 0, part.Count);
         } while (!part.EndOfMessage);
         return JsonNode.Parse(message.ToArray())!;

@@ -1,30 +1,29 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Tests.Circles;
+using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Loop;
 
 /// <summary>Runs the samples from the project's announcement call by call, checking the method names, parameters and response fields that they use.</summary>
-public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPairFixture>, IAsyncLifetime
+public sealed class SamplesTests : VirtualTimeTest
 {
-    private readonly PaidPair _pair = fixture.Value;
+    private TestPeer _payer = null!;
+    private TestPeer _payee = null!;
+    private CountingTool _tool = null!;
 
-    /// <summary>Forms a circle once, because only its members receive whole runs and the queries of votes.</summary>
-    public async Task InitializeAsync()
+    /// <summary>Forms a circle, because only its members receive whole runs and the queries of votes.</summary>
+    public override async Task InitializeAsync()
     {
-        if ((await CallAsync("circle.list", "{}")).AsArray().Count == 0)
-        {
-            await TestCircles.CreateAsync([_pair.Payer.Api, _pair.Payee.Api]);
-        }
+        await base.InitializeAsync();
+        (_payer, _payee, _tool) = await Network.StartTradeAsync();
+        await Network.CreateCircleAsync(Network.Peers);
     }
-
-    public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
     public async Task Sample_discovers_runs_learns_and_gossips()
     {
-        await OfferAsync(_pair.Payee, "web-research", "Researches the web.", "web-research", """{"query":{"type":"string"}}""");
-        await OfferAsync(_pair.Payee, "code-review", "Reviews code.", "code-review", """{"repo":{"type":"string"},"pr":{"type":"integer"}}""");
-        await CallAsync(_pair.Payee, "learning.follow", """{"taskType":"code-review"}""");
+        await OfferAsync(_payee, "web-research", "Researches the web.", "web-research", """{"query":{"type":"string"}}""");
+        await OfferAsync(_payee, "code-review", "Reviews code.", "code-review", """{"repo":{"type":"string"},"pr":{"type":"integer"}}""");
+        await CallAsync(_payee, "learning.follow", """{"taskType":"code-review"}""");
 
         // const tools = await hyperspace.tool.discover({ query, minReputation })
         var tools = await FoundAsync("tool.discover", """{"query":"web-research","minReputation":0.8}""", found =>
@@ -56,10 +55,10 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
         await CallAsync("selfImproving.recordTrajectory", Json("""{"taskType":"code-review"}""", ("steps", session["trace"]!), ("reward", result["score"]!)));
 
         // "Trajectory gossips automatically"
-        await _pair.UntilAsync("the other peer has received the run", async () =>
-            (await CallAsync(_pair.Payee, "selfImproving.query", """{"taskType":"code-review"}"""))
+        await Network.UntilAsync(async () =>
+            (await CallAsync(_payee, "selfImproving.query", """{"taskType":"code-review"}"""))
                 .AsArray()
-                .Any(run => run!["peerId"]!.GetValue<string>() == _pair.Payer.PeerId)
+                .Any(run => run!["peerId"]!.GetValue<string>() == _payer.Id)
         );
     }
 
@@ -89,13 +88,13 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
     public async Task Sample_searches_and_feedback_changes_the_ranking_on_both_peers()
     {
         await CallAsync(
-            _pair.Payee,
+            _payee,
             "matrix.register",
             """{"audience":"public","type":"skill","name":"kubernetes-deployment-patterns","description":"Patterns to deploy apps to kubernetes."}"""
         );
-        await OfferAsync(_pair.Payee, "helm-deploy", "Deploys an app to kubernetes with helm.", "kubernetes", "{}");
+        await OfferAsync(_payee, "helm-deploy", "Deploys an app to kubernetes with helm.", "kubernetes", "{}");
         await CallAsync(
-            _pair.Payee,
+            _payee,
             "matrix.register",
             """{"audience":"public","type":"skill","name":"monitoring-setup","description":"Sets up monitoring of an app."}"""
         );
@@ -120,9 +119,9 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
             await CallAsync("matrix.feedback", Json("""{"vote":1}""", ("result", results[^1]!)));
         }
 
-        foreach (var peer in new[] { _pair.Payer, _pair.Payee })
+        foreach (var peer in new[] { _payer, _payee })
         {
-            await _pair.UntilAsync($"the votes change the ranking of {peer.PeerId}", async () =>
+            await Network.UntilAsync(async () =>
                 (await CallAsync(peer, "matrix.search", """{"query":"deploy my app to kubernetes with monitoring"}"""))[0]!["id"]!.GetValue<string>() == last
             );
         }
@@ -141,24 +140,17 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
         return json;
     }
 
-    private static async Task<JsonNode> CallAsync(Hyperspace.Host.Cli.Demo.ChildPeer peer, string method, string parameters) =>
-        (await peer.Api.CallAsync(method, Json(parameters)))!;
+    private static async Task<JsonNode> CallAsync(TestPeer peer, string method, string parameters) => (await peer.CallAsync(method, Json(parameters)))!;
 
     private Task<JsonNode> CallAsync(string method, string parameters) => CallAsync(method, Json(parameters));
 
-    private async Task<JsonNode> CallAsync(string method, JsonObject parameters) => (await _pair.Payer.Api.CallAsync(method, parameters))!;
+    private async Task<JsonNode> CallAsync(string method, JsonObject parameters) => (await _payer.CallAsync(method, parameters))!;
 
-    private async Task<JsonNode> FoundAsync(string method, string parameters, Func<JsonNode, bool> isThere)
-    {
-        JsonNode found = new JsonArray();
-        await _pair.UntilAsync($"{method} returns the expected result", async () =>
-            (found = await CallAsync(method, parameters)).AsArray().Count > 0 && isThere(found)
-        );
-        return found;
-    }
+    private Task<JsonNode> FoundAsync(string method, string parameters, Func<JsonNode, bool> isThere) =>
+        Network.PollAsync(() => CallAsync(method, parameters), found => found.AsArray().Count > 0 && isThere(found));
 
-    private Task OfferAsync(Hyperspace.Host.Cli.Demo.ChildPeer peer, string name, string description, string capability, string properties) =>
-        peer.Api.CallAsync(
+    private Task OfferAsync(TestPeer peer, string name, string description, string capability, string properties) =>
+        peer.CallAsync(
             "tool.register",
             new JsonObject
             {
@@ -166,7 +158,7 @@ public sealed class SamplesTests(PaidPairFixture fixture) : IClassFixture<PaidPa
                 ["description"] = description,
                 ["capabilities"] = new JsonArray(capability),
                 ["inputSchema"] = new JsonObject { ["type"] = "object", ["properties"] = JsonNode.Parse(properties) },
-                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _pair.Tool.Url.ToString() },
+                ["provider"] = new JsonObject { ["type"] = "http", ["url"] = _tool.Url.ToString() },
                 ["audience"] = "public",
             }
         );
