@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
@@ -90,6 +91,31 @@ public sealed class FullDiskTests : VirtualTimeTest
 
         Assert.True((await BuySumAsync(session)).Ok);
         Assert.Equal("0.01", Assert.Single(await _alice.CallAsync(new LedgerCredit(_bob.Id))).Position.Text);
+    }
+
+    // A task that cannot write its state can give up on a step, and then ask for the step's result again.
+    [Fact]
+    public async Task Retry_after_a_refund_does_not_also_get_the_result()
+    {
+        async Task<JsonNode?> WorkAsync(TaskAgent agent, JsonNode task)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), Network.Time);
+            Network.Partition(_bob);
+            return "4";
+        }
+
+        await using var agent = await TaskAgent.ServeAsync(_alice, "sum", WorkAsync, price: 0.01);
+        var session = await _bob.CallAsync(new StateBegin(1m));
+        var parameters = JsonSerializer.SerializeToElement(new { message = "2+2" });
+        var call = new ToolInvoke($"{_alice.Id}/{WorkerSelector.GetToolName("sum")}", session.Id, parameters, MaxPrice: 0.01m, IdempotencyKey: "step");
+        Assert.False((await _bob.CallAsync(call)).Ok);
+        await _bob.AskAsync<ActorKeys.Sessions, object>(new Contracts.State.SessionCommands.Abandon(new(session.Id), "step"));
+        Network.Heal();
+        await Network.PollAsync(() => _bob.CallAsync(new StateGet(session.Id)), now => now.Budget.Remaining == 1m, TimeSpan.FromMinutes(5));
+
+        var retry = await _bob.CallAsync(call);
+
+        Assert.Equal((false, 0m), (retry.Ok, retry.Cost));
     }
 
     private Task<ToolResult> BuySumAsync(Session session)

@@ -42,6 +42,19 @@ internal sealed partial class ToolInvokeHandler
             ? cost
             : null;
 
+    /// <summary>Replaces a stored result with its refund if the buyer has claimed one since, so that a retry cannot get both.</summary>
+    private async Task<ToolOutcome> WithholdIfRefundedAsync(ToolInvocation request, ToolOutcome result) =>
+        result.Ok
+        && request.Voucher is { ChannelId.Length: 32 }
+        && registry.TryGet<ActorKeys.PayeeChannels>(out _)
+        && await AskChannelAsync(request).ConfigureAwait(false) is { Value.RequestRefund: { } refund }
+            ? new ToolOutcome
+            {
+                Error = ErrorText.Format(ErrorCodes.ToolFailed, "The call was refunded, so its result is no longer available. Make a new call."),
+                Refund = ByteString.CopyFrom(refund),
+            }
+            : result;
+
     private async Task<Reply<PayeeChannelView>> AskChannelAsync(ToolInvocation request)
     {
         var get = new PayeeChannelCommands.Get(ChannelIds.ToId(request.Voucher.ChannelId.Span), request.RequestId);

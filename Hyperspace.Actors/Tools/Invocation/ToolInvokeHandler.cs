@@ -126,7 +126,7 @@ internal sealed partial class ToolInvokeHandler(
             result ??= await FindPaidOutcomeAsync().ConfigureAwait(false);
             yield return result is null
                 ? Refused(await calls.FindBlockAsync(request.Tool, call.Caller, cancellationToken).ConfigureAwait(false) ?? refusal!)
-                : Frame(new ToolInvocationFrame { Outcome = result });
+                : Frame(new ToolInvocationFrame { Outcome = await WithholdIfRefundedAsync(request, result).ConfigureAwait(false) });
             yield break;
         }
 
@@ -273,6 +273,7 @@ internal sealed partial class ToolInvokeHandler(
             results.Add(key, fingerprint, result, isPaid: false);
         }
 
+        result = paid is { IsDuplicate: false } ? result : await WithholdIfRefundedAsync(request, result).ConfigureAwait(false);
         using var trackedResponse = responseBudget.Track(caller, result.CalculateSize());
         yield return Frame(new ToolInvocationFrame { Outcome = result });
 
