@@ -289,8 +289,9 @@ class RealPeers(unittest.TestCase):
         async def shout(task: AsyncTask) -> str:
             if task.task != "wait":
                 return task.task.upper()
-            await task.progress("Waiting.")
             try:
+                # The cancellation can arrive before the reply to this call.
+                await task.progress("Waiting.")
                 await asyncio.sleep(600)
             finally:
                 ended.append(task.task)
