@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Circles.Records;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Client.Api;
@@ -26,7 +27,8 @@ public sealed class FullDiskTests : VirtualTimeTest
     [InlineData(true)]
     public async Task Acknowledged_note_reaches_the_circle_after_the_disk_recovers(bool crashes)
     {
-        await CallWithLastFreeSpaceAsync(new MemoryStore(JsonSerializer.SerializeToElement("Deploy on Mondays."), Shared: true));
+        _alice.Disk.Fail(file: CircleRecordStore.FileName);
+        await _alice.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Deploy on Mondays."), Shared: true));
         Assert.Empty(await _bob.CallAsync(new MemoryRecall("deploy")));
 
         await RecoverAsync(crashes);
@@ -40,7 +42,10 @@ public sealed class FullDiskTests : VirtualTimeTest
     public async Task Acknowledged_deletion_of_a_lesson_reaches_the_circle_after_the_disk_recovers(bool crashes)
     {
         var lesson = await _alice.CallAsync(new LessonsAdd("Deploy on Mondays."));
-        await CallWithLastFreeSpaceAsync(new LessonsDelete(lesson.Id));
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        _alice.Disk.Fail(file: CircleRecordStore.FileName);
+        await _alice.CallAsync(new LessonsDelete(lesson.Id));
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
         Assert.Single((await _bob.CallAsync(new LessonsList())).Lessons);
 
         await RecoverAsync(crashes);
@@ -71,6 +76,23 @@ public sealed class FullDiskTests : VirtualTimeTest
         await RecoverAsync(crashes);
 
         await Network.PollAsync(() => _bob.CallAsync(new StateGet(session.Id)), now => now.Budget.Remaining == 1m, TimeSpan.FromMinutes(5));
+    }
+
+    [Fact]
+    public async Task Note_that_is_forgotten_before_it_could_be_shared_is_never_sent()
+    {
+        _alice.Disk.Fail(file: CircleRecordStore.FileName);
+        var note = await _alice.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Deploy on Mondays."), Shared: true));
+        await Network.PassAsync(TimeSpan.FromSeconds(10));
+        await _alice.CallAsync(new MemoryForget(note.Id));
+
+        _alice.Disk.Repair();
+
+        for (var second = 0; second < 90; second++)
+        {
+            await Network.PassAsync(TimeSpan.FromSeconds(1));
+            Assert.Empty(await _bob.CallAsync(new MemoryRecall("deploy")));
+        }
     }
 
     [Fact]
@@ -122,24 +144,6 @@ public sealed class FullDiskTests : VirtualTimeTest
     {
         var parameters = JsonSerializer.SerializeToElement(new { message = $"2+2 at {Network.Time.GetTimestamp()}" });
         return _bob.CallAsync(new ToolInvoke($"{_alice.Id}/{WorkerSelector.GetToolName("sum")}", session.Id, parameters, MaxPrice: 0.01m));
-    }
-
-    // Allows more and more writes until the request is acknowledged, so that the first write after that fails.
-    private async Task CallWithLastFreeSpaceAsync<T>(IRequest<T> request)
-    {
-        for (var writes = 0; ; writes += 2)
-        {
-            _alice.Disk.Repair();
-            await Network.PassAsync(TimeSpan.FromSeconds(10));
-            _alice.Disk.Fail(writes);
-            try
-            {
-                await _alice.CallAsync(request);
-                await Network.PassAsync(TimeSpan.FromSeconds(10));
-                return;
-            }
-            catch (CommandException e) when (e.Code == Contracts.ErrorCodes.JournalFailed && writes < 100) { }
-        }
     }
 
     private async Task RecoverAsync(bool crashes)

@@ -25,9 +25,11 @@ internal sealed unsafe class TestDisk : IDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-peer-");
     private readonly ConcurrentDictionary<nint, nint> _tables = new();
+    private readonly ConcurrentDictionary<nint, string> _fileNames = new();
     private readonly nint _id = Interlocked.Increment(ref _lastId);
     private long _writesLeft = long.MaxValue;
     private Action? _onFailure;
+    private string _failingFile = "";
     private int _failures;
 
     static TestDisk()
@@ -47,9 +49,10 @@ internal sealed unsafe class TestDisk : IDisposable
     /// <summary>Makes writes fail until <see cref="Repair"/> is called.</summary>
     /// <param name="afterWrites">The number of writes that still succeed. A commit makes two writes for each page.</param>
     /// <param name="onFailure">Runs before each failure is reported.</param>
-    public void Fail(int afterWrites = 0, Action? onFailure = null)
+    /// <param name="file">The name of the only database that fails. By default, all fail.</param>
+    public void Fail(int afterWrites = 0, Action? onFailure = null, string file = "")
     {
-        _onFailure = onFailure;
+        (_onFailure, _failingFile) = (onFailure, file);
         Volatile.Write(ref _writesLeft, afterWrites);
     }
 
@@ -70,6 +73,7 @@ internal sealed unsafe class TestDisk : IDisposable
         var (result, path) = (OriginalOpen(vfs, name, file, flags, usedFlags), Marshal.PtrToStringUTF8(name) ?? "");
         if (result == SqliteOk && Disks.Values.FirstOrDefault(disk => path.Contains(disk._directory.Name, StringComparison.Ordinal)) is { } owner)
         {
+            owner._fileNames[(nint)file] = System.IO.Path.GetFileName(path);
             *file = (nint*)owner._tables.GetOrAdd((nint)(*file), owner.Patch);
         }
 
@@ -91,7 +95,11 @@ internal sealed unsafe class TestDisk : IDisposable
 
     private static bool MustFail(nint** file)
     {
-        if (!Disks.TryGetValue((*file)[DiskSlot], out var disk) || Interlocked.Decrement(ref disk._writesLeft) >= 0)
+        if (
+            !Disks.TryGetValue((*file)[DiskSlot], out var disk)
+            || !disk._fileNames[(nint)file].StartsWith(disk._failingFile, StringComparison.Ordinal)
+            || Interlocked.Decrement(ref disk._writesLeft) >= 0
+        )
         {
             return false;
         }
