@@ -140,6 +140,22 @@ public sealed class FullDiskTests : VirtualTimeTest
         Assert.Equal((false, 0m), (retry.Ok, retry.Cost));
     }
 
+    [Fact]
+    public async Task Task_whose_start_was_not_written_releases_its_budget()
+    {
+        for (var writes = 0; writes < 40; writes += 2)
+        {
+            var session = await _bob.CallAsync(new StateBegin(1m));
+            var run = new RecursiveRun(JsonSerializer.SerializeToElement("2+2"), "sum", SessionId: session.Id, TimeoutMs: 1000, Wait: false);
+            _bob.Disk.Fail(writes);
+            Assert.True(await Record.ExceptionAsync(() => _bob.CallAsync(run)) is null or CommandException);
+            _bob.Disk.Repair();
+
+            await Network.PassAsync(TimeSpan.FromSeconds(5));
+            await Network.PollAsync(() => _bob.CallAsync(new StateGet(session.Id)), now => now.Budget.Remaining == 1m);
+        }
+    }
+
     private Task<ToolResult> BuySumAsync(Session session)
     {
         var parameters = JsonSerializer.SerializeToElement(new { message = $"2+2 at {Network.Time.GetTimestamp()}" });

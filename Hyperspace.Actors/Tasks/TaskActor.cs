@@ -13,6 +13,7 @@ using Hyperspace.Actors.Telemetry;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 
@@ -125,6 +126,16 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     {
         _subscribers.ReplyToRunCallers(WriteFailedReply);
         base.ReplyWriteFailed();
+    }
+
+    // The budget is reserved while the first event is written. If that write fails, no task exists that would release the budget.
+    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
+    {
+        base.OnPersistFailure(cause, @event, sequenceNr);
+        if (@event is TaskEvents.Begun { Request.SessionId: { } payer })
+        {
+            _services.Registry.Get<ActorKeys.Sessions>().Tell(new SessionCommands.Resolve(payer, _id.Value), ActorRefs.NoSender);
+        }
     }
 
     private void OnRecovered()
