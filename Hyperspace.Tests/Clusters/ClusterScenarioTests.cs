@@ -3,8 +3,9 @@ using Xunit.Abstractions;
 
 namespace Hyperspace.Tests.Clusters;
 
-/// <summary>Runs <c>bench cluster</c> with the shortest duration. It has its own server, so that the other PostgreSQL tests need not wait for it.</summary>
-public class ClusterScenarioTests(PostgresServer server, ITestOutputHelper output) : IClassFixture<PostgresServer>
+/// <summary>Runs <c>bench cluster</c> with the shortest duration.</summary>
+[Collection(PostgresCollection.Name)]
+public class ClusterScenarioTests(PostgresServer server, ITestOutputHelper output)
 {
     [ThoroughFact]
     public async Task Three_processes_under_load_lose_nothing_after_a_kill_a_stop_and_a_database_restart()
