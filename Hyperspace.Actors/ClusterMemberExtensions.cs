@@ -17,6 +17,7 @@ using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tools.Members;
 using Hyperspace.Actors.Transport;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;

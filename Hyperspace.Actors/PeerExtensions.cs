@@ -34,6 +34,7 @@ using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Transport;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;

@@ -197,7 +197,7 @@ public interface ISwitch
     TrafficMeter? Traffic => null;
 
     /// <summary>The switch's clock. The protocols on the switch use it unless they are given another clock.</summary>
-    TimeProvider TimeProvider => Switch.SwitchOptions.DefaultTimeProvider;
+    TimeProvider TimeProvider => RealTime.Clock;
 
     /// <summary>Returns whether a peer's connection will probably close soon, because it is new and no service needs it.</summary>
     bool IsTransient(PeerId peer) => false;

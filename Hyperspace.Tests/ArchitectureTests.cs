@@ -115,6 +115,9 @@ public partial class ArchitectureTests
         "Host/Common/",
         "Host/Endpoints/",
         "Host/Process/",
+        "Libp2p/GossipSub/GossipSubOptions.cs",
+        "Libp2p/ISwitch.cs",
+        "Libp2p/Switch/SwitchOptions.cs",
     ];
 
     // Read from the compiled code: source text would miss relative names and count comments.
@@ -202,7 +205,7 @@ public partial class ArchitectureTests
     public void Real_time_is_used_only_where_the_peer_meets_other_programs()
     {
         var users =
-            from project in Layers.Keys
+            from project in Layers.Keys.Append("Hyperspace.Libp2p")
             from file in Directory.EnumerateFiles(Path.Combine(Root(), project), "*.cs", SearchOption.AllDirectories)
             where File.ReadAllText(file).Contains($"{nameof(RealTime)}.", StringComparison.Ordinal)
             select Path.GetRelativePath(Root(), file).Replace('\\', '/');

@@ -13,6 +13,7 @@ using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Cluster;
 

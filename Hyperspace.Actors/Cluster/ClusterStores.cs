@@ -1,7 +1,7 @@
 using Hyperspace.Actors.Cluster.Transport;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Cluster;
 

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
-using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Engine;
 

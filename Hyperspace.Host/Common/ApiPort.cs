@@ -6,6 +6,7 @@ using Hyperspace.Actors.Cluster.Forwarding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Common;
 

@@ -10,6 +10,7 @@ using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Common.Telemetry;
 using Hyperspace.Host.Endpoints.Pay;
+using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

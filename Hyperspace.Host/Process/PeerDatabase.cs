@@ -1,11 +1,11 @@
 using Hyperspace.Actors.Cluster.Election;
 using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Process;
 

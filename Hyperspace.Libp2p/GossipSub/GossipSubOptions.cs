@@ -9,7 +9,7 @@ public sealed record GossipSubOptions
     public GossipSubParameters Parameters { get; init; } = new();
 
     /// <summary>The time provider.</summary>
-    public TimeProvider TimeProvider { get; init; } = Switch.SwitchOptions.DefaultTimeProvider;
+    public TimeProvider TimeProvider { get; init; } = RealTime.Clock;
 
     /// <summary>The seed for the router's random choices, or null to use a seed from the operating system.</summary>
     public int? RandomSeed { get; init; }

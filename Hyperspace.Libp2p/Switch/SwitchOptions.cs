@@ -77,11 +77,7 @@ public sealed record SwitchOptions
     public IWebProxy? Proxy { get; init; }
 
     /// <summary>The time provider.</summary>
-    public TimeProvider TimeProvider { get; init; } = DefaultTimeProvider;
-
-#pragma warning disable RS0030 // The library's only use of the system clock.
-    internal static TimeProvider DefaultTimeProvider => TimeProvider.System;
-#pragma warning restore RS0030
+    public TimeProvider TimeProvider { get; init; } = RealTime.Clock;
 
     /// <summary>The logger factory.</summary>
     public ILoggerFactory LoggerFactory { get; init; } = NullLoggerFactory.Instance;

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Libp2p;
 using Npgsql;
 
 namespace Hyperspace.Actors.Cluster.Election;

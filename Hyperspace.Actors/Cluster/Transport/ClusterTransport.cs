@@ -8,8 +8,8 @@ using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Remote.Transport;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Cluster.Transport;
 

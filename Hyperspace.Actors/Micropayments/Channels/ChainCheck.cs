@@ -1,8 +1,8 @@
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Libp2p;
 using Npgsql;
 
 namespace Hyperspace.Actors.Persistence.Postgres;

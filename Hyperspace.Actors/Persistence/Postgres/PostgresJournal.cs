@@ -3,8 +3,8 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Sql.Journal;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Libp2p;
 using Npgsql;
 using static Hyperspace.Actors.Persistence.Postgres.PostgresConnection;
 

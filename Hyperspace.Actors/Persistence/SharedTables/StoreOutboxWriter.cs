@@ -1,8 +1,8 @@
 using System.Data.Common;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.SharedTables;

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.A2a;
 

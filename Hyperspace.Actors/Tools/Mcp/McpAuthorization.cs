@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Mcp.OAuth;
+using Hyperspace.Libp2p;
 using ModelContextProtocol.Authentication;
 using ModelContextProtocol.Client;
 

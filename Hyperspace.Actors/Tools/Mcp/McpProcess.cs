@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Mcp;
 

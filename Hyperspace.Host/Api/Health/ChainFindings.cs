@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;

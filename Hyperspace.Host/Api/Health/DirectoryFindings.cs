@@ -1,9 +1,9 @@
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Host.Api.Health;

@@ -5,6 +5,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Api.Health;
 

@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Cluster.Membership;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;

@@ -11,6 +11,7 @@ using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Background;
 

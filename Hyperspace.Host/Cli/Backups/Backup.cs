@@ -5,6 +5,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
+using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Host.Cli.Backups;

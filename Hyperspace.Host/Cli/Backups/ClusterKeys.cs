@@ -8,6 +8,7 @@ using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Backups;
 

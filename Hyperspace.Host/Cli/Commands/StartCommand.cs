@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Client;
@@ -11,6 +10,7 @@ using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Commands;
 

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Web;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Common;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 using static System.FormattableString;
 
 namespace Hyperspace.Host.Cli.Commands;

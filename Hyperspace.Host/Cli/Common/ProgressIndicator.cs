@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Common;
 

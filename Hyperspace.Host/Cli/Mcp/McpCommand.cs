@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using Hyperspace.Actors.Common;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Mcp;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Mcp;
 

@@ -5,7 +5,6 @@ using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
-using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 
 namespace Hyperspace.Host.Cli.Net;

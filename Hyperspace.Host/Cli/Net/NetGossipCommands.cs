@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
-using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.PubSub;

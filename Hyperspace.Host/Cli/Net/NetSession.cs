@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Host.Cli.Net;

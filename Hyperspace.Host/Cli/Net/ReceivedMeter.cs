@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Host.Cli.Net;

@@ -9,6 +9,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Options;
 

@@ -1,4 +1,4 @@
-using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Libp2p;
 using Microsoft.AspNetCore.Http;

@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Libp2p;

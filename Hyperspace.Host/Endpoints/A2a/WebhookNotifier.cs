@@ -6,6 +6,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 

@@ -1,8 +1,8 @@
 using System.Threading.Channels;
-using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.Methods;
+using Hyperspace.Libp2p;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 using ModelContextProtocol.Server;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 using ModelContextProtocol.Authentication;
 
 namespace Hyperspace.Actors.Tools.Mcp.OAuth;

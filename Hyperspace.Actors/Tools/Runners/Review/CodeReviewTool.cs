@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;

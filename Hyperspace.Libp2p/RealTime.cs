@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Common;
+namespace Hyperspace.Libp2p;
 
 /// <summary>
 /// The system clock, for code that runs outside a peer or waits for something outside it: a terminal, a database, a disk or another program. All other code
