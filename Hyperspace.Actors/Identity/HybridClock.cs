@@ -30,6 +30,15 @@ public sealed class HybridClock(TimeProvider time, HybridTime after = default)
     private readonly Lock _gate = new();
     private HybridTime _last = after;
 
+    /// <summary>Makes later timestamps exceed one that this peer signed before it restarted. The wall clock may have been set back since.</summary>
+    public void Observe(HybridTime signed)
+    {
+        lock (_gate)
+        {
+            _last = signed.CompareTo(_last) > 0 && !signed.IsInFuture(time.GetUtcNow()) ? signed : _last;
+        }
+    }
+
     /// <summary>Returns the next timestamp.</summary>
     public HybridTime Next()
     {

@@ -136,6 +136,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         var own = _services.Store.Load(null);
         foreach (var record in own)
         {
+            _services.Clock.Observe(record.Time);
             _services.Circles.PublishIfMissing(record);
         }
 

@@ -61,6 +61,7 @@ internal sealed partial class PlaybookCuratorActor : JournaledActor, IWithTimers
         {
             foreach (var own in _state.Envelopes.Where(envelope => envelope.Author == services.Trajectories.Identity.PeerId))
             {
+                services.Trajectories.Clock.Observe(own.Time);
                 Access.Circles.PublishIfMissing(own);
             }
 
