@@ -71,7 +71,9 @@ public sealed class FullDiskTests : VirtualTimeTest
         var session = await _bob.CallAsync(new StateBegin(1m));
         var result = await BuySumAsync(session);
         Assert.Equal((false, 0.01m), (result.Ok, result.Cost));
-        await Network.PassAsync(TimeSpan.FromSeconds(20));
+
+        // Long enough for more attempts than the daily quota of refunds.
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
 
         await RecoverAsync(crashes);
 

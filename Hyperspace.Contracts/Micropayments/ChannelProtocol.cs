@@ -270,7 +270,9 @@ public static class ChannelListCommands
     /// that total, each payer gets a few extra refunds per day, and this command uses one of them. Replies with <see cref="ChannelListed"/>, or with a
     /// RATE_LIMITED <see cref="Refusal"/>.
     /// </summary>
-    public sealed record AdmitRefund(string PayerId);
+    /// <param name="PayerId">The payer whose quota is used.</param>
+    /// <param name="CallId">Identifies the call, so that a repeated request counts once, or null if the request is never repeated.</param>
+    public sealed record AdmitRefund(string PayerId, string? CallId = null);
 }
 
 /// <summary>The current and past channels from one payer to this peer.</summary>

@@ -19,12 +19,14 @@ internal sealed partial class ChannelListActor : JournaledActor
     public const string EntityId = "channels";
 
     private const int MaxConcurrentQueries = 64;
+    private const int MaxAdmittedRefunds = 4096;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ulong _limitMicro;
     private readonly DailyQuotas _quotas;
 
     // Not persisted: a restart resets each payer's refund quota.
     private readonly AuthorRateLimiter _refunds = new(ChannelLimits.RefundsPerWindow, ChannelLimits.RefundWindow, ChannelLimits.MaxChannels);
+    private readonly HashSet<ChannelListCommands.AdmitRefund> _admittedRefunds = [];
     private ChannelListState _state = new();
 
     public ChannelListActor(IReadOnlyActorRegistry registry, PeerOptions options, DailyQuotas quotas, TimeProvider time)
@@ -42,7 +44,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         Command<ReleaseUnopened>(release => Commit(_state.ReleaseUnopened(release.ChannelId), () => { }));
         Command<ChannelListCommands.AdmitRefund>(admit =>
             Sender.Tell(
-                _refunds.TryAcquire(admit.PayerId, time.GetUtcNow())
+                TryAdmit(admit, time.GetUtcNow())
                     ? new ChannelListed(admit.PayerId)
                     : new Refusal(
                         ErrorCodes.RateLimited,
@@ -64,6 +66,17 @@ internal sealed partial class ChannelListActor : JournaledActor
     }
 
     protected override object WriteFailedReply => JournalRefusals.Payments;
+
+    // A refund that could not be written is requested again, and must count toward the quota only once.
+    private bool TryAdmit(ChannelListCommands.AdmitRefund refund, DateTimeOffset now)
+    {
+        if (_admittedRefunds.Count >= MaxAdmittedRefunds)
+        {
+            _admittedRefunds.Clear();
+        }
+
+        return _admittedRefunds.Contains(refund) || (_refunds.TryAcquire(refund.PayerId, now) && (refund.CallId is null || _admittedRefunds.Add(refund)));
+    }
 
     private void CommitAndReply((object? Event, Refusal? Refusal) decision, string channel)
     {

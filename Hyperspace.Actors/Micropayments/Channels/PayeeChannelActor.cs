@@ -311,7 +311,11 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
         }
         else
         {
-            Suspend(refund, AdmitAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value), new Admitted(refund, null)), reply => reply.ToMessage());
+            Suspend(
+                refund,
+                AdmitAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value, $"{refund.ChannelId}/{refund.RequestId}"), new Admitted(refund, null)),
+                reply => reply.ToMessage()
+            );
         }
     }
 
