@@ -183,6 +183,12 @@ internal sealed partial class PayerChannelActor
         }
         else if (read.Step == ReclaimStep.Wait)
         {
+            // A request that waited for gas is sent in the background, so a read can be the first to see it.
+            if (read.Escrow is { CloseRequestedAt: > 0 })
+            {
+                ChannelFaults.Hit(ChannelFaults.PayerWithdrawalStarted);
+            }
+
             SetProblem(read.Failure is null ? null : $"The deposit with {State.Payee} cannot be reclaimed yet. {read.Failure}");
         }
         else
