@@ -21,6 +21,7 @@ using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.Sharing;
@@ -78,6 +79,7 @@ public static class PeerExtensions
         services.AddSingleton<ScopedTokens>();
         services.AddChains();
         services.AddSingleton(s => Micropayments.Channels.Escrows.Create(s));
+        services.AddRecords();
         services.AddCircles();
         services.AddTrust();
         services.AddSingleton(Ratings.IndexKind);

@@ -57,6 +57,18 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>MemberProfile</c> payload.</summary>
     public const string MemberProfile = "hyperspace.member-profile";
 
+    /// <summary>The envelope type for a <c>Lesson</c> payload.</summary>
+    public const string Lesson = "hyperspace.lesson";
+
+    /// <summary>The envelope type for a <c>RecordList</c> payload.</summary>
+    public const string RecordList = "hyperspace.record-list";
+
+    /// <summary>The envelope type for a <c>Ruling</c> payload.</summary>
+    public const string Ruling = "hyperspace.ruling";
+
+    /// <summary>The type of an envelope without a payload, which deletes the author's earlier record in its slot.</summary>
+    public const string Tombstone = "hyperspace.tombstone";
+
     /// <summary>The envelope type for a <c>TaskOffer</c> payload.</summary>
     public const string TaskOffer = "hyperspace.task-offer";
 }

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Circles.Records;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
@@ -27,7 +27,7 @@ public sealed class FullDiskTests : VirtualTimeTest
     [InlineData(true)]
     public async Task Acknowledged_note_reaches_the_circle_after_the_disk_recovers(bool crashes)
     {
-        _alice.Disk.Fail(file: CircleRecordStore.FileName);
+        _alice.Disk.Fail(file: RecordStore.FileName);
         await _alice.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Deploy on Mondays."), Shared: true));
         Assert.Empty(await _bob.CallAsync(new MemoryRecall("deploy")));
 
@@ -43,7 +43,7 @@ public sealed class FullDiskTests : VirtualTimeTest
     {
         var lesson = await _alice.CallAsync(new LessonsAdd("Deploy on Mondays."));
         await Network.PassAsync(TimeSpan.FromSeconds(1));
-        _alice.Disk.Fail(file: CircleRecordStore.FileName);
+        _alice.Disk.Fail(file: RecordStore.FileName);
         await _alice.CallAsync(new LessonsDelete(lesson.Id));
         await Network.PassAsync(TimeSpan.FromSeconds(1));
         Assert.Single((await _bob.CallAsync(new LessonsList())).Lessons);
@@ -83,7 +83,7 @@ public sealed class FullDiskTests : VirtualTimeTest
     [Fact]
     public async Task Note_that_is_forgotten_before_it_could_be_shared_is_never_sent()
     {
-        _alice.Disk.Fail(file: CircleRecordStore.FileName);
+        _alice.Disk.Fail(file: RecordStore.FileName);
         var note = await _alice.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Deploy on Mondays."), Shared: true));
         await Network.PassAsync(TimeSpan.FromSeconds(10));
         await _alice.CallAsync(new MemoryForget(note.Id));

@@ -63,6 +63,7 @@ public partial class ArchitectureTests
         "Retention",
         "Search",
         "Indexing",
+        "Records",
         "Tokens",
     ];
 

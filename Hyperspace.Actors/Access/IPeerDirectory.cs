@@ -44,6 +44,9 @@ public interface IPeerDirectory
     /// <summary>Returns the display name of this peer or of a circle member, or null for any other peer.</summary>
     string? GetDisplayName(string peerId);
 
+    /// <summary>Returns an ID that is equal for all linked devices of one person in a circle. For any other audience, returns the peer's own ID.</summary>
+    string GetPerson(string peerId, Audience audience) => peerId;
+
     /// <summary>The audience of a request that has no project: a circle, or private. Never public.</summary>
     Audience DefaultAudience { get; }
 
@@ -120,6 +123,8 @@ public static class PeerDirectoryExtensions
         public IReadOnlyCollection<string> TrustedPeers => all.TrustedPeers;
 
         public Audience DefaultAudience => scope.Audience;
+
+        public string GetPerson(string peerId, Audience audience) => all.GetPerson(peerId, audience);
 
         public PeerRelation GetRelation(string peerId) =>
             all.GetRelation(peerId) switch

@@ -3,13 +3,13 @@ using Akka.Hosting;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Circles.Records;
 using Hyperspace.Actors.Circles.Sync;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -30,11 +30,10 @@ public static class CirclesExtensions
     public static IServiceCollection AddCircles(this IServiceCollection services) =>
         services
             .AddPeerDirectory()
-            .AddSingleton(s => new CurrentCircles(s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetRequiredService<PeerDirectory>()))
-            .AddSingleton(s => new CircleRecordStore(Path.Combine(s.GetRequiredService<PeerOptions>().DataDirectory, CircleRecordStore.FileName)))
+            .AddSingleton(s => ActivatorUtilities.CreateInstance<CurrentCircles>(s, s.GetRequiredService<PeerIdentity>().PeerId.ToString()))
             .AddSingleton<MembershipRpc>()
             .AddSingleton<CircleRecords>()
-            .AddSingleton<ICircleRecords>(s => s.GetRequiredService<CircleRecords>())
+            .AddSingleton<ICircleRecords, CircleRecordsAdapter>()
             .AddSingleton(s => ActivatorUtilities.CreateInstance<CircleServices>(s, Random.Shared));
 
     /// <summary>
@@ -56,7 +55,8 @@ public static class CirclesExtensions
                         .WaitForRecoveryAsync<ActorKeys.Circles>(system, registry, new CircleCommands.List(), "every peer is a stranger")
                         .ConfigureAwait(false);
 
-                    services.Records.Subscribe(null, [EnvelopeTypes.MemberProfile], (profiles, _) => UpdateProfiles(services.Circles, profiles));
+                    services.Exchange.Subscribe([EnvelopeTypes.MemberProfile], (changes, _) => UpdateProfiles(services.Circles, changes.Added));
+                    services.Exchange.SendToCircleAsync = services.Records.SendAsync;
                     services.Membership.Serve();
                     services.Records.Serve();
                     system.ActorOf(ActorProps.Create(() => new CircleSyncActor(services)), "circle-sync");
@@ -64,7 +64,7 @@ public static class CirclesExtensions
                         .Get(system)
                         .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-circle-feeds", () =>
                         {
-                            services.Records.StopConsumers();
+                            services.Exchange.Dispose();
                             return Task.FromResult(Akka.Done.Instance);
                         });
                 }
@@ -79,7 +79,7 @@ public static class CirclesExtensions
 
     private static Task UpdateProfiles(CurrentCircles circles, IReadOnlyList<SignedEnvelope> records)
     {
-        foreach (var record in records.Where(record => record.Slot == MemberProfiles.Slot))
+        foreach (var record in records.Where(record => record.Slot == MemberProfiles.Slot && !record.Audience.IsPrivate))
         {
             circles.Update(record.Audience.CircleId!, record.Author.ToString(), ParseProfile(record));
         }

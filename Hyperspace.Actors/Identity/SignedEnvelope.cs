@@ -42,8 +42,25 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     /// </summary>
     public string Slot { get; init; } = "";
 
+    /// <summary>The slot under which the record is stored. A record without a slot is replaced only by a record that names its ID as the slot.</summary>
+    public string SlotOrId => Slot.Length > 0 ? Slot : Id;
+
     /// <summary>The expiry time in Unix milliseconds, or 0 if the record does not expire.</summary>
     public ulong ExpiresMs { get; init; }
+
+    /// <summary>Parses the payload. Returns null if it is malformed.</summary>
+    public T? TryParse<T>(MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        try
+        {
+            return parser.ParseFrom(Payload.Span);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>Signs <paramref name="payload"/> and wraps it in an envelope. The default audience is the public.</summary>
     /// <exception cref="ArgumentException">The envelope would exceed <see cref="MaxBytes"/>, or the slot exceeds 256 characters.</exception>

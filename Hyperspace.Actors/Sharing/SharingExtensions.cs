@@ -2,6 +2,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Records;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Microsoft.Extensions.DependencyInjection;
@@ -31,7 +32,19 @@ public static class SharingExtensions
             .Decorate<IRpc>((inner, log, _) => new RecordingRpc(inner, log))
             .Decorate<IPubSub>((inner, log, _) => new RecordingPubSub(inner, log))
             .Decorate<IIndex>((inner, log, s) => s.GetRequiredService<DhtIndexRouting>().IsEnabled ? new RecordingIndex(inner, log) : inner)
-            .Decorate<ICircleRecords>((inner, log, s) => new RecordingCircleRecords(inner, s.GetRequiredService<IPeerDirectory>(), log));
+            .Decorate<RecordExchange>((records, log, s) => LogCircleRecords(records, s.GetRequiredService<IPeerDirectory>(), log));
+
+    private static RecordExchange LogCircleRecords(RecordExchange records, IPeerDirectory directory, SharedLog log)
+    {
+        records.Published += record =>
+        {
+            if (directory.FindCircle(record.Audience) is { } circle)
+            {
+                log.Record(new Route(Medium.Circle, record.Type, Recipient.ForCircle(circle.Name)), record.Bytes.Span);
+            }
+        };
+        return records;
+    }
 
     private static IServiceCollection Decorate<T>(this IServiceCollection services, Func<T, SharedLog, IServiceProvider, T> decorate)
         where T : class

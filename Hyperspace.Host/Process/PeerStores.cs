@@ -7,6 +7,7 @@ using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.Sharing;
@@ -41,6 +42,7 @@ internal static class PeerStores
             ClusterStores.Manifest,
             TransportStores.Manifest,
             CirclesStores.Manifest,
+            RecordsExtensions.Manifest,
             SharingStores.Manifest,
             ChainStores.Manifest,
             StateStores.Manifest,

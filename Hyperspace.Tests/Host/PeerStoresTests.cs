@@ -46,7 +46,7 @@ public class PeerStoresTests
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json chain-mode config.json challenge-key akka.pfx akka-clients.json database "
             + "mcp-logins.json network-mode start-options network-peers ipfs-servers replaced-wallets "
-            + "webhooks.json peers imported-runs threads circles.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
+            + "webhooks.json peers imported-runs threads records.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
     )]
     [InlineData(
         DataFileUses.Export,

@@ -40,14 +40,6 @@ internal static class CircleLimits
     public const int MaxEarlierKeys = 3;
 
     /// <summary>
-    /// The maximum total size of a circle's records, in bytes. Above this limit, the oldest records of the author with the most data are evicted.
-    /// </summary>
-    public const long MaxRecordBytes = 512L * 1024 * 1024;
-
-    /// <summary>The maximum number of records per circle.</summary>
-    public const int MaxRecords = 200_000;
-
-    /// <summary>
     /// The interval between syncs with a random member while all members are connected. New records are pushed, so this sync only recovers missed records.
     /// </summary>
     public static readonly TimeSpan SyncInterval = TimeSpan.FromHours(1);

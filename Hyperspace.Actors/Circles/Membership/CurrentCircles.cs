@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Circles.Membership;
 
 /// <summary>Provides thread-safe access to the latest circle state and member profiles, and keeps the <see cref="PeerDirectory"/> up to date.</summary>
-internal sealed class CurrentCircles(string self, PeerDirectory directory)
+internal sealed class CurrentCircles(string self, PeerDirectory directory, RecordExchange records)
 {
     private readonly Lock _gate = new();
     private volatile CirclesState _state = new(self);
@@ -19,6 +20,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory)
     {
         lock (_gate)
         {
+            records.SetCircles(state.Circles.Where(circle => !circle.HasLeft).Select(circle => GetAuthors(state, circle)));
             _state = state;
             UpdateDirectory();
         }
@@ -73,6 +75,17 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory)
         List<string> GetPeers(PeerRelation relation) => [.. state.Relations.Where(peer => peer.Value == relation).Select(peer => peer.Key).Order()];
         return new CircleList([.. state.Circles.Where(c => !c.HasLeft).Select(ToView)], GetPeers(PeerRelation.Trusted), GetPeers(PeerRelation.Blocked));
     }
+
+    private static CircleAuthors GetAuthors(CirclesState state, LocalCircle circle) =>
+        !state.IsActive(circle)
+            ? new(circle.Id)
+            : new(circle.Id)
+            {
+                Writers = circle.Log.Admitted.ToHashSet(),
+                Admins = circle.Log.Reviewers.ToHashSet(),
+                Blocked = state.Relations.Where(peer => peer.Value == PeerRelation.Blocked).Select(peer => peer.Key).ToHashSet(),
+                IsReviewed = circle.Log.ReviewSinceMs is not null,
+            };
 
     private void UpdateDirectory()
     {

@@ -41,6 +41,9 @@ internal sealed class MembershipLog
     /// <summary>All entries, parents first.</summary>
     public IEnumerable<SignedEnvelope> Entries => _nodes.Select(node => node.Envelope);
 
+    /// <summary>The current and former members.</summary>
+    public IEnumerable<string> Admitted => _nodes.Where(node => node.GrantsMembership).Select(node => node.Subject);
+
     /// <summary>The number of entries.</summary>
     public int Count => _nodes.Count;
 

@@ -1,18 +1,14 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Circles.Records;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
-using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Circles.Sync;
@@ -23,30 +19,28 @@ namespace Hyperspace.Actors.Circles.Sync;
 /// </summary>
 internal sealed partial class CircleRecords(
     CurrentCircles circles,
-    IPeerDirectory directory,
-    CircleRecordStore store,
+    RecordStore store,
     IRpc rpc,
     ISwitch network,
     TimeProvider time,
     ILogger<CircleRecords> logger
-) : ICircleRecords
+)
 {
     // Further records are left to the sync that a skipped push requests.
     private const int MaxConcurrentPushes = 192;
 
-    // Further records are published when their feature loads them again.
-    private const int MaxUnstoredRecords = 1024;
+    private const int MinSkippedIds = 65_536;
+    private const int MaxPullRounds = 32;
 
     // A backlog crosses limited circuits in small portions, one per sync. Larger records wait for a path without limits.
     private const int MaxLimitedSyncRecords = 256;
     private const int MaxLimitedSyncBytes = 32 * 1024;
     private const int MaxLimitedRecordBytes = 16 * 1024;
     private static readonly TimeSpan PushTimeout = TimeSpan.FromSeconds(3);
-    private readonly ConcurrentDictionary<string, SignedEnvelope> _unstored = new();
-    private ImmutableList<CircleRecordFeed> _feeds = [];
+    private readonly ConcurrentDictionary<string, SyncState> _states = new();
     private int _activePushes;
 
-    /// <summary>Raised when a connected member did not confirm a record, with the circle's ID and the member.</summary>
+    /// <summary>Raised when a connected member must be synced in both directions, with the circle's ID and the member.</summary>
     public event Action<string, PeerId>? PushFailed;
 
     /// <summary>
@@ -57,135 +51,120 @@ internal sealed partial class CircleRecords(
     /// <summary>Registers the RPC handlers.</summary>
     public void Serve()
     {
-        rpc.Handle(RpcMethods.CirclePush, (call, _) => ServeEncrypted(call, (circle, record) => Ingest(circle, [record]) ? [] : throw Denied()));
+        store.Committed += OnCommitted;
+        rpc.Handle(RpcMethods.CirclePush, (call, _) => ServeEncrypted(call, (circle, record) => Ingest(circle.Id, [record]) == 1 ? [] : throw Denied()));
         rpc.Handle(RpcMethods.CircleSync, (call, _) => ServeEncrypted(call, (circle, request) => CreateSyncReply(circle, request, call.LimitedPath)));
     }
 
-    /// <inheritdoc/>
-    public Task<int> PublishAsync(SignedEnvelope record) => PublishAsync(record, isJustSigned: true);
+    /// <summary>Returns the time at which this peer last had all of a member's records, or null if that has not happened since it started.</summary>
+    public DateTimeOffset? GetLastSync(string circleId, PeerId member) => GetState(circleId).SyncedAt.TryGetValue(member, out var at) ? at : null;
 
-    /// <inheritdoc/>
-    public bool PublishIfMissing(SignedEnvelope record)
+    /// <summary>Returns the number of a circle's records on this peer.</summary>
+    public int CountRecords(string circleId) => GetIds(circleId).Count;
+
+    /// <summary>Sends stored records to the connected members, and returns the number of members that confirmed all of them.</summary>
+    public async Task<int> SendAsync(string circleId, IReadOnlyList<SignedEnvelope> records)
     {
-        try
-        {
-            if (!circles.State.Active.Any(circle => circle.Id == record.Audience.CircleId) || IsExpired(record) || !store.IsMissing(record))
-            {
-                return false;
-            }
-        }
-        catch (Exception e) when (IsStoreFailure(e))
-        {
-            RetryLater(record);
-            return false;
-        }
-
-        _ = PublishAsync(record, isJustSigned: false);
-        return true;
+        var members = GetConnectedMembers(circleId, includesLimited: records.All(record => record.Bytes.Length <= MaxLimitedRecordBytes));
+        return (await Task.WhenAll(members.Select(peer => PushAsync(circleId, peer, records))).ConfigureAwait(false)).Count(isStored => isStored);
     }
-
-    /// <summary>Tries again to publish this peer's records that could not be stored.</summary>
-    public void RetryUnstored()
-    {
-        foreach (var (_, record) in _unstored.ToArray().Where(_unstored.TryRemove))
-        {
-            PublishIfMissing(record);
-        }
-    }
-
-    private async Task<int> PublishAsync(SignedEnvelope record, bool isJustSigned)
-    {
-        var state = circles.State;
-        if (record.Audience.CircleId is not { } circleId || state.Find(circleId) is not { } circle || !state.IsActive(circle))
-        {
-            return 0;
-        }
-
-        if (!Store(circleId, [record], isJustSigned))
-        {
-            RetryLater(record);
-            return 0;
-        }
-
-        var members = network
-            .ConnectedPeers.Union(record.Bytes.Length <= MaxLimitedRecordBytes ? network.LimitedPeers : [])
-            .Where(peer => circles.IsMember(circle, peer.ToString()));
-        return 1 + (await Task.WhenAll(members.Select(peer => PushAsync(circleId, peer, record))).ConfigureAwait(false)).Count(isStored => isStored);
-    }
-
-    /// <inheritdoc/>
-    public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler)
-    {
-        bool IsDeliverable(SignedEnvelope record) => directory.GetRelation(record.Author.ToString()) != PeerRelation.Blocked && !IsExpired(record);
-
-        var feed = new CircleRecordFeed(store, consumer, types, (batch, ct) => handler([.. batch.Where(IsDeliverable)], ct), time, logger);
-        ImmutableInterlocked.Update(ref _feeds, feeds => feeds.RemoveAll(old => old.IsStopped).Add(feed));
-
-        using (ExecutionContext.SuppressFlow())
-        {
-            _ = Task.Run(feed.RunAsync);
-        }
-
-        // Before the circles are recovered, the directory reports every author as a stranger.
-        if (directory.Version > 0)
-        {
-            feed.Notify();
-        }
-
-        return feed;
-    }
-
-    /// <summary>Delivers the stored records to all consumers.</summary>
-    public void NotifyConsumers() => _feeds.ForEach(feed => feed.Notify());
-
-    /// <summary>Stops the delivery to all consumers.</summary>
-    public void StopConsumers() => _feeds.ForEach(feed => feed.Dispose());
 
     /// <summary>Fetches the records that a member has and this peer lacks. Returns null on success, or the reason for the failure.</summary>
     public async Task<string?> PullAsync(string circleId, PeerId member, CancellationToken cancellationToken)
     {
-        var isLimited = network.LimitedPeers.Contains(member);
-        var remainingBytes = isLimited ? MaxLimitedSyncBytes : long.MaxValue;
-        var error = await new SyncClient(new EncryptedRpc(this, circleId), RpcMethods.CircleSync, time)
-            .PullAsync(
-                member,
-                new SetReconciliation("", store.GetKnownIds(circleId), isLimited ? MaxLimitedSyncRecords : SetReconciliation.MaxEnvelopes),
-                records =>
-                    circles.State.Find(circleId) is { } circle
-                    && Ingest(circle, records, skipsInvalid: true)
-                    && (remainingBytes -= records.Sum(record => record.Length)) > 0,
-                cancellationToken
-            )
-            .ConfigureAwait(false);
-        if (isLimited && remainingBytes < MaxLimitedSyncBytes)
+        // Concurrent pulls would download each missing record from every member.
+        var state = GetState(circleId);
+        await state.Pulling.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
         {
-            PortionPulled?.Invoke(circleId, member);
-        }
+            var isLimited = network.LimitedPeers.Contains(member);
+            for (var round = 1; ; round++)
+            {
+                var (stored, bytes, skipped) = (0, 0L, state.Skipped);
+                bool Store(IReadOnlyList<ReadOnlyMemory<byte>> records)
+                {
+                    var count = Ingest(circleId, records);
+                    (stored, bytes) = (stored + (count ?? 0), bytes + records.Sum(record => record.Length));
+                    return count is not null && !(isLimited && bytes >= MaxLimitedSyncBytes);
+                }
 
-        return remainingBytes > 0 ? error : null;
+                var limit = isLimited ? MaxLimitedSyncRecords : SetReconciliation.MaxEnvelopes;
+                var error = await new SyncClient(new EncryptedRpc(this, circleId), RpcMethods.CircleSync, time)
+                    .PullAsync(member, new SetReconciliation("", GetIds(circleId).Union(skipped.GetAll()), limit), Store, cancellationToken)
+                    .ConfigureAwait(false);
+                if (isLimited && bytes > 0)
+                {
+                    PortionPulled?.Invoke(circleId, member);
+                    return bytes < MaxLimitedSyncBytes ? error : null;
+                }
+
+                // A round ends at a limit of size or time, and a former author's records are accepted only once their list has arrived.
+                var mayHaveMore = skipped != state.Skipped || stored > (error is null ? limit / 2 : SetReconciliation.MaxIdsPerRequest);
+                if (!mayHaveMore || round == MaxPullRounds)
+                {
+                    return error ?? MarkSynced(circleId, member);
+                }
+            }
+        }
+        finally
+        {
+            state.Pulling.Release();
+        }
     }
 
-    private static bool IsStoreFailure(Exception e) => e is SqliteException or IOException or UnauthorizedAccessException or ObjectDisposedException;
-
-    private bool IsExpired(SignedEnvelope record) => record.ExpiresMs != 0 && record.ExpiresMs <= (ulong)time.GetUtcNow().ToUnixTimeMilliseconds();
-
-    // Only the latest version waits, so that text which is deleted in the meantime is never sent.
-    private void RetryLater(SignedEnvelope record)
+    private string? MarkSynced(string circleId, PeerId member)
     {
-        var slot = $"{record.Audience.CircleId} {CircleRecordStore.GetSlot(record)}";
-        if (_unstored.Count < MaxUnstoredRecords || _unstored.ContainsKey(slot))
-        {
-            _unstored.AddOrUpdate(slot, record, (_, waiting) => waiting.Time.CompareTo(record.Time) > 0 ? waiting : record);
-        }
+        var (times, log) = (GetState(circleId).SyncedAt, circles.State.Find(circleId)?.Log);
+        times.Keys.Where(peer => log?.FindMember(peer.ToString()) is null).ToList().ForEach(gone => times.TryRemove(gone, out _));
+        times[member] = time.GetUtcNow();
+        return null;
     }
 
-    private async Task<bool> PushAsync(string circleId, PeerId member, SignedEnvelope record)
+    private SyncState GetState(string circleId) => _states.GetOrAdd(circleId, _ => new SyncState());
+
+    // A commit replaces the box, so a set that was read before the commit is never used after it.
+    private IdSet GetIds(string circleId) => GetState(circleId).Ids.Value ??= IdSet.Create(store.GetServedIds(circleId));
+
+    private List<PeerId> GetConnectedMembers(string circleId, bool includesLimited) =>
+        circles.State.Active.FirstOrDefault(circle => circle.Id == circleId) is { } circle
+            ? [.. network.ConnectedPeers.Union(includesLimited ? network.LimitedPeers : []).Where(peer => circles.IsMember(circle, peer.ToString()))]
+            : [];
+
+    private void OnCommitted(RecordCommit commit)
+    {
+        var changed = commit.Added.Concat(commit.Deleted).Concat(commit.Rejected).Select(row => row.CircleId).Union(commit.Revised);
+        foreach (var circleId in changed.Where(id => id.Length > 0))
+        {
+            var state = GetState(circleId);
+            state.Ids = new();
+            state.Skipped.Add(commit.Deleted.Concat(commit.Rejected).Concat(commit.Outdated).Where(row => row.CircleId == circleId));
+            state.HasRejected |= commit.Rejected.Exists(row => row.CircleId == circleId);
+
+            // A new policy can accept what was rejected, and can exclude a version that had replaced an accepted one.
+            if (
+                commit.Revised.Contains(circleId)
+                && (state.HasRejected || !Served(commit.Added).IsSupersetOf(Served(commit.Deleted)) || commit.Deleted.Exists(row => !row.IsServed))
+            )
+            {
+                (state.Skipped, state.HasRejected) = (new SkippedIds(), false);
+                GetConnectedMembers(circleId, includesLimited: true).ForEach(member => PushFailed?.Invoke(circleId, member));
+            }
+        }
+
+        static HashSet<string> Served(List<RecordHeader> rows) => [.. rows.Where(row => row.IsServed).Select(row => row.Id)];
+    }
+
+    private async Task<bool> PushAsync(string circleId, PeerId member, IReadOnlyList<SignedEnvelope> records)
     {
         try
         {
             if (Interlocked.Increment(ref _activePushes) <= MaxConcurrentPushes)
             {
-                await CallAsync(circleId, member, RpcMethods.CirclePush, record.Bytes, PushTimeout, CancellationToken.None).ConfigureAwait(false);
+                foreach (var record in records)
+                {
+                    await CallAsync(circleId, member, RpcMethods.CirclePush, record.Bytes, PushTimeout, CancellationToken.None).ConfigureAwait(false);
+                }
+
                 return true;
             }
         }
@@ -236,42 +215,37 @@ internal sealed partial class CircleRecords(
         }
 
         var maxBytes = limited is null ? SetReconciliation.MaxReplyBytes : MaxLimitedRecordBytes;
-        return SetReconciliation.CreateReply(request, store.GetIds(circle.Id), Find, maxBytes).ToByteArray();
+        return SetReconciliation.CreateReply(request, GetIds(circle.Id), Find, maxBytes).ToByteArray();
 
         (IReadOnlyList<SignedEnvelope>, int) Find(IReadOnlyList<byte[]> ids, int maxTotalBytes)
         {
-            var (found, lookedFor) = store.Find(circle.Id, ids, maxTotalBytes);
-            return (limited is null ? found : [.. found.Where(record => record.Bytes.Length <= MaxLimitedRecordBytes)], lookedFor);
-        }
-    }
-
-    private bool Ingest(LocalCircle circle, IReadOnlyList<ReadOnlyMemory<byte>> received, bool skipsInvalid = false)
-    {
-        var now = time.GetUtcNow();
-        var records = received
-            .Select(bytes => SignedEnvelope.OpenAnyAudience(bytes, now, out _))
-            .OfType<SignedEnvelope>()
-            .Where(record => record.Audience.CircleId == circle.Id && circle.Log.HasAdmitted(record.Author.ToString()))
-            .OrderBy(record => record.Time)
-            .ToList();
-        return (skipsInvalid || records.Count == received.Count) && Store(circle.Id, records);
-    }
-
-    private bool Store(string circleId, IReadOnlyList<SignedEnvelope> records, bool isJustSigned = false)
-    {
-        try
-        {
-            if (store.Put(circleId, records, isJustSigned))
+            var (found, total, lookedFor) = (new List<SignedEnvelope>(), 0, 0);
+            for (; lookedFor < ids.Count && total < maxTotalBytes; lookedFor++)
             {
-                NotifyConsumers();
+                if (store.FindServed(circle.Id, ids[lookedFor]) is { } record && (limited is null || record.Bytes.Length <= MaxLimitedRecordBytes))
+                {
+                    found.Add(record);
+                    total += record.Bytes.Length;
+                }
             }
 
-            return true;
+            return (found, lookedFor);
         }
-        catch (Exception e) when (IsStoreFailure(e))
+    }
+
+    /// <summary>Verifies and stores records, whatever their timestamps. Returns the number of acceptable records, or null if the store failed.</summary>
+    private int? Ingest(string circleId, IReadOnlyList<ReadOnlyMemory<byte>> received)
+    {
+        var verified = received.Select(bytes => SignedEnvelope.OpenAnyAudience(bytes, null, out _)).OfType<SignedEnvelope>();
+        var records = verified.Where(record => record.Audience.CircleId == circleId).ToList();
+        try
+        {
+            return records.Count - store.Import(records).Rejected.Count;
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
         {
             LogStoreFailed(logger, records.Count, e.Message);
-            return false;
+            return null;
         }
     }
 
@@ -298,6 +272,45 @@ internal sealed partial class CircleRecords(
 
     [LoggerMessage(EventId = 3103, Level = LogLevel.Error, Message = "Failed to store {Count} circle records: {Error}")]
     private static partial void LogStoreFailed(ILogger logger, int count, string error);
+
+    private sealed class SyncState
+    {
+        public SemaphoreSlim Pulling { get; } = new(1);
+
+        public ConcurrentDictionary<PeerId, DateTimeOffset> SyncedAt { get; } = new();
+
+        public StrongBox<IdSet> Ids { get; set; } = new();
+
+        public SkippedIds Skipped { get; set; } = new();
+
+        public bool HasRejected { get; set; }
+    }
+
+    /// <summary>The IDs of recently replaced, evicted and rejected records, which a sync must not fetch again.</summary>
+    private sealed class SkippedIds
+    {
+        // Merged in bulk, because each merge copies the whole set.
+        private readonly List<byte[]> _new = [];
+        private RecentIdSet _merged = RecentIdSet.Empty(MinSkippedIds);
+
+        public void Add(IEnumerable<RecordHeader> rows)
+        {
+            lock (_new)
+            {
+                _new.AddRange(rows.Take(MinSkippedIds - _new.Count).Select(row => Convert.FromHexString(row.Id)));
+            }
+        }
+
+        public IdSet GetAll()
+        {
+            lock (_new)
+            {
+                _merged = _merged.Add(IdSet.Create(_new));
+                _new.Clear();
+                return _merged.All;
+            }
+        }
+    }
 
     /// <summary>Lets <see cref="SyncClient"/> make encrypted calls within one circle.</summary>
     private sealed class EncryptedRpc(CircleRecords records, string circleId) : IRpc

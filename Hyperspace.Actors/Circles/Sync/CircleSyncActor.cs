@@ -3,9 +3,9 @@ using Akka.Event;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Circles.Records;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -19,7 +19,8 @@ internal sealed record CircleServices(
     IPeerDirectory Directory,
     MembershipRpc Membership,
     CircleRecords Records,
-    CircleRecordStore Store,
+    RecordStore Store,
+    RecordExchange Exchange,
     ISwitch Network,
     IRendezvous Rendezvous,
     PeerIdentity Identity,
@@ -144,7 +145,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
 
         UpdateRendezvous();
-        _services.Records.NotifyConsumers();
         if (circles.Count > 0 && !Timers.IsTimerActive(nameof(SyncDue)))
         {
             Timers.StartPeriodicTimer(nameof(SyncDue), new SyncDue(), CheckInterval);
@@ -198,7 +198,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             }
         }
 
-        _services.Records.RetryUnstored();
         PublishProfile();
         UpdateRendezvous();
     }
@@ -273,9 +272,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             if (!profile.Equals(_publishedProfiles.GetValueOrDefault(circle.Id)))
             {
                 _publishedProfiles[circle.Id] = profile;
-                var (keys, audience) = (_services.Identity.Keys, Audience.ForCircle(circle.Id));
-                _ = _services.Records.PublishAsync(
-                    SignedEnvelope.Seal(keys, EnvelopeTypes.MemberProfile, profile.ToByteArray(), _services.Clock.Next(), null, audience, MemberProfiles.Slot)
+                _ = _services.Exchange.PublishAsync(
+                    _services.Exchange.Sign(EnvelopeTypes.MemberProfile, profile.ToByteArray(), Audience.ForCircle(circle.Id), MemberProfiles.Slot)
                 );
             }
         }
@@ -287,7 +285,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         _publishedProfiles.Keys.Except(active).ToList().ForEach(id => _publishedProfiles.Remove(id));
         try
         {
-            _services.Store.Prune(active, _services.Time.GetUtcNow());
+            _services.Store.Prune();
         }
         catch (Microsoft.Data.Sqlite.SqliteException e)
         {

@@ -40,6 +40,19 @@ internal sealed class SqliteStatements(SqliteConnection connection) : IDisposabl
     /// <summary>Executes a query and returns its reader. Dispose the reader before executing another statement.</summary>
     public SqliteDataReader Read(string sql, params ReadOnlySpan<object?> parameters) => GetPreparedCommand(sql, parameters).ExecuteReader();
 
+    /// <summary>Executes a query and maps all its rows.</summary>
+    public List<T> Query<T>(string sql, Func<SqliteDataReader, T> map, params ReadOnlySpan<object?> parameters)
+    {
+        using var reader = Read(sql, parameters);
+        var rows = new List<T>();
+        while (reader.Read())
+        {
+            rows.Add(map(reader));
+        }
+
+        return rows;
+    }
+
     public void Dispose()
     {
         foreach (var statement in _prepared.Values.Concat<IDisposable>(_writes.Values))

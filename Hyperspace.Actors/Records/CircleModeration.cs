@@ -1,0 +1,93 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>
+/// Publishes an admin's decisions about a circle's records. <see cref="CirclePolicy"/> enforces them at every member. This type is thread-safe.
+/// </summary>
+internal sealed class CircleModeration(string self, RecordStore store, RecordExchange records)
+{
+    /// <summary>Returns the lessons, notes and runs that await an admin's approval, oldest first.</summary>
+    public IEnumerable<SignedEnvelope> ListPending(string circleId) =>
+        store
+            .ListCircle(circleId)
+            .Where(row => row.Status == RecordStatus.Pending && store.GetPolicy(circleId).Authors?.Blocked.Contains(row.Author) == false)
+            .Select(row => store.FindServed(circleId, Convert.FromHexString(row.Id)))
+            .OfType<SignedEnvelope>();
+
+    /// <summary>Returns whether a record still needs an admin's approval. Only its author's views have such a record.</summary>
+    public bool AwaitsReview(SignedEnvelope record) =>
+        record.Audience.CircleId is { } circleId && store.GetPolicy(circleId).AwaitsReview(record.Id, record.Type, record.Author.ToString());
+
+    /// <summary>Returns the records whose ID or slot starts with a prefix. A slot that was taken down has no record ID.</summary>
+    public IEnumerable<(string Slot, string? Id)> Find(string circleId, string prefix) =>
+        store
+            .ListCircle(circleId)
+            .Where(row => row.IsServed && row.Type != EnvelopeTypes.Tombstone && !CirclePolicy.ControlTypes.Contains(row.Type))
+            .Select(row => (row.Slot, Id: (string?)row.Id))
+            .Concat(store.GetPolicy(circleId).RuledSlots.Select(slot => (Slot: slot, Id: (string?)null)))
+            .Where(match => match.Slot.StartsWith(prefix, StringComparison.Ordinal) || match.Id?.StartsWith(prefix, StringComparison.Ordinal) == true);
+
+    /// <summary>Returns whether an admin has restored a slot, so that votes no longer demote it.</summary>
+    public bool IsRestored(string circleId, string slot) => store.GetPolicy(circleId).GetRuling(slot) == true;
+
+    /// <summary>Approves records by their IDs. A later version of a record needs its own approval.</summary>
+    public Task<Reply<Publication>> ApproveAsync(string circleId, IEnumerable<string> ids) =>
+        PublishAsync(circleId, SignLists(circleId, ids, chunk => new RecordList { Records = { chunk }, Approves = true }));
+
+    /// <summary>Approves the text that agents receive now. Call this method before turning review on.</summary>
+    public Task<Reply<Publication>> ApproveCurrentAsync(string circleId) =>
+        ApproveAsync(circleId, store.List(CirclePolicy.TextTypes).Where(row => row.Audience.CircleId == circleId).Select(row => row.Id));
+
+    /// <summary>Takes down or restores all records that have a slot. A takedown erases them at every member; an author's own copy becomes private.</summary>
+    public Task<Reply<Publication>> RuleAsync(string circleId, string slot, bool restores) =>
+        PublishAsync(
+            circleId,
+            [records.Sign(EnvelopeTypes.Ruling, store.GetPolicy(circleId).CreateRuling(slot, restores).ToByteArray(), Audience.ForCircle(circleId))]
+        );
+
+    /// <summary>Publishes the list of an author's records that this peer holds, and returns its ID for <see cref="CircleAuthors.Former"/>.</summary>
+    /// <param name="circleId">The circle's ID.</param>
+    /// <param name="author">The peer that is about to lose the right to write.</param>
+    /// <param name="includesWithheld">Whether to accept the records that an earlier removal excluded.</param>
+    public async Task<Reply<string>> ListAcceptedAsync(string circleId, string author, bool includesWithheld = false)
+    {
+        var rows = store.ListCircle(circleId).Where(row => row.Author == author && (includesWithheld || row.Status != RecordStatus.Withheld));
+        var level = SignLists(circleId, rows.Select(row => row.Id), chunk => new RecordList { Records = { chunk } });
+        List<SignedEnvelope> lists = [.. level];
+        while (level.Count > 1)
+        {
+            lists.AddRange(level = SignLists(circleId, level.Select(list => list.Id), chunk => new RecordList { Lists = { chunk } }));
+        }
+
+        return (await PublishAsync(circleId, lists).ConfigureAwait(false)).Refusal is { } refusal ? refusal : level[0].Id;
+    }
+
+    private List<SignedEnvelope> SignLists(string circleId, IEnumerable<string> ids, Func<ByteString[], RecordList> create) =>
+        [
+            .. ids.Select(id => ByteString.CopyFrom(Convert.FromHexString(id)))
+                .Chunk(RecordLimits.MaxListedIds)
+                .DefaultIfEmpty([])
+                .Select(chunk => records.Sign(EnvelopeTypes.RecordList, create(chunk).ToByteArray(), Audience.ForCircle(circleId))),
+        ];
+
+    private async Task<Reply<Publication>> PublishAsync(string circleId, IReadOnlyList<SignedEnvelope> decisions)
+    {
+        if (store.GetPolicy(circleId).Authors?.Admins.Contains(self) != true)
+        {
+            return new Refusal(
+                ErrorCodes.OperationDenied,
+                "This peer is not an admin of the circle. Call circle.members to list the admins, and ask one of them."
+            );
+        }
+
+        var reply = await records.PublishAsync(decisions).ConfigureAwait(false);
+        await (reply.IsRefused ? Task.CompletedTask : Task.WhenAll(reply.Value.Confirmations, records.WaitForViewsAsync())).ConfigureAwait(false);
+        return reply;
+    }
+}

@@ -1,0 +1,176 @@
+using System.Collections.Frozen;
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>The authors of a circle according to its membership log. Without any, this peer was removed from the circle. All strings are peer IDs.</summary>
+/// <param name="CircleId">The circle's ID.</param>
+internal sealed record CircleAuthors(string CircleId)
+{
+    /// <summary>The peers whose records are all accepted: members that may write, and those that left or expired without being removed.</summary>
+    public IReadOnlySet<string> Writers { get; init; } = FrozenSet<string>.Empty;
+
+    /// <summary>The members that may publish only a profile.</summary>
+    public IReadOnlySet<string> Readers { get; init; } = FrozenSet<string>.Empty;
+
+    /// <summary>The peers whose accepted approvals and rulings apply, and whose accepted records need no review: current and former admins.</summary>
+    public IReadOnlySet<string> Admins { get; init; } = FrozenSet<string>.Empty;
+
+    /// <summary>The authors that lost the right to write, each with the ID of a list of its accepted records. An author can have several lists.</summary>
+    public IReadOnlyList<(string Author, string ListId)> Former { get; init; } = [];
+
+    /// <summary>The peers that the user has blocked.</summary>
+    public IReadOnlySet<string> Blocked { get; init; } = FrozenSet<string>.Empty;
+
+    /// <summary>Whether members' text needs an admin's approval before it reaches agents.</summary>
+    public bool IsReviewed { get; init; }
+
+    /// <summary>Returns a string that is equal for equal authors.</summary>
+    public string Describe()
+    {
+        IEnumerable<string>[] sets = [Writers, Readers, Admins, Blocked, Former.Select(former => former.Author + former.ListId)];
+        return IsReviewed + string.Join('/', sets.Select(set => string.Join(' ', set.Order(StringComparer.Ordinal))));
+    }
+}
+
+/// <summary>The status of a stored record. The numbers are stored.</summary>
+internal enum RecordStatus
+{
+    /// <summary>This peer wrote the record for a circle that does not accept it. Views receive it as a private record, and members do not receive it.</summary>
+    Private = -1,
+
+    /// <summary>Views and members receive the record.</summary>
+    Accepted = 0,
+
+    /// <summary>The record awaits review, or its author is blocked. Only members receive it.</summary>
+    Pending = 1,
+
+    /// <summary>A removal excluded the record. Nobody receives it.</summary>
+    Withheld = 2,
+
+    /// <summary>The record was taken down, or this peer left its circle. It is not stored.</summary>
+    Erased = 3,
+}
+
+/// <summary>
+/// Decides the status of a circle's records from its membership, approvals and rulings. Roles, removals, review and takedowns are enforced here for every
+/// kind of record, and none of them depends on a date. This type is immutable and does no I/O.
+/// </summary>
+internal sealed class CirclePolicy
+{
+    /// <summary>The types of the records from which a policy is built.</summary>
+    public static readonly string[] ControlTypes = [EnvelopeTypes.RecordList, EnvelopeTypes.Ruling];
+
+    /// <summary>The types of the records whose text reaches agents.</summary>
+    public static readonly string[] TextTypes = [EnvelopeTypes.Lesson, EnvelopeTypes.Memory, EnvelopeTypes.Trajectory];
+
+    private readonly string _self;
+    private readonly HashSet<string> _namedLists = [];
+    private readonly HashSet<(string Author, string Id)> _accepted = [];
+    private readonly HashSet<string> _undecidedAuthors = [];
+    private readonly HashSet<string> _approved;
+    private readonly ILookup<string, (string Id, Ruling Ruling)> _rulings;
+
+    /// <param name="self">This peer's ID.</param>
+    /// <param name="authors">The circle's authors, or null if this peer has left the circle.</param>
+    /// <param name="control">The circle's stored records of the <see cref="ControlTypes"/>, whatever their status.</param>
+    public CirclePolicy(string self, CircleAuthors? authors, IReadOnlyList<SignedEnvelope> control)
+    {
+        (_self, Authors) = (self, authors);
+        var lists = control.Where(r => r.Type == EnvelopeTypes.RecordList).ToDictionary(r => r.Id, r => r.TryParse(RecordList.Parser) ?? new RecordList());
+        foreach (var (author, listId) in authors?.Former ?? [])
+        {
+            Accept(author, listId, lists);
+        }
+
+        var decisions = control.Where(r => authors?.Admins.Contains(r.Author.ToString()) == true && IsAccepted(r.Author.ToString(), r.Id)).ToList();
+        _approved =
+        [
+            .. decisions.Select(r => lists.GetValueOrDefault(r.Id)).Where(list => list?.Approves == true).SelectMany(list => list!.Records).Select(ToId),
+        ];
+        _rulings = decisions
+            .Where(r => r.Type == EnvelopeTypes.Ruling)
+            .Select(r => (r.Id, Ruling: r.TryParse(Ruling.Parser) ?? new Ruling()))
+            .ToLookup(r => r.Ruling.Slot);
+
+        var inputs = string.Join(' ', [authors?.Describe(), .. TextTypes, .. control.Select(r => r.Id).Order(StringComparer.Ordinal)]);
+        Fingerprint = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(inputs)));
+    }
+
+    /// <summary>The circle's authors, or null if this peer has left the circle.</summary>
+    public CircleAuthors? Authors { get; }
+
+    /// <summary>A hash of the policy's inputs.</summary>
+    public string Fingerprint { get; }
+
+    /// <summary>The slots on which an admin has ruled.</summary>
+    public IEnumerable<string> RuledSlots => _rulings.Select(rulings => rulings.Key);
+
+    /// <summary>Returns a record's status.</summary>
+    /// <param name="record">The record, with its present status. A record that is not stored yet counts as erased.</param>
+    public RecordStatus Decide(RecordHeader record)
+    {
+        var (id, type, author, slot, _) = record;
+        if (Authors is null || (GetRuling(slot) == false && type != EnvelopeTypes.Tombstone && !ControlTypes.Contains(type)))
+        {
+            return author == _self ? RecordStatus.Private : RecordStatus.Erased;
+        }
+
+        // Until all of a former author's lists have arrived, its stored records stay and no others are added.
+        var isAccepted =
+            IsAccepted(author, id)
+            || _namedLists.Contains(id)
+            || (type == EnvelopeTypes.MemberProfile && Authors.Readers.Contains(author))
+            || (record.IsServed && _undecidedAuthors.Contains(author));
+        return author == _self ? (isAccepted ? RecordStatus.Accepted : RecordStatus.Private)
+            : !isAccepted ? RecordStatus.Withheld
+            : AwaitsReview(id, type, author) || Authors.Blocked.Contains(author) ? RecordStatus.Pending
+            : RecordStatus.Accepted;
+    }
+
+    /// <summary>Returns whether a record needs an admin's approval before other members' agents receive it.</summary>
+    public bool AwaitsReview(string id, string type, string author) =>
+        Authors is { IsReviewed: true } && TextTypes.Contains(type) && !Authors.Admins.Contains(author) && !_approved.Contains(id);
+
+    /// <summary>Returns true if a slot was restored, false if it is taken down, and null if no admin has ruled on it.</summary>
+    public bool? GetRuling(string slot) =>
+        _rulings.Contains(slot)
+            ? _rulings[slot].All(r => r.Ruling.Restores || _rulings[slot].Any(later => later.Ruling.Supersedes.Select(ToId).Contains(r.Id)))
+            : null;
+
+    /// <summary>Returns a ruling that supersedes all known rulings about a slot.</summary>
+    public Ruling CreateRuling(string slot, bool restores) =>
+        new()
+        {
+            Slot = slot,
+            Restores = restores,
+            Supersedes = { _rulings[slot].Select(r => ByteString.CopyFrom(Convert.FromHexString(r.Id))) },
+        };
+
+    private static string ToId(ByteString bytes) => Convert.ToHexStringLower(bytes.Span);
+
+    private bool IsAccepted(string author, string id) => Authors!.Writers.Contains(author) || _accepted.Contains((author, id));
+
+    private void Accept(string author, string rootId, Dictionary<string, RecordList> lists)
+    {
+        var (waiting, seen) = (new Queue<string>([rootId]), new HashSet<string>());
+        while (waiting.TryDequeue(out var id))
+        {
+            _namedLists.Add(id);
+            if (lists.TryGetValue(id, out var list))
+            {
+                _accepted.UnionWith(list.Records.Select(record => (author, ToId(record))));
+                list.Lists.Select(ToId).Where(seen.Add).ToList().ForEach(waiting.Enqueue);
+            }
+            else
+            {
+                _undecidedAuthors.Add(author);
+            }
+        }
+    }
+}

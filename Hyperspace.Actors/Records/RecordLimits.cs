@@ -1,0 +1,21 @@
+namespace Hyperspace.Actors.Records;
+
+/// <summary>The limits of the record store.</summary>
+internal static class RecordLimits
+{
+    /// <summary>
+    /// The maximum size of one author's records for one audience, in bytes, history excluded. Further writes are refused, and nothing is evicted.
+    /// </summary>
+    public const long MaxAuthorBytes = 128L * 1024 * 1024;
+
+    /// <summary>
+    /// The maximum size of the history (runs, ratings and settlements) for one audience, in bytes. The largest author's oldest history is evicted.
+    /// </summary>
+    public const long MaxHistoryBytes = 512L * 1024 * 1024;
+
+    /// <summary>The maximum number of IDs in one record list. A list of this size crosses a limited relay circuit.</summary>
+    public const int MaxListedIds = 448;
+
+    /// <summary>The time for which records stay on disk, unused, after a removal excluded them. The removal may still turn out to be void.</summary>
+    public static readonly TimeSpan WithheldLifetime = TimeSpan.FromDays(30);
+}

@@ -1,0 +1,379 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Microsoft.Data.Sqlite;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>The effects of one transaction of the <see cref="RecordStore"/>.</summary>
+internal sealed class RecordCommit
+{
+    /// <summary>The rows that were added.</summary>
+    public List<RecordHeader> Added { get; } = [];
+
+    /// <summary>The rows that were deleted. A record whose status changed is both deleted and added.</summary>
+    public List<RecordHeader> Deleted { get; } = [];
+
+    /// <summary>The records that the circle's policy or the author's quota excludes.</summary>
+    public List<RecordHeader> Rejected { get; } = [];
+
+    /// <summary>The records that were skipped, because their slot holds the same or a later version.</summary>
+    public List<RecordHeader> Outdated { get; } = [];
+
+    /// <summary>The IDs of the circles whose members may hold records that this peer excluded or lost before, and needs now.</summary>
+    public HashSet<string> Revised { get; } = [];
+
+    /// <summary>The number of history records that were evicted.</summary>
+    public int Evicted { get; set; }
+
+    /// <summary>Whether text was deleted on request, so that its traces must be erased.</summary>
+    public bool DeletesText { get; set; }
+}
+
+/// <summary>
+/// Stores this peer's signed records of every audience, and the records of its circles, in <c>records.db</c>. It holds the latest version of each author's
+/// slot, with the status that the <see cref="CirclePolicy"/> gives it. Features use <see cref="RecordExchange"/>. This type is thread-safe.
+/// </summary>
+/// <param name="path">The path of the file, which is opened on first use, or <see cref="SqliteFile.InMemory"/>.</param>
+/// <param name="self">This peer's ID.</param>
+/// <param name="time">The clock by which records expire.</param>
+/// <param name="createMirror">Creates the writer that copies the rows to PostgreSQL, or null to use only the file.</param>
+internal sealed class RecordStore(string path, string self, TimeProvider time, Func<StoreOutboxWriter>? createMirror = null) : IDisposable
+{
+    /// <summary>The name of the file in the data directory.</summary>
+    public const string FileName = "records.db";
+
+    private const string IsVisible = "status <= 0";
+    private const string IsServed = "status IN (0, 1)";
+
+    private readonly Lock _gate = new();
+    private readonly SqliteEraser _eraser = new(path);
+    private readonly Dictionary<string, CirclePolicy> _policies = [];
+    private Dictionary<string, CircleAuthors>? _circles;
+    private SqliteStatements? _file;
+    private StoreOutboxWriter? _mirror;
+    private bool _hasNewCircles;
+    private bool _isDisposed;
+
+    /// <summary>Raised after each transaction, before any other thread sees its effects. Handlers must not block or call the store.</summary>
+    public event Action<RecordCommit>? Committed;
+
+    /// <inheritdoc cref="RecordLimits.MaxAuthorBytes"/>
+    public long MaxAuthorBytes { get; init; } = RecordLimits.MaxAuthorBytes;
+
+    /// <inheritdoc cref="RecordLimits.MaxHistoryBytes"/>
+    public long MaxHistoryBytes { get; init; } = RecordLimits.MaxHistoryBytes;
+
+    private SqliteStatements File => _isDisposed ? throw new ObjectDisposedException(FileName) : _file ??= Open();
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Returns whether an exception is a failure of the disk or the database.</summary>
+    public static bool IsFailure(Exception e) =>
+        e is SqliteException or DatabaseException or IOException or UnauthorizedAccessException or ObjectDisposedException;
+
+    /// <summary>Sets the circles that this peer has not left. The next read or write first updates the status of their records, or fails.</summary>
+    public void SetCircles(IEnumerable<CircleAuthors> circles)
+    {
+        lock (_gate)
+        {
+            (_circles, _hasNewCircles) = (circles.ToDictionary(circle => circle.CircleId), true);
+        }
+    }
+
+    /// <summary>Returns a circle's policy.</summary>
+    public CirclePolicy GetPolicy(string circleId) => Read(_ => PolicyOf(circleId));
+
+    /// <summary>
+    /// Stores the records that this peer has just signed: all of them, or none if one is rejected. Records other than history are flushed to disk.
+    /// </summary>
+    public RecordCommit Write(IReadOnlyList<SignedEnvelope> records) =>
+        Read(_ => Commit(commit => Put(records, commit, isOwnWrite: true), isAtomic: true, isSynced: records.Any(r => !RecordTable.IsHistory(r.Type))));
+
+    /// <summary>Stores verified records from a member. A record is skipped if its slot holds a later version.</summary>
+    public RecordCommit Import(IReadOnlyList<SignedEnvelope> records) => Read(_ => Commit(commit => Put(records, commit, isOwnWrite: false)));
+
+    /// <summary>Waits until PostgreSQL has the committed records, if the peer uses it.</summary>
+    public Task FlushAsync() => _mirror?.FlushAsync() ?? Task.CompletedTask;
+
+    /// <summary>Deletes the records that have expired.</summary>
+    public void Prune() => Read(file => Commit(commit => file.Headers("WHERE expires_ms <= $0", NowMs).ForEach(header => Delete(header, commit))));
+
+    /// <summary>Returns a record that views may see, or null.</summary>
+    public SignedEnvelope? Find(string id) => Select($"WHERE id = $0 AND {IsVisible}", Convert.FromHexString(id)).FirstOrDefault();
+
+    /// <summary>Returns the records of all authors and audiences that have a slot and that views may see.</summary>
+    public List<SignedEnvelope> FindBySlot(string slot) => Select($"WHERE slot = $0 AND {IsVisible}", slot);
+
+    /// <summary>Returns a circle's record if members may receive it, or null.</summary>
+    public SignedEnvelope? FindServed(string circleId, byte[] id) => Select($"WHERE id = $0 AND circle = $1 AND {IsServed}", id, circleId).FirstOrDefault();
+
+    /// <summary>Returns the IDs of the records that a circle's members may receive.</summary>
+    public List<byte[]> GetServedIds(string circleId) =>
+        Read(file => file.Query($"SELECT id FROM records WHERE circle = $0 AND {IsServed} ORDER BY id", row => row.GetFieldValue<byte[]>(0), circleId));
+
+    /// <summary>Returns the headers of the records that have a slot, whatever their status.</summary>
+    public List<RecordHeader> ListSlot(string slot) => Read(file => file.Headers("WHERE slot = $0", slot));
+
+    /// <summary>Returns the headers of a circle's records, whatever their status.</summary>
+    public List<RecordHeader> ListCircle(string circleId) => Read(file => file.Headers("WHERE circle = $0", circleId));
+
+    /// <summary>Returns the headers of the records of some types that views may see, in storage order.</summary>
+    public List<RecordHeader> List(IEnumerable<string> types) => Read(file => file.Headers($"{RecordTable.OfTypes(types)} AND {IsVisible} ORDER BY position"));
+
+    /// <summary>Returns the next records of some types that views may see. The position is advanced before any later commit is reported.</summary>
+    public List<SignedEnvelope> ReadAfter(IEnumerable<string> types, ref long position, int limit)
+    {
+        lock (_gate)
+        {
+            ApplyNewCircles();
+            var rows = File.Rows($"{RecordTable.OfTypes(types)} AND position > $0 AND {IsVisible} ORDER BY position LIMIT $1", position, limit);
+            var records = ToRecords(rows);
+            position = rows.Count == limit ? rows[^1].Header.Position : Math.Max(position, File.Scalar("SELECT max(position) FROM records") as long? ?? 0);
+            return records;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isDisposed = true;
+            _mirror?.Dispose();
+            _eraser.Dispose();
+            _file?.Dispose();
+        }
+    }
+
+    private SqliteStatements Open()
+    {
+        _mirror ??= createMirror?.Invoke();
+        var connection = RecordTable.Shared.Open(path);
+        _mirror?.CaptureChanges(connection);
+        return new SqliteStatements(connection);
+    }
+
+    private T Read<T>(Func<SqliteStatements, T> read)
+    {
+        lock (_gate)
+        {
+            ApplyNewCircles();
+            return read(File);
+        }
+    }
+
+    private List<SignedEnvelope> Select(string clause, params object[] values) => Read(file => ToRecords(file.Rows(clause, values)));
+
+    private List<SignedEnvelope> ToRecords(List<(RecordHeader Header, SignedEnvelope? Record)> rows)
+    {
+        // Without its row, a damaged record is fetched again.
+        foreach (var (header, _) in rows.Where(row => row.Record is null))
+        {
+            Commit(commit =>
+            {
+                Delete(header, commit);
+                commit.Revised.Add(header.CircleId);
+            });
+        }
+
+        return [.. rows.Where(row => row.Record is { } record && !HasExpired(record)).Select(row => row.Record! with { Audience = row.Header.Audience })];
+    }
+
+    private bool HasExpired(SignedEnvelope record) => record.ExpiresMs != 0 && record.ExpiresMs <= (ulong)NowMs;
+
+    private RecordCommit Commit(Action<RecordCommit> write, bool isAtomic = false, bool isSynced = false)
+    {
+        var commit = new RecordCommit();
+        File.Connection.Execute($"PRAGMA synchronous = {(isSynced ? "FULL" : "NORMAL")}");
+        try
+        {
+            using var transaction = File.BeginTransaction();
+            write(commit);
+            if (isAtomic && commit.Rejected.Count > 0)
+            {
+                _policies.Clear();
+                return commit;
+            }
+
+            transaction.Commit();
+        }
+        catch (SqliteException)
+        {
+            _policies.Clear();
+            throw;
+        }
+
+        if (commit.DeletesText)
+        {
+            _eraser.Request();
+        }
+
+        Committed?.Invoke(commit);
+        return commit;
+    }
+
+    private void ApplyNewCircles()
+    {
+        if (!_hasNewCircles)
+        {
+            return;
+        }
+
+        Commit(commit =>
+        {
+            foreach (var id in File.Query("SELECT circle FROM policies", row => row.GetString(0)).Union(_circles!.Keys))
+            {
+                if (!_policies.TryGetValue(id, out var policy) || policy.Authors?.Describe() != _circles.GetValueOrDefault(id)?.Describe())
+                {
+                    Revise(id, commit);
+                }
+            }
+        });
+        _hasNewCircles = false;
+    }
+
+    private CirclePolicy PolicyOf(string circleId)
+    {
+        if (!_policies.TryGetValue(circleId, out var policy))
+        {
+            var control = File.Rows($"{RecordTable.OfTypes(CirclePolicy.ControlTypes)} AND circle = $0", circleId).Select(row => row.Record);
+            _policies[circleId] = policy = new CirclePolicy(self, _circles?.GetValueOrDefault(circleId), [.. control.OfType<SignedEnvelope>()]);
+        }
+
+        return policy;
+    }
+
+    /// <summary>Rebuilds a circle's policy and applies it to the stored records. The stored fingerprint saves this work at startup.</summary>
+    private void Revise(string circleId, RecordCommit commit)
+    {
+        _policies.Remove(circleId);
+        var policy = PolicyOf(circleId);
+        if (policy.Fingerprint.Equals(File.Scalar("SELECT fingerprint FROM policies WHERE circle = $0", circleId)))
+        {
+            return;
+        }
+
+        // Excluded versions go first, so that they do not replace the accepted versions that return.
+        var changed = File.Headers("WHERE circle = $0", circleId).Where(header => policy.Decide(header) != header.Status);
+        foreach (var header in changed.OrderBy(header => policy.Decide(header) is RecordStatus.Accepted or RecordStatus.Pending))
+        {
+            if (File.Rows("WHERE position = $0", header.Position) is [var (_, record)])
+            {
+                var status = policy.Decide(header);
+                Delete(header, commit, erasesText: status == RecordStatus.Erased);
+                if (record is not null && status != RecordStatus.Erased)
+                {
+                    Place(header with { Status = status }, record, commit, isOwnWrite: false);
+                }
+            }
+        }
+
+        File.Execute("INSERT OR REPLACE INTO policies VALUES ($0, $1)", circleId, policy.Fingerprint);
+        commit.Revised.Add(circleId);
+    }
+
+    private void Put(IReadOnlyList<SignedEnvelope> records, RecordCommit commit, bool isOwnWrite)
+    {
+        foreach (var record in records.Where(record => !HasExpired(record)))
+        {
+            var header = new RecordHeader(record.Id, record.Type, record.Author.ToString(), record.SlotOrId, RecordStatus.Erased)
+            {
+                CircleId = record.Audience.CircleId ?? "",
+                Time = record.Time,
+            };
+            header = header with { Status = header.CircleId.Length == 0 ? RecordStatus.Accepted : PolicyOf(header.CircleId).Decide(header) };
+
+            // A deletion is kept for a circle that excludes this peer now, and reaches the circle if the peer returns.
+            var isExcluded =
+                header.Status > RecordStatus.Pending || (isOwnWrite && header.Status == RecordStatus.Private && record.Type != EnvelopeTypes.Tombstone);
+            if (isExcluded || !HasQuota(header, record, isOwnWrite))
+            {
+                commit.Rejected.Add(header);
+            }
+            else
+            {
+                Place(header, record, commit, isOwnWrite);
+            }
+        }
+
+        var control = commit.Added.Concat(commit.Deleted).Where(header => CirclePolicy.ControlTypes.Contains(header.Type));
+        control.Select(header => header.CircleId).Distinct().ToList().ForEach(circleId => Revise(circleId, commit));
+        records.Where(record => RecordTable.IsHistory(record.Type)).Select(r => r.Audience).Distinct().ToList().ForEach(audience => Evict(audience, commit));
+    }
+
+    // Members allow twice the quota, because they can receive new records before the deletions that made room. Admins can use the reserve too.
+    private bool HasQuota(RecordHeader header, SignedEnvelope record, bool isOwnWrite)
+    {
+        const string Used = "SELECT bytes FROM usage WHERE (audience, is_history, author) = ($0, 0, $1)";
+        var usesReserve = !isOwnWrite || record.Type == EnvelopeTypes.Tombstone || CirclePolicy.ControlTypes.Contains(record.Type);
+        return RecordTable.IsHistory(record.Type)
+            || (File.Scalar(Used, record.Audience.Value, header.Author) as long? ?? 0) + record.Bytes.Length <= MaxAuthorBytes * (usesReserve ? 2 : 1);
+    }
+
+    private void Place(RecordHeader header, SignedEnvelope record, RecordCommit commit, bool isOwnWrite)
+    {
+        header = header with { Audience = header.Status == RecordStatus.Private ? Audience.PrivateTo(header.CircleId) : record.Audience };
+        var isWithheld = header.Status == RecordStatus.Withheld;
+        const string Slot = "WHERE slot = $0 AND author = $1 AND iif(circle = '', audience, circle) = $2 AND (status = 2) = $3";
+        foreach (var old in File.Headers(Slot, header.Slot, header.Author, record.Audience.Value, isWithheld ? 1 : 0))
+        {
+            // A reader cannot delete what it wrote as a member, because the circle would keep it.
+            if (isOwnWrite && old.IsServed && !header.IsServed)
+            {
+                commit.Rejected.Add(header);
+                return;
+            }
+
+            // A public version that is dated in the future is replaced, because the public index rejects it.
+            if (!IsLater(header, old) && !(isOwnWrite && record.Audience.IsPublic && old.Time.IsInFuture(time.GetUtcNow()) && old.Id != header.Id))
+            {
+                commit.Outdated.Add(header);
+                return;
+            }
+
+            Delete(old, commit);
+        }
+
+        long? expiresMs = record.ExpiresMs is 0 or > long.MaxValue ? null : (long)record.ExpiresMs;
+        File.Insert(
+            header,
+            record,
+            isWithheld ? Math.Min(expiresMs ?? long.MaxValue, NowMs + (long)RecordLimits.WithheldLifetime.TotalMilliseconds) : expiresMs
+        );
+        commit.Added.Add(header);
+    }
+
+    // A record that names another record's ID as its slot was written after that record, whatever the clocks showed.
+    private static bool IsLater(RecordHeader one, RecordHeader other) =>
+        (one.Slot != one.Id, one.Time).CompareTo((other.Slot != other.Id, other.Time)) is var order and not 0
+            ? order > 0
+            : string.CompareOrdinal(one.Id, other.Id) > 0;
+
+    // Evicts a tenth of one author's history at a time, because finding its oldest records reads the whole table.
+    private void Evict(Audience audience, RecordCommit commit)
+    {
+        const string History = "WHERE audience = $0 AND is_history = 1";
+        while (File.Scalar($"SELECT sum(bytes) FROM usage {History}", audience.Value) as long? > MaxHistoryBytes)
+        {
+            var author = File.Scalar($"SELECT author FROM usage {History} ORDER BY bytes DESC LIMIT 1", audience.Value);
+            var history = File.Headers($"{History} AND author = $1 ORDER BY wall_ms, counter", audience.Value, author);
+            foreach (var header in history[..((history.Count / 10) + 1)])
+            {
+                Delete(header, commit, erasesText: false);
+                commit.Evicted++;
+            }
+        }
+    }
+
+    private void Delete(RecordHeader header, RecordCommit commit, bool erasesText = true)
+    {
+        File.Execute("DELETE FROM records WHERE position = $0", header.Position);
+        commit.Deleted.Add(header);
+        commit.DeletesText |=
+            erasesText && (CirclePolicy.TextTypes.Contains(header.Type) || _circles?.ContainsKey(header.CircleId) == false && header.Author != self);
+    }
+}

@@ -1,0 +1,108 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Microsoft.Data.Sqlite;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>The properties of a record that decide its status.</summary>
+internal sealed record RecordHeader(string Id, string Type, string Author, string Slot, RecordStatus Status)
+{
+    /// <summary>The record's position in the store. A record gets a new position when its status changes.</summary>
+    public long Position { get; init; }
+
+    /// <summary>The audience under which the record is stored.</summary>
+    public Audience Audience { get; init; } = Audience.Private;
+
+    /// <summary>The ID of the circle for which the record was signed, or an empty string.</summary>
+    public string CircleId { get; init; } = "";
+
+    /// <summary>The timestamp that orders the versions of the slot.</summary>
+    public HybridTime Time { get; init; }
+
+    /// <summary>Whether the circle's members may receive the record.</summary>
+    public bool IsServed => Status is RecordStatus.Accepted or RecordStatus.Pending;
+}
+
+/// <summary>
+/// The schema of <c>records.db</c>, and the statements that read and write its rows. A condition's parameters are named <c>$0</c>, <c>$1</c>, …
+/// </summary>
+internal static class RecordTable
+{
+    private const string Header = "id, type, author, slot, status, position, audience, circle, wall_ms, counter";
+
+    // Deleted text must not stay in free pages, hence secure_delete. A withheld record leaves its slot free for the accepted version.
+    private const string Schema = """
+        PRAGMA secure_delete = ON;
+        CREATE TABLE IF NOT EXISTS records (
+            position INTEGER PRIMARY KEY AUTOINCREMENT, id BLOB NOT NULL, type TEXT NOT NULL, author TEXT NOT NULL, slot TEXT NOT NULL,
+            status INTEGER NOT NULL, audience TEXT NOT NULL, circle TEXT NOT NULL, wall_ms INTEGER NOT NULL, counter INTEGER NOT NULL,
+            expires_ms INTEGER, is_history INTEGER NOT NULL, bytes BLOB NOT NULL);
+        CREATE INDEX IF NOT EXISTS records_by_id ON records (id, status, circle);
+        CREATE INDEX IF NOT EXISTS records_by_slot ON records (slot, author);
+        CREATE INDEX IF NOT EXISTS records_by_position ON records (position, type, status);
+        CREATE INDEX IF NOT EXISTS records_by_expiry ON records (expires_ms) WHERE expires_ms IS NOT NULL;
+        CREATE TABLE IF NOT EXISTS policies (circle TEXT PRIMARY KEY, fingerprint TEXT NOT NULL);
+        CREATE TABLE IF NOT EXISTS usage (
+            audience TEXT, is_history INTEGER, author TEXT, bytes INTEGER, PRIMARY KEY (audience, is_history, author)) WITHOUT ROWID;
+        CREATE TRIGGER IF NOT EXISTS record_added AFTER INSERT ON records BEGIN
+            INSERT INTO usage VALUES (new.audience, new.is_history, new.author, length(new.bytes)) ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
+        END;
+        CREATE TRIGGER IF NOT EXISTS record_deleted AFTER DELETE ON records BEGIN
+            UPDATE usage SET bytes = bytes - length(old.bytes) WHERE (audience, is_history, author) = (old.audience, old.is_history, old.author);
+        END;
+        """;
+
+    /// <summary>The tables that a peer with several processes also stores in PostgreSQL.</summary>
+    public static SharedStore Shared { get; } = new(RecordStore.FileName, path => SqliteFile.Open(path, Schema, canShrink: true), ["records", "policies"]);
+
+    /// <summary>Returns whether records of a type accumulate without anybody writing them, so that old ones must make way.</summary>
+    public static bool IsHistory(string type) =>
+        type is EnvelopeTypes.Trajectory or EnvelopeTypes.ExemplarCredits or EnvelopeTypes.Rating or EnvelopeTypes.Settlement or EnvelopeTypes.MatrixDelta;
+
+    /// <summary>Returns a clause that selects the records of some types without reading other records.</summary>
+    public static string OfTypes(IEnumerable<string> types) => $"INDEXED BY records_by_position WHERE type IN ('{string.Join("', '", types)}')";
+
+    /// <summary>Adds a row.</summary>
+    public static void Insert(this SqliteStatements file, RecordHeader header, SignedEnvelope record, long? expiresMs) =>
+        file.Execute(
+            "INSERT INTO records VALUES (NULL, $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
+            Convert.FromHexString(header.Id),
+            header.Type,
+            header.Author,
+            header.Slot,
+            (int)header.Status,
+            header.Audience.Value,
+            header.CircleId,
+            (long)header.Time.WallMs,
+            (long)header.Time.Counter,
+            expiresMs,
+            IsHistory(header.Type) ? 1 : 0,
+            record.Bytes.ToArray()
+        );
+
+    /// <summary>Returns the headers of the rows that match a clause.</summary>
+    public static List<RecordHeader> Headers(this SqliteStatements file, string clause, params ReadOnlySpan<object?> values) =>
+        file.Query($"SELECT {Header} FROM records {clause}", ToHeader, values);
+
+    /// <summary>Returns the rows that match a clause. The record is null if its bytes are damaged.</summary>
+    public static List<(RecordHeader Header, SignedEnvelope? Record)> Rows(this SqliteStatements file, string clause, params ReadOnlySpan<object?> values) =>
+        file.Query($"SELECT {Header}, bytes FROM records {clause}", ToRow, values);
+
+    private static (RecordHeader, SignedEnvelope?) ToRow(SqliteDataReader row)
+    {
+        var header = ToHeader(row);
+        return (header, SignedEnvelope.OpenStored(row.GetFieldValue<byte[]>(10), header.Id));
+    }
+
+    private static RecordHeader ToHeader(SqliteDataReader row) =>
+        new(Convert.ToHexStringLower(row.GetFieldValue<byte[]>(0)), row.GetString(1), row.GetString(2), row.GetString(3), (RecordStatus)row.GetInt32(4))
+        {
+            Position = row.GetInt64(5),
+            Audience = new Audience(row.GetString(6)),
+            CircleId = row.GetString(7),
+            Time = new HybridTime((ulong)row.GetInt64(8), (uint)row.GetInt64(9)),
+        };
+}

@@ -1,0 +1,41 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.SharedTables;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>Adds the record store to a peer, and declares its file.</summary>
+public static partial class RecordsExtensions
+{
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest =>
+        new(new DataFile(RecordStore.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => RecordTable.Shared });
+
+    /// <summary>Registers <see cref="RecordStore"/>, <see cref="RecordExchange"/> and <see cref="CircleModeration"/>.</summary>
+    public static IServiceCollection AddRecords(this IServiceCollection services) =>
+        services
+            .AddSingleton(CreateStore)
+            .AddSingleton(s =>
+                ActivatorUtilities.CreateInstance<RecordExchange>(s, s.GetRequiredService<PeerIdentity>().Keys, s.GetRequiredService<ILogger<RecordExchange>>())
+            )
+            .AddSingleton(s => ActivatorUtilities.CreateInstance<CircleModeration>(s, s.GetRequiredService<PeerIdentity>().PeerId.ToString()));
+
+    private static RecordStore CreateStore(IServiceProvider services)
+    {
+        var (options, logger) = (services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ILogger<RecordStore>>());
+        return new RecordStore(
+            Path.Combine(options.DataDirectory, RecordStore.FileName),
+            services.GetRequiredService<PeerIdentity>().PeerId.ToString(),
+            services.GetRequiredService<TimeProvider>(),
+            options.Database is { } database
+                ? () => StoreOutboxWriter.Start(database, RecordTable.Shared, options.DataDirectory, text => LogWarning(logger, text))
+                : null
+        );
+    }
+
+    [LoggerMessage(EventId = 3105, Level = LogLevel.Warning, Message = "{Warning}")]
+    private static partial void LogWarning(ILogger logger, string warning);
+}
