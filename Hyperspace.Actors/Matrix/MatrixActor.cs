@@ -51,19 +51,9 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             MatrixExchangeLimits.MaxFetchBytes,
             MatrixExchangeLimits.MaxRecordsPerCapability
         );
-        var store = MatrixStore.Open(services.DataDirectory, out var resetReason);
-        if (resetReason is not null)
-        {
-            _log.Warning(
-                "The capability matrix (the tool search data) is starting empty. Its old database file was renamed because {0}. "
-                    + "Other peers' data will be fetched again when it is needed.",
-                resetReason
-            );
-        }
-
+        var store = new MatrixStore(services.DataDirectory, services.RowWriterFactory);
         try
         {
-            store.AttachDatabase(services.RowWriterFactory);
             _state = new MatrixState(store, _localPeerId, services.Trust, directory: services.Directory);
         }
         catch

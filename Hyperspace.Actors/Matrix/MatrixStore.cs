@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Persistence.SharedTables;
@@ -22,46 +21,43 @@ internal sealed partial class MatrixStore : IDisposable
     // A run is reported again only after a crash, and fewer than this many runs occur in between.
     private const int MaxRuns = 4096;
 
-    /// <summary>The current schema version of the file.</summary>
-    public const int Version = 1;
-
     // Strangers can cause writes, so the write-ahead log counts toward their quota.
     private const long MaxLogBytes = StrangerLimits.MaxMatrixBytes * 14 / 100;
 
-    // Added after schema version 1. Older builds ignore these tables.
-    private const string SchemaAdditions = """
-        CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE);
-        CREATE TABLE IF NOT EXISTS audiences (id TEXT PRIMARY KEY, audience TEXT NOT NULL) WITHOUT ROWID;
-        """;
-
     // The full-text index is contentless and holds normalized words, because it is only searched and never displayed.
     private const string Schema = """
-        CREATE TABLE capabilities (
+        BEGIN;
+        CREATE TABLE IF NOT EXISTS capabilities (
           number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, type TEXT NOT NULL, name TEXT NOT NULL, description TEXT NOT NULL, tags TEXT NOT NULL,
           peer TEXT NOT NULL, expires_ms INTEGER NOT NULL, vector BLOB NOT NULL);
-        CREATE VIRTUAL TABLE words USING fts5 (name, body, content='', contentless_delete=1, tokenize='unicode61 remove_diacritics 0');
-        CREATE VIRTUAL TABLE vocabulary USING fts5vocab (words, row);
-        CREATE TABLE sums (author TEXT NOT NULL, capability TEXT NOT NULL, sums BLOB NOT NULL, PRIMARY KEY (author, capability)) WITHOUT ROWID;
-        CREATE TABLE proofs (
+        CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5 (name, body, content='', contentless_delete=1, tokenize='unicode61 remove_diacritics 0');
+        CREATE VIRTUAL TABLE IF NOT EXISTS vocabulary USING fts5vocab (words, row);
+        CREATE TABLE IF NOT EXISTS sums (author TEXT NOT NULL, capability TEXT NOT NULL, sums BLOB NOT NULL, PRIMARY KEY (author, capability)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS proofs (
           author TEXT NOT NULL, capability TEXT NOT NULL, outcomes INTEGER NOT NULL, key INTEGER NOT NULL,
           PRIMARY KEY (author, capability)) WITHOUT ROWID;
-        CREATE TABLE envelopes (key INTEGER PRIMARY KEY, author TEXT NOT NULL, bytes BLOB NOT NULL);
-        CREATE INDEX envelopes_by_author ON envelopes (author);
-        CREATE TABLE outcomes (number INTEGER PRIMARY KEY, capability TEXT NOT NULL, terms BLOB NOT NULL, good INTEGER NOT NULL);
-        CREATE TABLE embeddings (id TEXT PRIMARY KEY, model TEXT NOT NULL, vector BLOB NOT NULL) WITHOUT ROWID;
-        CREATE TABLE counters (name TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS envelopes (key INTEGER PRIMARY KEY, author TEXT NOT NULL, bytes BLOB NOT NULL);
+        CREATE INDEX IF NOT EXISTS envelopes_by_author ON envelopes (author);
+        CREATE TABLE IF NOT EXISTS outcomes (number INTEGER PRIMARY KEY, capability TEXT NOT NULL, terms BLOB NOT NULL, good INTEGER NOT NULL);
+        CREATE TABLE IF NOT EXISTS embeddings (id TEXT PRIMARY KEY, model TEXT NOT NULL, vector BLOB NOT NULL) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS counters (name TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE);
+        CREATE TABLE IF NOT EXISTS audiences (id TEXT PRIMARY KEY, audience TEXT NOT NULL) WITHOUT ROWID;
+        COMMIT;
         """;
 
-    private readonly SqliteConnection _connection;
+    private readonly SqliteDatabase _database;
     private readonly Dictionary<string, SqliteCommand> _prepared = new(StringComparer.Ordinal);
     private SqliteTransaction? _transaction;
-    private StoreOutboxWriter? _rowWriter;
 
-    private MatrixStore(SqliteConnection connection) => _connection = connection;
+    /// <param name="directory">The data directory, or null for an in-memory store that is discarded with this object.</param>
+    /// <param name="createMirror">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
+    public MatrixStore(string? directory, Func<StoreOutboxWriter>? createMirror = null) =>
+        _database = new(directory is null ? SqliteFile.InMemory : Path.Combine(directory, FileName), Schema) { CreateMirror = createMirror };
 
     /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables except the full-text index are mirrored.</summary>
     public static SharedStore Shared { get; } =
-        new(FileName, OpenMirror, ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs", "audiences"])
+        new(FileName, path => SqliteFile.Open(path, Schema), ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs", "audiences"])
         {
             MaintainIndexes = CapabilityIndex.RegisterFullTextTriggers,
         };
@@ -69,49 +65,8 @@ internal sealed partial class MatrixStore : IDisposable
     /// <summary>Whether there are uncommitted changes.</summary>
     public bool IsDirty => _transaction is not null;
 
-    /// <summary>
-    /// Opens or creates the store in a data directory. A file that is corrupt or has another schema version is renamed and replaced with an empty store.
-    /// </summary>
-    /// <param name="directory">The data directory, or null for an in-memory store that is discarded with this object.</param>
-    /// <param name="resetReason">The reason why the existing file was renamed, or null if it was not renamed.</param>
-    public static MatrixStore Open(string? directory, out string? resetReason)
-    {
-        resetReason = null;
-        if (directory is null)
-        {
-            return Connect(SqliteFile.InMemory);
-        }
-
-        var path = Path.Combine(directory, FileName);
-        Directory.CreateDirectory(directory);
-        try
-        {
-            return Connect(path);
-        }
-        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
-        {
-            resetReason = $"the file is corrupt ({e.Message})";
-        }
-        catch (NotSupportedException e)
-        {
-            resetReason = e.Message;
-        }
-
-        SqliteFile.Move(path, path + ".aside");
-        return Connect(path);
-    }
-
-    /// <summary>Loads the rows from the peer's database, and mirrors all later changes to that database. Call this method before any other.</summary>
-    /// <param name="createRowWriter">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
-    /// <exception cref="DatabaseException">The database is unavailable.</exception>
-    public void AttachDatabase(Func<StoreOutboxWriter>? createRowWriter)
-    {
-        _rowWriter = createRowWriter?.Invoke();
-        _rowWriter?.CaptureChanges(_connection);
-    }
-
     /// <inheritdoc cref="StoreOutboxWriter.FlushAsync"/>
-    public Task SaveAsync() => _rowWriter?.FlushAsync() ?? Task.CompletedTask;
+    public Task SaveAsync() => _database.FlushAsync();
 
     /// <summary>Commits all changes made since the last commit.</summary>
     /// <exception cref="SqliteException">The commit failed, for example because the disk is full. No changes were written.</exception>
@@ -124,7 +79,7 @@ internal sealed partial class MatrixStore : IDisposable
             transaction?.Commit();
         }
 
-        _connection.TruncateLog(MaxLogBytes);
+        _database.Writer.Connection.TruncateLog(MaxLogBytes);
     }
 
     /// <summary>Adds a success or failure that this peer observed. Only the latest entries are retained, up to <see cref="LocalOutcomes.Capacity"/>.</summary>
@@ -183,7 +138,7 @@ internal sealed partial class MatrixStore : IDisposable
     /// <summary>Executes a statement in the current transaction, starting a transaction if needed. Returns the number of changed rows.</summary>
     public int Write(string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {
-        _transaction ??= _connection.BeginTransaction();
+        _transaction ??= _database.Writer.Connection.BeginTransaction();
         return GetPreparedCommand(sql, parameters).ExecuteNonQuery();
     }
 
@@ -199,15 +154,14 @@ internal sealed partial class MatrixStore : IDisposable
         }
 
         _transaction?.Dispose();
-        _rowWriter?.Dispose();
-        _connection.Dispose();
+        _database.Dispose();
     }
 
     private SqliteCommand GetPreparedCommand(string sql, ReadOnlySpan<(string Name, object Value)> parameters)
     {
         if (!_prepared.TryGetValue(sql, out var command))
         {
-            command = _connection.CreateCommand();
+            command = _database.Writer.Connection.CreateCommand();
             command.CommandText = sql;
             _prepared.Add(sql, command);
         }
@@ -220,48 +174,5 @@ internal sealed partial class MatrixStore : IDisposable
 
         command.Transaction = _transaction;
         return command;
-    }
-
-    /// <summary>
-    /// Opens the SQLite file when its contents are mirrored to the peer's PostgreSQL database. If the file is unusable, this method throws without changing it.
-    /// The mirroring code then renames the file and reports the problem.
-    /// </summary>
-    private static SqliteConnection OpenMirror(string path)
-    {
-        try
-        {
-            return Connect(path)._connection;
-        }
-        catch (NotSupportedException e)
-        {
-            throw new InvalidDataException($"Cannot use {path} because {e.Message}. Move the file out of the data directory.", e);
-        }
-    }
-
-    private static MatrixStore Connect(string path)
-    {
-        var connection = SqliteFile.Open(path);
-        try
-        {
-            using var versionCommand = connection.Command("PRAGMA user_version");
-            var version = (long)versionCommand.ExecuteScalar()!;
-            if (version == 0)
-            {
-                connection.Execute($"BEGIN; {Schema} PRAGMA user_version = {Version}; COMMIT");
-            }
-            else if (version != Version)
-            {
-                throw new NotSupportedException($"the file has schema version {version} instead of {Version}");
-            }
-
-            connection.Execute(SchemaAdditions);
-
-            return new MatrixStore(connection);
-        }
-        catch
-        {
-            connection.Dispose();
-            throw;
-        }
     }
 }

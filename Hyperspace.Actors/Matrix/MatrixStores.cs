@@ -10,7 +10,6 @@ public static class MatrixStores
         new(
             new DataFile(MatrixStore.FileName, DataFileUses.Backup, DataFileKind.Database)
             {
-                FormatVersion = MatrixStore.Version,
                 SharedTables = () => MatrixStore.Shared,
             }
         );

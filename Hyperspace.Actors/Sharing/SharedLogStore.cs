@@ -6,7 +6,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Sharing;
 
-/// <summary>Stores the entries of the <see cref="SharedLog"/> in <c>shared.db</c>. The file is opened on first use. This type is not thread-safe.</summary>
+/// <summary>Stores the entries of the <see cref="SharedLog"/> in <c>shared.db</c>. The file is opened on first use.</summary>
 /// <param name="path">The path of the file, or <see cref="SqliteFile.InMemory"/>.</param>
 /// <param name="maxEntriesPerKind">The number of entries of each kind to retain.</param>
 internal sealed class SharedLogStore(string path, int maxEntriesPerKind = SharingLimits.MaxEntriesPerKind) : IDisposable
@@ -16,7 +16,6 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
 
     private const string Schema = """
         PRAGMA cache_size = -256;
-        PRAGMA secure_delete = ON;
         PRAGMA wal_autocheckpoint = 128;
         CREATE TABLE IF NOT EXISTS entries (
           hash INTEGER NOT NULL UNIQUE, kind TEXT NOT NULL, recipient_type TEXT NOT NULL, recipient TEXT NOT NULL, id TEXT NOT NULL, summary TEXT NOT NULL,
@@ -25,117 +24,69 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
         """;
 
     private const string Upsert = """
-        INSERT INTO entries VALUES ($hash, $kind, $type, $recipient, $id, $summary, $first, $last, $count)
+        INSERT INTO entries VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8)
         ON CONFLICT (hash) DO UPDATE SET last_ms = max(last_ms, excluded.last_ms), count = count + excluded.count
         """;
 
     private const string Trim =
-        "DELETE FROM entries WHERE rowid IN (SELECT rowid FROM entries WHERE kind = $kind ORDER BY last_ms DESC, rowid DESC LIMIT -1 OFFSET $max)";
+        "DELETE FROM entries WHERE rowid IN (SELECT rowid FROM entries WHERE kind = $0 ORDER BY last_ms DESC, rowid DESC LIMIT -1 OFFSET $1)";
 
     private const string Select = """
         SELECT kind, recipient_type, recipient, id, summary, first_ms, last_ms, count FROM entries
-        WHERE ($kind = '' OR kind = $kind) AND kind <> $hidden AND last_ms >= $since
-          AND ($to = '' OR instr($to, char(10) || recipient || char(10)) OR instr($to, char(10) || recipient_type || char(10)))
-          AND instr(lower(summary || ' ' || id), lower($text))
-        ORDER BY last_ms DESC, rowid DESC LIMIT $limit OFFSET $offset
+        WHERE ($0 = '' OR kind = $0) AND kind <> $1 AND last_ms >= $2
+          AND ($3 = '' OR instr($3, char(10) || recipient || char(10)) OR instr($3, char(10) || recipient_type || char(10)))
+          AND instr(lower(summary || ' ' || id), lower($4))
+        ORDER BY last_ms DESC, rowid DESC LIMIT $5 OFFSET $6
         """;
 
     // The hash is replaced too, because it would confirm a guess of the text.
     private const string EraseText = $"""
         UPDATE entries SET summary = '(deleted)', hash = random()
         WHERE kind IN ('{SharedKinds.Note}', '{SharedKinds.Run}', '{SharedKinds.Lesson}', '{SharedKinds.Vote}')
-          AND (id IN (SELECT value FROM json_each($ids)) OR summary IN (SELECT value FROM json_each($summaries)))
+          AND (id IN (SELECT value FROM json_each($0)) OR summary IN (SELECT value FROM json_each($1)))
         """;
 
-    private readonly SqliteEraser _eraser = new(path);
-    private SqliteConnection? _connection;
-
-    private SqliteConnection Connection => _connection ??= Open();
+    private readonly SqliteDatabase _database = new(path, Schema);
 
     /// <summary>Adds entries in one transaction, and deletes the oldest entries of each kind that exceeds its limit.</summary>
-    public void Add(IReadOnlyList<SharedEntry> entries)
+    public void Add(IReadOnlyList<SharedEntry> entries) => _database.Write(file =>
     {
-        using var transaction = Connection.BeginTransaction();
-        foreach (var entry in entries)
+        foreach (var (kind, to, id, summary, firstAt, at, count) in entries)
         {
-            var key = $"{entry.Kind}\n{entry.To.Type}\n{entry.To.Name}\n{entry.Id}\n{entry.Summary}";
-            Connection.Execute(
-                Upsert,
-                ("$hash", BitConverter.ToInt64(SHA256.HashData(Encoding.UTF8.GetBytes(key)))),
-                ("$kind", entry.Kind),
-                ("$type", entry.To.Type),
-                ("$recipient", entry.To.Name),
-                ("$id", entry.Id),
-                ("$summary", entry.Summary),
-                ("$first", entry.FirstAt.ToUnixTimeMilliseconds()),
-                ("$last", entry.At.ToUnixTimeMilliseconds()),
-                ("$count", entry.Count)
-            );
+            var hash = BitConverter.ToInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"{kind}\n{to.Type}\n{to.Name}\n{id}\n{summary}")));
+            file.Execute(Upsert, hash, kind, to.Type, to.Name, id, summary, firstAt.ToUnixTimeMilliseconds(), at.ToUnixTimeMilliseconds(), count);
         }
 
         foreach (var kind in entries.Select(entry => entry.Kind).Distinct())
         {
-            Connection.Execute(Trim, ("$kind", kind), ("$max", maxEntriesPerKind));
+            file.Execute(Trim, kind, maxEntriesPerKind);
         }
-
-        transaction.Commit();
-    }
+    });
 
     /// <summary>Returns the matching entries, newest first.</summary>
     public IReadOnlyList<SharedEntry> List(SharedFilter filter)
     {
-        using var command = Connection.Command(
-            Select,
-            ("$kind", filter.Kind ?? ""),
-            ("$hidden", filter.IncludesSync || filter.Kind is not null ? "" : SharedKinds.Sync),
-            ("$since", filter.Since?.ToUnixTimeMilliseconds() ?? 0),
-            ("$to", filter.Recipients is null ? "" : $"\n{string.Join('\n', filter.Recipients)}\n"),
-            ("$text", filter.Text ?? ""),
-            ("$limit", filter.Limit),
-            ("$offset", filter.Offset)
-        );
-        using var row = command.ExecuteReader();
-        var entries = new List<SharedEntry>();
-        while (row.Read())
-        {
-            var (firstAt, at) = (DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(5)), DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(6)));
-            var to = new Recipient(row.GetString(1), row.GetString(2));
-            entries.Add(new SharedEntry(row.GetString(0), to, row.GetString(3), row.GetString(4), firstAt, at, row.GetInt64(7)));
-        }
-
-        return entries;
+        var hidden = filter.IncludesSync || filter.Kind is not null ? "" : SharedKinds.Sync;
+        var since = filter.Since?.ToUnixTimeMilliseconds() ?? 0;
+        var to = filter.Recipients is null ? "" : $"\n{string.Join('\n', filter.Recipients)}\n";
+        return _database.Read(file => file.Query(Select, ToEntry, filter.Kind ?? "", hidden, since, to, filter.Text ?? "", filter.Limit, filter.Offset));
     }
 
     /// <summary>Erases the summary of each note, run, lesson or vote that matches one of the given IDs or summaries.</summary>
-    public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries)
+    public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries) => _database.Write(file =>
     {
-        if (_connection is not null || File.Exists(path))
-        {
-            Connection.Execute(EraseText, ("$ids", JsonSerializer.Serialize(ids)), ("$summaries", JsonSerializer.Serialize(summaries)));
+        file.Execute(EraseText, JsonSerializer.Serialize(ids), JsonSerializer.Serialize(summaries));
 
-            // Even if no entry matched, because the log may still hold an entry that was evicted.
-            _eraser.Request();
-            Connection.TruncateLog(0);
-        }
-    }
+        // Even if no entry matched, because the log may still hold an entry that was evicted.
+        _database.Erase();
+    });
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-        _eraser.Dispose();
-        _connection?.Dispose();
-    }
+    public void Dispose() => _database.Dispose();
 
-    private SqliteConnection Open()
+    private static SharedEntry ToEntry(SqliteDataReader row)
     {
-        try
-        {
-            return SqliteFile.Open(path, Schema);
-        }
-        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
-        {
-            SqliteFile.Move(path, path + ".corrupt");
-            return SqliteFile.Open(path, Schema);
-        }
+        var (firstAt, at) = (DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(5)), DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(6)));
+        return new(row.GetString(0), new Recipient(row.GetString(1), row.GetString(2)), row.GetString(3), row.GetString(4), firstAt, at, row.GetInt64(7));
     }
 }

@@ -172,7 +172,7 @@ public static class ToolsExtensions
         var localRecord = new OwnRecord(peer, () => catalog.State, () => peer.Switch.ListenAddresses.VisibleFrom(peer.Switch.NetworkScope));
         var gossip = registry.Get<ActorKeys.Gossip>();
         var pricesLog = Logging.GetLogger(system, typeof(PriceQuotes));
-        var prices = PriceQuotes.Open(
+        var prices = new PriceQuotes(
             peer.Options.DataDirectory,
             pricesLog,
             share: PriceQuotes.Shared.GetWriterFactory(peer.Options, pricesLog),

@@ -9,7 +9,7 @@ namespace Hyperspace.Benchmarks.Learn;
 /// </summary>
 internal sealed class ToolDescriptionIndex : IDisposable
 {
-    private readonly MatrixStore _store = MatrixStore.Open(null, out _);
+    private readonly MatrixStore _store = new(null);
     private readonly CapabilityIndex _index;
     private readonly Dictionary<string, DescriptionMatches> _queries = new(StringComparer.Ordinal);
 

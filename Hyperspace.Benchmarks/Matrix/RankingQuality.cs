@@ -16,7 +16,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
     private const string Self = "self";
     private const string Provider = "provider";
     private readonly QuerySplit _split = data.Split(seed);
-    private readonly MatrixStore _store = MatrixStore.Open(null, out _);
+    private readonly MatrixStore _store = new(null);
 
     private static readonly (string Name, Func<RankerScores, Mixture, double> Score)[] RankerScores =
     [

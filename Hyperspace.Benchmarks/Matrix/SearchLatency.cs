@@ -24,7 +24,7 @@ internal static class SearchLatency
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-");
         try
         {
-            using var store = MatrixStore.Open(directory.FullName, out _);
+            using var store = new MatrixStore(directory.FullName);
             using var state = new MatrixState(store, "self", null);
             var random = new Random(seed);
             var filling = Stopwatch.StartNew();

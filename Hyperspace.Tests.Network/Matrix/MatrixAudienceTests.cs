@@ -100,7 +100,7 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
     [InlineData("me/own", "public", true, "private", false)]
     public void Outcome_stays_within_the_audience_of_its_capability_after_a_restart(string id, string asked, bool counts, string words, bool hasPublicSums)
     {
-        using var store = MatrixStore.Open(null, out _);
+        using var store = new MatrixStore(null);
         var index = new CapabilityIndex(store);
         index.Put(new Capability("p/open", "tool", "open", "", [], "p"), long.MaxValue);
         index.Put(new Capability("p/inner", "tool", "inner", "", [], "p") { Audience = Team }, long.MaxValue);
@@ -122,7 +122,7 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
     [Fact]
     public void Old_store_retains_its_sums_but_does_not_republish_their_words()
     {
-        using var store = MatrixStore.Open(null, out _);
+        using var store = new MatrixStore(null);
         var sums = OutcomeSums.Empty.With(MatrixTerms.FromText("rain"), good: true);
         foreach (var author in new[] { Self, "colleague" })
         {
@@ -137,7 +137,7 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
     [Fact]
     public void Counts_without_words_predict_outcomes_so_that_their_author_can_earn_trust()
     {
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
+        using var state = new MatrixState(new MatrixStore(null), Self, trust: null);
         state.Model.Record("right", "p/sky", [], good: true);
         state.Model.Record("wrong", "p/sky", [], good: false);
         state.Learn("p/sky", "rain", good: true, []);

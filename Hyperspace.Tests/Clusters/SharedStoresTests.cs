@@ -48,8 +48,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         options = options with { Database = options.Database! with { Term = 1 } };
         var second = _directories.Next();
         var replicas = PeerStores.All.CreateStoreMirrors(second, Assert.Fail);
-        using var store = MatrixStore.Open(options.DataDirectory, out _);
-        store.AttachDatabase(MatrixStore.Shared.GetWriterFactory(options, Akka.Event.NoLogger.Instance));
+        using var store = new MatrixStore(options.DataDirectory, MatrixStore.Shared.GetWriterFactory(options, Akka.Event.NoLogger.Instance));
         var index = new CapabilityIndex(store);
         await AfterAsync(
             () => Put("a", "helmDeploy", "Deploys charts."),
@@ -66,7 +65,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             store.Commit();
             await store.SaveAsync();
             replicas.CatchUp(options.Database, default);
-            using var copy = MatrixStore.Open(second, out _);
+            using var copy = new MatrixStore(second);
             var there = new CapabilityIndex(copy);
             Assert.NotEmpty(there.SearchLexical("charts"));
             Assert.All(["charts", "helm deploy", "rollback", "ops", "adds", "file"], query =>

@@ -102,52 +102,11 @@ public class EngineTests(ITestOutputHelper output)
         await using var engine = await EngineFixture.StartAsync(WithCounters);
         Assert.Equal(1L, await engine.Get<Counters>().Ask<long>(new Add(id), EngineFixture.Timeout));
 
-        using var connection = SqliteJournals.Open(engine.Options.DataDirectory, plugin);
+        var connection = SqliteJournals.GetStore(engine.System, plugin).Writer.Connection;
         Assert.Equal(Path.Combine(engine.Options.DataDirectory, file), connection.DataSource);
         Assert.Equal(1L, connection.Command("SELECT COUNT(*) FROM journal").ExecuteScalar());
         Assert.Equal("wal", connection.Command("PRAGMA journal_mode").ExecuteScalar());
         Assert.Equal((long)synchronous, connection.Command("PRAGMA synchronous").ExecuteScalar());
-    }
-
-    /// <summary>Versions before ADR-0049 used Akka.Persistence.Sql. The tables and rows are copied from a file that such a version wrote.</summary>
-    [Fact]
-    public async Task Legacy_journal_continues_from_its_last_sequence_number()
-    {
-        const string Earlier = """
-            CREATE TABLE [journal]
-            (
-                [ordering]        INTEGER        NOT NULL PRIMARY KEY AUTOINCREMENT,
-                [created]         INTEGER        NOT NULL,
-                [deleted]         Bit            NOT NULL,
-                [persistence_id]  NVarChar(255)  NOT NULL,
-                [sequence_number] INTEGER        NOT NULL,
-                [message]         VarBinary      NOT NULL,
-                [tags]            NVarChar(100)      NULL,
-                [manifest]        NVarChar(500)      NULL,
-                [identifier]      INTEGER            NULL,
-                [writer_uuid]     NVarChar(128)      NULL
-            );
-            CREATE UNIQUE INDEX journal_uq ON journal (persistence_id, sequence_number);
-            CREATE INDEX journal_created_idx ON journal (created);
-            CREATE INDEX journal_sequence_number_idx ON journal (sequence_number);
-            INSERT INTO journal (created, deleted, persistence_id, sequence_number, message, tags, manifest, identifier, writer_uuid) VALUES
-                (639336558048644412, 1, 'counter-a', 4, x'0801', '', 'added:1', 9001, '31f007187f694985928aa89e8faec4ee'),
-                (639336558048644412, 0, 'counter-a', 5, x'0807', '', 'added:1', 9001, '31f007187f694985928aa89e8faec4ee'),
-                (639336558048644412, 1, 'counter-b', 9, x'0801', '', 'added:1', 9001, '31f007187f694985928aa89e8faec4ee');
-            """;
-        await using var engine = await EngineFixture.StartAsync(WithCounters, options: options =>
-        {
-            using var file = SqliteFile.Open(Path.Combine(options.DataDirectory, "journal.db"), Earlier);
-            return options;
-        });
-        Assert.Equal(8L, await engine.Get<Counters>().Ask<long>(new Add("a"), EngineFixture.Timeout));
-        Assert.Equal(1L, await engine.Get<Counters>().Ask<long>(new Add("b"), EngineFixture.Timeout));
-
-        using var journal = SqliteJournals.Open(engine.Options.DataDirectory, Journals.Default);
-        Assert.Equal(
-            "4,5,6,9,10",
-            journal.Command("SELECT group_concat(sequence_number) FROM (SELECT * FROM journal ORDER BY sequence_number)").ExecuteScalar()
-        );
     }
 
     [SkippableFact]

@@ -25,7 +25,7 @@ public sealed class AuthorComparisonTests
     [Fact]
     public void Peer_without_local_outcomes_follows_the_majority_of_authors()
     {
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
+        using var state = new MatrixState(new MatrixStore(null), Self, trust: null);
         foreach (var author in Enumerable.Range(0, 8))
         {
             RecordOutcomes(state, $"author{author}", runs: author < 2 ? 600 : 60, seed: author, lies: author < 2);
@@ -41,7 +41,7 @@ public sealed class AuthorComparisonTests
     [Fact]
     public void Sleeper_attacker_is_detected_by_its_recent_outcomes()
     {
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
+        using var state = new MatrixState(new MatrixStore(null), Self, trust: null);
         var random = new Random(5);
         for (var i = 0; i < 200; i++)
         {

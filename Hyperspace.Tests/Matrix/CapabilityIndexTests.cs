@@ -12,7 +12,7 @@ public sealed class CapabilityIndexTests : IDisposable
     [Fact]
     public void Keyword_search_matches_names_descriptions_and_tags()
     {
-        using var store = MatrixStore.Open(null, out _);
+        using var store = new MatrixStore(null);
         var index = CreateIndex(store);
         Assert.Equal("p/airQualityForecast", index.SearchLexical("what is the quality of the air")[0].Capability);
         Assert.Equal("p/cook", index.SearchLexical("recipes for soups")[0].Capability);
@@ -24,7 +24,7 @@ public sealed class CapabilityIndexTests : IDisposable
     [Fact]
     public void Common_word_adds_hits_when_rare_words_match_few_and_otherwise_only_affects_ranking()
     {
-        using var store = MatrixStore.Open(null, out _);
+        using var store = new MatrixStore(null);
         var index = new CapabilityIndex(store);
         for (var i = 0; i < 6600; i++)
         {
@@ -57,7 +57,7 @@ public sealed class CapabilityIndexTests : IDisposable
     [Fact]
     public void Fuzzy_search_matches_a_misspelled_word()
     {
-        using var store = MatrixStore.Open(null, out _);
+        using var store = new MatrixStore(null);
         var index = CreateIndex(store);
         Assert.Empty(index.SearchLexical("negotation"));
         Assert.Equal("p/skill/negotiate", index.SearchNGrams("negotation")[0].Capability);
@@ -76,7 +76,7 @@ public sealed class CapabilityIndexTests : IDisposable
     [Fact]
     public void Index_survives_a_restart_without_removed_replaced_or_expired_entries()
     {
-        using (var store = MatrixStore.Open(_directory, out _))
+        using (var store = new MatrixStore(_directory))
         {
             var index = CreateIndex(store);
             index.Put(CreateCapability("p/cook", "cook", "Bakes bread now.") with { Tags = ["kitchen"] }, 100);
@@ -86,9 +86,8 @@ public sealed class CapabilityIndexTests : IDisposable
             store.Commit();
         }
 
-        using var again = MatrixStore.Open(_directory, out var replaced);
+        using var again = new MatrixStore(_directory);
         var loaded = new CapabilityIndex(again);
-        Assert.Null(replaced);
         Assert.Equal(2, loaded.Count);
         Assert.Equal("p/cook", loaded.SearchLexical("bread")[0].Capability);
         Assert.Equal("p/cook", loaded.SearchNGrams("breads")[0].Capability);
@@ -105,7 +104,7 @@ public sealed class CapabilityIndexTests : IDisposable
     {
         const long Minute = 60_000;
         var cook = CreateCapability("p/cook", "cook", "Bakes bread.");
-        using (var store = MatrixStore.Open(_directory, out _))
+        using (var store = new MatrixStore(_directory))
         {
             var index = new CapabilityIndex(store);
             index.Put(cook, 30 * Minute);
@@ -119,7 +118,7 @@ public sealed class CapabilityIndexTests : IDisposable
             store.Commit();
         }
 
-        using var again = MatrixStore.Open(_directory, out _);
+        using var again = new MatrixStore(_directory);
         var loaded = new CapabilityIndex(again);
         loaded.Expire(35 * Minute);
         Assert.True(loaded.Contains(cook.Id));
@@ -130,7 +129,7 @@ public sealed class CapabilityIndexTests : IDisposable
     [Fact]
     public void Few_providers_cannot_fill_the_index_and_local_capabilities_are_always_admitted()
     {
-        using var store = MatrixStore.Open(null, out _);
+        using var store = new MatrixStore(null);
         var index = new CapabilityIndex(store, "me", capacity: 8);
         Assert.All(Ids("mallory", 4).Concat(Ids("trudy", 4)), id => Assert.True(Put(id)));
         Assert.False(Put("mallory/z"));
@@ -153,16 +152,6 @@ public sealed class CapabilityIndexTests : IDisposable
 
         bool Put(string id) => index.Put(CreateCapability(id, id.Split('/')[1], "Cooks.") with { PeerId = id.Split('/')[0] }, 100);
         static IEnumerable<string> Ids(string peer, int count) => Enumerable.Range(0, count).Select(i => $"{peer}/{i}");
-    }
-
-    [Fact]
-    public void Corrupt_file_is_moved_aside()
-    {
-        File.WriteAllText(Path.Combine(_directory, MatrixStore.FileName), new string('x', 4096));
-        using var store = MatrixStore.Open(_directory, out var replaced);
-        Assert.NotNull(replaced);
-        Assert.True(File.Exists(Path.Combine(_directory, MatrixStore.FileName + ".aside")));
-        Assert.Empty(store.LoadCounters());
     }
 
     [Fact]

@@ -85,7 +85,7 @@ public class EmbedderTests : RealTimeTest
     [Fact]
     public void Vector_is_deleted_when_its_text_changes_even_without_a_running_embedder()
     {
-        using var store = MatrixStore.Open(null, out _);
+        using var store = new MatrixStore(null);
         var index = new CapabilityIndex(store);
         index.Put(Tool("umbrella", "Lends them."), 100);
         index.Put(Tool("soup", "Cooks them."), 100);

@@ -40,7 +40,7 @@ public sealed class FusionValidationTests
 
     private static MatrixState CreateState()
     {
-        var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
+        var state = new MatrixState(new MatrixStore(null), Self, trust: null);
         Put("p/papers", "Finds papers about rain and physics.");
         Put("p/sky", "Knows the sky over every city.");
         Put("friend/own", "Will it rain?");

@@ -14,7 +14,7 @@ public sealed class MatrixEvictionTests
     [Fact]
     public void Local_outcomes_are_still_learned_at_the_author_limit()
     {
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null);
+        using var state = new MatrixState(new MatrixStore(null), Self, trust: null);
         Fill(state.Model, Enumerable.Range(0, MatrixModel.MaxAuthors));
         Assert.Equal(1UL, state.Learn("dora/weather", "rain", good: true, []));
         Assert.Equal(2UL, state.Learn("dora/weather", "rain", good: true, []));
@@ -61,7 +61,7 @@ public sealed class MatrixEvictionTests
     [Fact]
     public void Zero_weight_author_cannot_evict_a_trusted_author()
     {
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, new FixedTrust(a => a == "mallory" ? 0 : 1));
+        using var state = new MatrixState(new MatrixStore(null), Self, new FixedTrust(a => a == "mallory" ? 0 : 1));
         Fill(state.Model, Enumerable.Range(0, MatrixModel.MaxAuthors));
         Assert.False(state.Merge("mallory", "dora/weather", One));
         Assert.True(state.Merge("zoe", "dora/weather", One));
@@ -72,7 +72,7 @@ public sealed class MatrixEvictionTests
     public void Growing_authors_cannot_exceed_the_capacity_and_evict_only_their_own_data()
     {
         const int MaxSize = 40_000;
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, new FixedTrust(_ => 0), MaxSize);
+        using var state = new MatrixState(new MatrixStore(null), Self, new FixedTrust(_ => 0), MaxSize);
         Assert.True(state.Merge("honest", "dora/weather", One));
         var large = OutcomeSums.Empty.With([.. Enumerable.Range(0, OutcomeSums.MaxTerms).Select(term => (uint)term)], good: true);
         for (var capability = 0; capability < 30; capability++)

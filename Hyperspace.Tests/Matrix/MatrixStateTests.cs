@@ -95,5 +95,5 @@ public sealed class MatrixStateTests : IDisposable
         }
     }
 
-    private MatrixState Open() => new(MatrixStore.Open(_folder.FullName, out _), Self, trust: null);
+    private MatrixState Open() => new(new MatrixStore(_folder.FullName), Self, trust: null);
 }

@@ -27,7 +27,7 @@ public sealed class MatrixStrangerTests : IDisposable
     [Fact]
     public void Fitting_trusted_capabilities_rank_before_any_number_of_look_alikes()
     {
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null, directory: _directory);
+        using var state = new MatrixState(new MatrixStore(null), Self, trust: null, directory: _directory);
         _directory.AddCircle("team", "member");
         Offer(state, Self, [("inspect", "Reads a diff, and writes a long and careful review of the code in it.")]);
         Offer(state, "member", [("lint", "Finds style problems in code, for a review by a person."), ("soup", "Cooks soup.")]);
@@ -52,7 +52,7 @@ public sealed class MatrixStrangerTests : IDisposable
     [Fact]
     public void Peer_that_is_no_longer_trusted_falls_under_the_quota()
     {
-        using var state = new MatrixState(MatrixStore.Open(null, out _), Self, trust: null, directory: _directory);
+        using var state = new MatrixState(new MatrixStore(null), Self, trust: null, directory: _directory);
         var (keys, peer) = (Strangers[0], Strangers[0].PeerId.ToString());
         _directory.Set(peer, PeerRelation.Trusted);
         Offer(state, peer, Enumerable.Range(0, 600).Select(i => ($"t{i}", "Text.")));
@@ -68,14 +68,14 @@ public sealed class MatrixStrangerTests : IDisposable
     public void Sums_beyond_the_disk_quota_are_used_until_a_restart()
     {
         var author = Strangers[0].PeerId.ToString();
-        using (var state = new MatrixState(MatrixStore.Open(_folder.FullName, out _), Self, trust: null, directory: _directory))
+        using (var state = new MatrixState(new MatrixStore(_folder.FullName), Self, trust: null, directory: _directory))
         {
             Merge(state, Strangers[0], round: 0, capabilities: 600, terms: 100);
             state.Store.Commit();
             Assert.Equal(600, state.Model.GetSums(author).Count);
         }
 
-        using var restarted = new MatrixState(MatrixStore.Open(_folder.FullName, out _), Self, trust: null, directory: _directory);
+        using var restarted = new MatrixState(new MatrixStore(_folder.FullName), Self, trust: null, directory: _directory);
         Assert.InRange(restarted.Model.GetSums(author).Count, 300, 400);
     }
 
@@ -85,8 +85,8 @@ public sealed class MatrixStrangerTests : IDisposable
     [InlineData(1024, 6, 700)]
     public void Ten_flooding_strangers_stay_within_the_disk_quota(int terms, int capabilities, int words)
     {
-        using var state = new MatrixState(MatrixStore.Open(_folder.FullName, out _), Self, trust: null, directory: _directory);
-        using var prices = PriceQuotes.Open(_folder.FullName, NoLogger.Instance, peers: _directory);
+        using var state = new MatrixState(new MatrixStore(_folder.FullName), Self, trust: null, directory: _directory);
+        using var prices = new PriceQuotes(_folder.FullName, NoLogger.Instance, peers: _directory);
         var (random, price) = (new Random(1), new ToolPrice(Amount.MicroUsdc(1), 0));
         prices.Put((new ToolId("me/own"), price));
         var before = GetDiskBytes();

@@ -10,13 +10,13 @@ public sealed class PaidOutcomesTests : IDisposable
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch.AddYears(50);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-test-");
-    private readonly SqliteStore _file;
+    private readonly SqliteDatabase _file;
     private readonly PaidOutcomes _outcomes;
 
     public PaidOutcomesTests()
     {
         var path = Path.Combine(_directory.FullName, "outcomes.db");
-        _file = new SqliteStore(() => new SqliteStatements(SqliteFile.Open(path, SqliteOutcomes.Schema)));
+        _file = new SqliteDatabase(path, SqliteOutcomes.Schema);
         _outcomes = SqliteOutcomes.CreateReader(_file);
     }
 
@@ -62,16 +62,6 @@ public sealed class PaidOutcomesTests : IDisposable
         await StoreAsync(Start + OutcomeLimits.Retention + TimeSpan.FromSeconds(1), ("p", "new", 10));
         Assert.Null(await _outcomes.FindAsync("p", "old"));
         Assert.NotNull(await _outcomes.FindAsync("p", "day"));
-    }
-
-    [Fact]
-    public async Task Outcome_tables_are_added_to_a_legacy_data_directory()
-    {
-        await using var engine = await EngineFixture.StartAsync(_ => { });
-        await engine.StopAsync();
-        engine.RunSql("payments.db", "DROP TABLE outcomes; DROP TABLE large_outcomes", drop => drop.ExecuteNonQuery());
-        await engine.StartAgainAsync();
-        Assert.Null(await PaidOutcomes.For(engine.System).FindAsync("p", "r"));
     }
 
     private Task StoreAsync(DateTimeOffset now, params (string Caller, string RequestId, int Bytes)[] outcomes) =>

@@ -67,22 +67,6 @@ public class RetentionTests
         directory.Delete(recursive: true);
     }
 
-    [Fact]
-    public void File_of_an_earlier_version_is_rewritten_to_return_its_free_space()
-    {
-        var directory = Directory.CreateTempSubdirectory("hyperspace-shrink-");
-        var path = Path.Combine(directory.FullName, "old.db");
-        using (var file = SqliteFile.Open(path, "CREATE TABLE t (a); INSERT INTO t VALUES (1), (zeroblob(1000000)); DELETE FROM t WHERE a <> 1"))
-        {
-            file.EnableShrinking(maxBytes: 1);
-            Assert.InRange(file.GetFreeBytes(), 900_000, 1_100_000);
-            file.EnableShrinking(maxBytes: 100_000);
-            Assert.InRange(new FileInfo(path).Length, 1, 100_000);
-        }
-
-        directory.Delete(recursive: true);
-    }
-
     internal static async Task RunFourMonthsAsync(DatabaseOptions? database, string traceStore)
     {
         await using var network = TestNetwork.OnRealTime();

@@ -49,7 +49,7 @@ public class ToolPriceTests
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-prices-");
         const int capacity = 100;
-        using (var prices = PriceQuotes.Open(directory.FullName, NoLogger.Instance, capacity))
+        using (var prices = new PriceQuotes(directory.FullName, NoLogger.Instance, capacity))
         {
             for (var i = 0; i < 5 * capacity; i += 50)
             {
@@ -60,19 +60,11 @@ public class ToolPriceTests
             Assert.Null(prices.Find(new("tool 0")));
         }
 
-        using (var prices = PriceQuotes.Open(directory.FullName, NoLogger.Instance, capacity))
+        using (var prices = new PriceQuotes(directory.FullName, NoLogger.Instance, capacity))
         {
             Assert.Equal(Of(450), prices.Find(new("again and again")));
             Assert.All(Enumerable.Range(401, capacity - 1), n => Assert.Equal(Of(n), prices.Find(new($"tool {n}"))));
             Assert.All(Enumerable.Range(0, 401), n => Assert.Null(prices.Find(new($"tool {n}"))));
-        }
-
-        File.WriteAllText(Path.Combine(directory.FullName, PriceQuotes.FileName), new string('x', 8192));
-        using (var prices = PriceQuotes.Open(directory.FullName, NoLogger.Instance, capacity))
-        {
-            Assert.Null(prices.Find(new("again and again")));
-            prices.Put((new("new"), Of(7)));
-            Assert.Equal(Of(7), prices.Find(new("new")));
         }
 
         directory.Delete(recursive: true);

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 /// otherwise five times a second. Each batch is read from a consistent snapshot of the file, so PostgreSQL never receives only part of a local transaction.
 /// This type is thread-safe.
 /// </summary>
-internal sealed class StoreOutboxWriter : IDisposable
+internal sealed class StoreOutboxWriter : IDatabaseMirror
 {
     private static readonly TimeSpan FlushInterval = TimeSpan.FromMilliseconds(200);
 

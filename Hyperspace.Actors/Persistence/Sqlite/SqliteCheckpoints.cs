@@ -6,8 +6,8 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 /// Checkpoints a SQLite file's write-ahead log in the background. By default, SQLite runs a checkpoint as part of the commit that fills the log, and a
 /// checkpoint syncs to disk twice. Without background checkpoints, those commits caused the slowest 1% of all calls. This type is not thread-safe.
 /// </summary>
-/// <param name="open">Opens a connection to the file.</param>
-internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposable
+/// <param name="path">The path of the file.</param>
+internal sealed class SqliteCheckpoints(string path) : IDisposable
 {
     /// <summary>
     /// The number of commits between two checkpoints. That many commits write about 1,000 pages, which is SQLite's default checkpoint threshold.
@@ -19,17 +19,18 @@ internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposab
     /// log has been checkpointed. Under continuous writes, background checkpoints never reach the end of the log, so the writing connection must finish the
     /// job.
     /// </summary>
-    public const string WriterPragma = "PRAGMA wal_autocheckpoint=4096";
+    private const string WriterPragma = "PRAGMA wal_autocheckpoint=4096";
 
     private Task _running = Task.CompletedTask;
     private int _commits;
 
     /// <summary>Counts a commit and starts a checkpoint if one is due.</summary>
-    public void RecordCommit()
+    public void RecordCommit(SqliteStatements writer)
     {
         if (++_commits >= CommitsPerCheckpoint && _running.IsCompleted)
         {
             _commits = 0;
+            writer.Connection.Execute(WriterPragma);
 
             // Use a dedicated thread, because a pool thread blocked on the disk would be unavailable for calls.
             _running = Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -43,8 +44,8 @@ internal sealed class SqliteCheckpoints(Func<SqliteStatements> open) : IDisposab
     {
         try
         {
-            using var file = open();
-            file.Scalar("PRAGMA wal_checkpoint(PASSIVE)");
+            using var file = SqliteFile.Open(path);
+            file.Execute("PRAGMA wal_checkpoint(PASSIVE)");
         }
         catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
         {

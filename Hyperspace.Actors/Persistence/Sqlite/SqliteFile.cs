@@ -2,10 +2,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
-/// <summary>
-/// Helpers for SQLite files whose content can be rebuilt. Such files hold the ledger, the capability search index (<c>matrix.db</c>), prices and other peers'
-/// records.
-/// </summary>
+/// <summary>Opens, moves and deletes SQLite files. Stores use <see cref="SqliteDatabase"/>.</summary>
 internal static class SqliteFile
 {
     /// <summary>The path of an in-memory database, which is discarded when its connection closes.</summary>
@@ -73,7 +70,9 @@ internal static class SqliteFile
     {
         if (new FileInfo(connection.DataSource + "-wal") is { Exists: true } log && log.Length > maxBytes)
         {
-            connection.Execute($"PRAGMA busy_timeout=0; PRAGMA wal_checkpoint(TRUNCATE); {SqliteJournals.BusyTimeoutPragma}");
+            // The result is ignored: the log still has all data, and the next write reports a full disk.
+            SQLitePCL.raw.sqlite3_exec(connection.Handle, "PRAGMA busy_timeout=0; PRAGMA wal_checkpoint(TRUNCATE)");
+            connection.Execute(SqliteJournals.BusyTimeoutPragma);
         }
     }
 
@@ -82,26 +81,6 @@ internal static class SqliteFile
     {
         using var command = connection.Command(FreeBytesQuery);
         return (long)command.ExecuteScalar()!;
-    }
-
-    /// <summary>
-    /// Rewrites a file created by an earlier version so that the file can shrink. This happens only if more than a quarter of the file is free and its
-    /// content is at most <paramref name="maxBytes"/>. The file is locked during the rewrite.
-    /// </summary>
-    public static void EnableShrinking(this SqliteConnection connection, long maxBytes)
-    {
-        using var command = connection.Command(
-            """
-            SELECT auto_vacuum = 0 AND freelist_count * 4 > page_count AND (page_count - freelist_count) * page_size <= $max
-            FROM pragma_auto_vacuum, pragma_freelist_count, pragma_page_count, pragma_page_size
-            """,
-            ("$max", maxBytes)
-        );
-        if (command.ExecuteScalar() is 1L)
-        {
-            connection.Execute("PRAGMA auto_vacuum=INCREMENTAL; VACUUM");
-            connection.TruncateLog(0);
-        }
     }
 
     /// <summary>Creates a command with the given parameters.</summary>

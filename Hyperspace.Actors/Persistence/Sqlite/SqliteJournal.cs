@@ -16,7 +16,7 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 /// </summary>
 internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 {
-    /// <summary>The SQL that creates the journal table and drops unused indexes created by earlier versions.</summary>
+    /// <summary>The SQL that creates the journal table.</summary>
     public const string Schema = """
         CREATE TABLE IF NOT EXISTS journal (
             ordering INTEGER NOT NULL PRIMARY KEY,
@@ -32,8 +32,6 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
         );
         CREATE UNIQUE INDEX IF NOT EXISTS journal_uq ON journal (persistence_id, sequence_number);
         CREATE INDEX IF NOT EXISTS journal_first ON journal (ordering, persistence_id) WHERE sequence_number = 1;
-        DROP INDEX IF EXISTS journal_created_idx;
-        DROP INDEX IF EXISTS journal_sequence_number_idx;
         """;
 
     private const string Insert = """
@@ -56,7 +54,7 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
         """;
 
     private readonly TimeProvider _time = Context.System.GetClock();
-    private readonly SqliteStore _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
+    private readonly SqliteDatabase _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
     private readonly Serialization _serialization = Context.System.Serialization;
     private readonly ActorCell _cell = (ActorCell)Context;
     private readonly NewPersistenceIds _unwritten = NewPersistenceIds.For(Context.System);

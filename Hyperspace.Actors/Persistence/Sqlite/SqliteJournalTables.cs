@@ -1,21 +1,16 @@
 using System.Data.Common;
 using Akka.Actor;
 using Hyperspace.Actors.Persistence.Journal;
-using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
 
 /// <summary>Reads and deletes the rows of a SQLite journal for retention.</summary>
 internal sealed class SqliteJournalTables(ActorSystem system, string journal) : JournalTables(system.Serialization, "journal", "snapshot", "x''")
 {
-    // Rewriting a file locks it, and a write fails after SqliteJournals.LockTimeoutSeconds. A larger file is rewritten at the next start.
-    private const long MaxRewrittenBytes = 20_000_000;
-
-    private readonly SqliteStore _store = SqliteJournals.GetStore(system, journal);
+    private readonly SqliteDatabase _store = SqliteJournals.GetStore(system, journal);
 
     public override async Task<bool> TryReclaimAsync(CancellationToken cancellationToken)
     {
-        await MaintainAsync(file => file.EnableShrinking(MaxRewrittenBytes)).ConfigureAwait(false);
         for (var before = long.MaxValue; await GetFreeBytesAsync().ConfigureAwait(false) is > 0 and var free && free < before; before = free)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -29,32 +24,18 @@ internal sealed class SqliteJournalTables(ActorSystem system, string journal) : 
                 .ConfigureAwait(false);
         }
 
-        await MaintainAsync(file => file.TruncateLog(0)).ConfigureAwait(false);
-        return true;
-
-        // These statements cannot run in the writer's transaction.
-        Task MaintainAsync(Action<SqliteConnection> maintain) =>
-            _store.ReadAsync(file =>
-            {
-                maintain(file.Connection);
-                return true;
-            });
+        // The log cannot be emptied in the writer's transaction.
+        return _store.Read(file =>
+        {
+            file.Connection.TruncateLog(0);
+            return true;
+        });
     }
 
     public override async Task<long> GetFreeBytesAsync() => (await QueryAsync(SqliteFile.FreeBytesQuery, row => row.GetInt64(0)).ConfigureAwait(false))[0];
 
     protected override Task<List<T>> QueryAsync<T>(string sql, Func<DbDataReader, T> read, params object[] parameters) =>
-        _store.ReadAsync(file =>
-        {
-            using var rows = file.Read(NumberFromZero(sql, parameters), parameters);
-            var found = new List<T>();
-            while (rows.Read())
-            {
-                found.Add(read(rows));
-            }
-
-            return found;
-        });
+        _store.ReadAsync(file => file.Query(NumberFromZero(sql, parameters), read, parameters));
 
     protected override Task WriteAsync(params (string Sql, object[] Parameters)[] statements) =>
         _store.WriteAsync(file =>

@@ -48,7 +48,7 @@ internal static class SqliteJournals
     }
 
     /// <summary>Returns the file behind a journal or snapshot store, given its plugin id from <see cref="Journals"/>.</summary>
-    public static SqliteStore GetStore(ActorSystem system, string pluginId) => system.Settings.Setup.Get<Stores>().Value.Get(pluginId);
+    public static SqliteDatabase GetStore(ActorSystem system, string pluginId) => system.Settings.Setup.Get<Stores>().Value.Get(pluginId);
 
     /// <summary>
     /// Opens a journal file with the settings used for writing. For the payments journal, a commit returns only after it has been flushed to disk.
@@ -60,30 +60,19 @@ internal static class SqliteJournals
     }
 
     /// <summary>Erases residual data of deleted events and snapshots from <see cref="DefaultFile"/>. Does nothing if the peer uses PostgreSQL.</summary>
-    public static void EraseDeleted(ActorSystem system) => system.Settings.Setup.Get<Stores>().GetOrElse(null!)?.Get(Journals.Default).Eraser?.Request();
+    public static void EraseDeleted(ActorSystem system) => system.Settings.Setup.Get<Stores>().GetOrElse(null!)?.Get(Journals.Default).Erase();
 
     /// <summary>Returns the SQL that creates any missing tables in a journal file.</summary>
     internal static string GetSchema(string journal) =>
         SqliteJournal.Schema + SqliteSnapshots.Schema + (journal == Journals.Payments ? SqliteOutcomes.Schema : "");
 
-    private static SqliteStore CreateStore(string dataDirectory, string journal)
+    private static SqliteDatabase CreateStore(string dataDirectory, string journal)
     {
         // Open the file now, so that an unusable file is reported before any actor starts.
         using var file = Open(dataDirectory, journal);
         file.Execute(GetSchema(journal));
-        try
-        {
-            file.EnableShrinking(long.MaxValue);
-        }
-        catch (SqliteException e) when (!SqliteFile.IsCorruption(e))
-        {
-            // The copy needs free disk space and the write lock. Without them the file is unchanged, and it reuses its free pages.
-        }
-
-        return new SqliteStore(() => new SqliteStatements(Open(dataDirectory, journal)), isSynced: journal == Journals.Payments)
-        {
-            Eraser = journal == Journals.Payments ? null : new SqliteEraser(file.DataSource),
-        };
+        var isPayments = journal == Journals.Payments;
+        return new SqliteDatabase(file.DataSource, isPayments ? "PRAGMA secure_delete=OFF" : "") { IsSynced = isPayments };
     }
 
     /// <summary>
@@ -121,9 +110,9 @@ internal static class SqliteJournals
         PrivateFiles.RestrictToOwner(file + "-shm");
     }
 
-    private sealed class Stores(SqliteStore payments, SqliteStore others) : Setup
+    private sealed class Stores(SqliteDatabase payments, SqliteDatabase others) : Setup
     {
-        public SqliteStore Get(string pluginId) => pluginId is Journals.Payments or Journals.PaymentsSnapshots ? payments : others;
+        public SqliteDatabase Get(string pluginId) => pluginId is Journals.Payments or Journals.PaymentsSnapshots ? payments : others;
 
         public void Close()
         {

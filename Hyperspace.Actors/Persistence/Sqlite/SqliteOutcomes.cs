@@ -34,7 +34,7 @@ internal static class SqliteOutcomes
     }
 
     /// <summary>Creates the outcome reader for a journal file.</summary>
-    public static PaidOutcomes CreateReader(SqliteStore file) =>
+    public static PaidOutcomes CreateReader(SqliteDatabase file) =>
         new((caller, requestId) => file.ReadAsync(open => open.Scalar(Find, requestId, caller) as byte[]));
 
     private static string GetTableSchema(string name) =>

@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 /// </summary>
 internal sealed class SqliteSnapshots(Config config) : SnapshotStore
 {
-    /// <summary>The SQL that creates the snapshot table and drops unused indexes created by earlier versions.</summary>
+    /// <summary>The SQL that creates the snapshot table.</summary>
     public const string Schema = """
         CREATE TABLE IF NOT EXISTS snapshot (
             persistence_id NVARCHAR(255) NOT NULL,
@@ -22,8 +22,6 @@ internal sealed class SqliteSnapshots(Config config) : SnapshotStore
             serializer_id INTEGER NULL,
             CONSTRAINT PK_snapshot PRIMARY KEY (persistence_id, sequence_number)
         );
-        DROP INDEX IF EXISTS snapshot_sequence_number_idx;
-        DROP INDEX IF EXISTS snapshot_created_idx;
         """;
 
     private const string Matching = "persistence_id = $0 AND sequence_number BETWEEN $1 AND $2 AND created BETWEEN $3 AND $4";
@@ -36,7 +34,7 @@ internal sealed class SqliteSnapshots(Config config) : SnapshotStore
         INSERT OR REPLACE INTO snapshot (persistence_id, sequence_number, created, snapshot, manifest, serializer_id) VALUES ($0, $1, $2, $3, $4, $5)
         """;
 
-    private readonly SqliteStore _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
+    private readonly SqliteDatabase _file = SqliteJournals.GetStore(Context.System, config.GetString("plugin-id"));
     private readonly Serialization _serialization = Context.System.Serialization;
 
     protected override Task<SelectedSnapshot?> LoadAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>

@@ -24,10 +24,7 @@ internal interface IPriceQuotes
     void Put(params IEnumerable<(ToolId ToolId, ToolPrice Price)> prices);
 }
 
-/// <summary>
-/// Persists price quotes in the data directory, so that an agent never pays more than the price it was quoted, even after a restart. If the file is corrupt, it
-/// is recreated and the quotes are lost.
-/// </summary>
+/// <summary>Persists price quotes in the data directory, so that an agent never pays more than the price it was quoted, even after a restart.</summary>
 internal sealed class PriceQuotes : IPriceQuotes, IDisposable
 {
     /// <summary>The name of the quote file in the data directory.</summary>
@@ -46,122 +43,71 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
           number INTEGER PRIMARY KEY, tool TEXT NOT NULL UNIQUE, micro INTEGER NOT NULL, currency TEXT NOT NULL, per_tokens INTEGER NOT NULL);
         """;
 
-    private readonly Lock _gate = new();
-    private readonly SqliteConnection _connection;
-    private readonly SqliteStatements _prepared;
+    private readonly SqliteDatabase _database;
     private readonly ILoggingAdapter _log;
     private readonly int _capacity;
-    private readonly StoreOutboxWriter? _shared;
-    private readonly Func<string, bool> _isFromStranger;
+    private readonly IPeerDirectory? _peers;
 
-    private PriceQuotes(SqliteConnection connection, ILoggingAdapter log, int capacity, Func<StoreOutboxWriter>? share, IPeerDirectory? peers)
+    /// <summary>Opens or creates the quote file in a data directory.</summary>
+    public PriceQuotes(string directory, ILoggingAdapter log, int capacity = Capacity, Func<StoreOutboxWriter>? share = null, IPeerDirectory? peers = null)
     {
-        (_connection, _prepared, _log, _capacity, _shared) = (connection, new SqliteStatements(connection), log, capacity, share?.Invoke());
-        _shared?.CaptureChanges(connection);
-        _isFromStranger = tool => peers?.IsTrusted(tool.Split('/')[0]) == false;
-        connection.CreateFunction("is_from_stranger", _isFromStranger);
+        (_log, _capacity, _peers) = (log, capacity, peers);
+        _database = new(Path.Combine(directory, FileName), Schema) { CreateMirror = share, MaxIdleLogBytes = MaxLogBytes };
+
+        // Open the file now, so that no paid call waits for PostgreSQL.
+        _ = _database.Writer;
     }
 
     /// <summary>Declares that all price quotes are also copied to the peer's shared database, if one is configured.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["shown"]);
 
-    /// <summary>Opens or creates the quote file in a data directory.</summary>
-    public static PriceQuotes Open(
-        string directory,
-        ILoggingAdapter log,
-        int capacity = Capacity,
-        Func<StoreOutboxWriter>? share = null,
-        IPeerDirectory? peers = null
-    )
-    {
-        var path = Path.Combine(directory, FileName);
-        try
-        {
-            return new PriceQuotes(Shared.Open(path), log, capacity, share, peers);
-        }
-        catch (SqliteException e) when (SqliteFile.IsCorruption(e))
-        {
-            log.Warning(
-                "The file of saved tool prices, {0}, is corrupt and will be recreated. Discover paid tools again before calling them. Reason: {1}",
-                path,
-                e.Message
-            );
-            SqliteFile.Delete(path);
-            return new PriceQuotes(Shared.Open(path), log, capacity, share, peers);
-        }
-    }
-
     public ToolPrice? Find(ToolId toolId)
     {
-        lock (_gate)
+        try
         {
-            try
-            {
-                using var row = _prepared.Read("SELECT micro, currency, per_tokens FROM shown WHERE tool = $0", toolId.Value);
-                return row.Read() ? new ToolPrice(new Amount((ulong)row.GetInt64(0), Currency.Parse(row.GetString(1))), row.GetInt32(2)) : null;
-            }
-            catch (SqliteException e)
-            {
-                _log.Warning("Could not read the saved price of tool {0}, so the price is treated as unknown. Reason: {1}", toolId, e.Message);
-                return null;
-            }
+            return _database.Read(file => file.Query("SELECT micro, currency, per_tokens FROM shown WHERE tool = $0", ToPrice, toolId.Value)).FirstOrDefault();
+        }
+        catch (SqliteException e)
+        {
+            _log.Warning("Could not read the saved price of tool {0}, so the price is treated as unknown. Reason: {1}", toolId, e.Message);
+            return null;
         }
     }
 
     public void Put(params IEnumerable<(ToolId ToolId, ToolPrice Price)> prices)
     {
-        lock (_gate)
+        try
         {
-            try
-            {
-                using var transaction = _connection.BeginTransaction();
-                var hasStrangers = false;
-                foreach (var (tool, price) in prices)
-                {
-                    hasStrangers |= _isFromStranger(tool.Value);
-                    using var put = _connection.Command(
-                        "INSERT OR REPLACE INTO shown (tool, micro, currency, per_tokens) VALUES ($tool, $micro, $currency, $per_tokens)",
-                        ("$tool", tool.Value),
-                        ("$micro", (long)price.Amount.MicroUnits),
-                        ("$currency", price.Amount.Currency.Code),
-                        ("$per_tokens", price.PerTokens)
-                    );
-                    put.ExecuteNonQuery();
-                }
-
-                if (hasStrangers)
-                {
-                    _connection.Execute(
-                        "DELETE FROM shown WHERE number IN (SELECT number FROM shown WHERE is_from_stranger(tool) ORDER BY number DESC LIMIT -1 OFFSET $max)",
-                        ("$max", StrangerCapacity)
-                    );
-                }
-
-                using var evict = _connection.Command(
-                    "DELETE FROM shown WHERE number <= (SELECT number FROM shown ORDER BY number DESC LIMIT 1 OFFSET $capacity)",
-                    ("$capacity", _capacity)
-                );
-                evict.ExecuteNonQuery();
-                transaction.Commit();
-                if (hasStrangers)
-                {
-                    _connection.TruncateLog(MaxLogBytes);
-                }
-            }
-            catch (SqliteException e)
-            {
-                // If this file cannot be written, sessions cannot be persisted either, so nothing is paid.
-                _log.Warning("Could not write price quotes. {0}", e.Message);
-            }
+            _database.Write(file => Insert(file, prices));
+        }
+        catch (SqliteException e)
+        {
+            // If this file cannot be written, sessions cannot be persisted either, so nothing is paid.
+            _log.Warning("Could not write price quotes. {0}", e.Message);
         }
     }
 
-    public void Dispose()
+    public void Dispose() => _database.Dispose();
+
+    private static ToolPrice? ToPrice(SqliteDataReader row) => new ToolPrice(new Amount((ulong)row.GetInt64(0), Currency.Parse(row.GetString(1))), row.GetInt32(2));
+
+    private bool IsFromStranger(string tool) => _peers?.IsTrusted(tool.Split('/')[0]) == false;
+
+    private void Insert(SqliteStatements file, IEnumerable<(ToolId ToolId, ToolPrice Price)> prices)
     {
-        lock (_gate)
+        var hasStrangers = false;
+        foreach (var (tool, (amount, perTokens)) in prices)
         {
-            _shared?.Dispose();
-            _prepared.Dispose();
+            hasStrangers |= IsFromStranger(tool.Value);
+            file.Execute("INSERT OR REPLACE INTO shown VALUES (NULL, $0, $1, $2, $3)", tool.Value, (long)amount.MicroUnits, amount.Currency.Code, perTokens);
         }
+
+        var tools = hasStrangers ? file.Query("SELECT tool FROM shown ORDER BY number DESC", row => row.GetString(0)) : [];
+        foreach (var tool in tools.Where(IsFromStranger).Skip(StrangerCapacity))
+        {
+            file.Execute("DELETE FROM shown WHERE tool = $0", tool);
+        }
+
+        file.Execute("DELETE FROM shown WHERE number <= (SELECT number FROM shown ORDER BY number DESC LIMIT 1 OFFSET $0)", _capacity);
     }
 }

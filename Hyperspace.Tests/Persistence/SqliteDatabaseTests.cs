@@ -4,18 +4,15 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Persistence;
 
-public sealed class SqliteStoreTests : IDisposable
+public sealed class SqliteDatabaseTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("hyperspace-test-");
-    private readonly SqliteStore _store;
+    private readonly SqliteDatabase _store;
 
-    public SqliteStoreTests()
+    public SqliteDatabaseTests()
     {
         var path = Path.Combine(_directory.FullName, "notes.db");
-        _store = new SqliteStore(
-            () => new SqliteStatements(SqliteFile.Open(path, "CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, text TEXT)")),
-            isSynced: false
-        );
+        _store = new SqliteDatabase(path, "CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, text TEXT)");
     }
 
     public void Dispose()
@@ -98,7 +95,7 @@ public sealed class SqliteStoreTests : IDisposable
     {
         var time = new FakeTimeProvider();
         var path = Path.Combine(_directory.FullName, "synced.db");
-        using var store = new SqliteStore(() => new SqliteStatements(SqliteFile.Open(path, "PRAGMA synchronous=FULL")), isSynced: true, time);
+        using var store = new SqliteDatabase(path, "", time) { IsSynced = true };
         async Task<bool> IsWrittenHereAsync(TimeSpan taking)
         {
             var (here, there) = (Environment.CurrentManagedThreadId, 0);
@@ -114,12 +111,12 @@ public sealed class SqliteStoreTests : IDisposable
         }
 
         // The writer holds its lock briefly after it completes a write.
-        async Task UntilWrittenHereAsync() => await Eventually.TrueAsync(() => IsWrittenHereAsync(SqliteStore.MaxInlineCommitDuration));
+        async Task UntilWrittenHereAsync() => await Eventually.TrueAsync(() => IsWrittenHereAsync(SqliteDatabase.MaxInlineCommitDuration));
 
         Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));
         await UntilWrittenHereAsync();
-        Assert.True(await IsWrittenHereAsync(2 * SqliteStore.MaxInlineCommitDuration));
-        Assert.False(await IsWrittenHereAsync(2 * SqliteStore.MaxInlineCommitDuration));
+        Assert.True(await IsWrittenHereAsync(2 * SqliteDatabase.MaxInlineCommitDuration));
+        Assert.False(await IsWrittenHereAsync(2 * SqliteDatabase.MaxInlineCommitDuration));
         Assert.False(await IsWrittenHereAsync(TimeSpan.Zero));
         await UntilWrittenHereAsync();
     }
