@@ -30,7 +30,7 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
     // The end of the year 9999, the latest representable date.
     private const ulong MaxWallMs = 253_402_300_799_999;
 
-    // Unknown fields are not signed, so discard them to avoid relaying data that a third party added.
+    // Unknown fields are not signed, so discard them to avoid relaying data that a third party added. New fields belong in Extensions.
     private static readonly MessageParser<Envelope> Parser = Envelope.Parser.WithDiscardUnknownFields(true);
     private static readonly byte[] Domain = Encoding.ASCII.GetBytes("hyperspace-envelope:1");
 
@@ -185,11 +185,16 @@ public sealed record SignedEnvelope(string Id, string Type, PeerId Author, Hybri
         SignedBytes.Append(writer, envelope.Counter);
         SignedBytes.Append(writer, envelope.ExpiresMs);
 
-        // Omitted when empty, so that envelopes from before these fields keep their IDs and signatures.
-        if (envelope.Audience.Length + envelope.Slot.Length > 0)
+        // Omitted when empty, so that stored payment records keep their IDs and signatures.
+        if (envelope.Audience.Length + envelope.Slot.Length + envelope.Extensions.Length > 0)
         {
             SignedBytes.Append(writer, Encoding.UTF8.GetBytes(envelope.Audience));
             SignedBytes.Append(writer, Encoding.UTF8.GetBytes(envelope.Slot));
+        }
+
+        if (!envelope.Extensions.IsEmpty)
+        {
+            SignedBytes.Append(writer, envelope.Extensions.Span);
         }
 
         return writer.WrittenSpan.ToArray();

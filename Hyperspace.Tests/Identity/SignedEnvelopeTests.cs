@@ -111,6 +111,26 @@ public class SignedEnvelopeTests
     }
 
     [Fact]
+    public void Extensions_of_a_later_version_are_relayed_and_cannot_be_stripped()
+    {
+        using var author = KeyPair.Generate();
+        var key = author.PublicKey.ToProtobuf();
+        byte[] signed = [21, .. "hyperspace-envelope:1"u8, .. new byte[7], 1, 1, (byte)'t', 0, 36, .. key, .. new byte[24], 0, 0, 2, 8, 7];
+        var envelope = new Envelope
+        {
+            Version = 1,
+            Type = "t",
+            Author = ByteString.CopyFrom(key),
+            Extensions = ByteString.CopyFrom(8, 7),
+            Signature = ByteString.CopyFrom(author.Sign(signed)),
+        };
+
+        Assert.Equal(envelope.ToByteArray(), SignedEnvelope.Open(envelope.ToByteArray(), Now, out _)!.Bytes.ToArray());
+        envelope.Extensions = ByteString.Empty;
+        Assert.Null(SignedEnvelope.Open(envelope.ToByteArray(), Now, out _));
+    }
+
+    [Fact]
     public void Unsigned_unknown_fields_are_stripped()
     {
         // Append field 99 (length-delimited, 3 bytes). The field is unknown, so the signature does not cover it.
