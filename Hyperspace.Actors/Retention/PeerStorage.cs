@@ -13,9 +13,8 @@ public sealed record StoreSize(string Name, long Bytes);
 
 /// <summary>The retention that currently applies.</summary>
 /// <param name="Shortened">The retention period of traces if the disk limit has shortened it, or null.</param>
-/// <param name="TimeToFirstDeletion">The time until records from before an upgrade are first deleted, or null if no such deletion is pending.</param>
 /// <param name="Error">The reason why the last sweep failed, or null.</param>
-public sealed record RetentionStatus(TimeSpan? Shortened, TimeSpan? TimeToFirstDeletion, string? Error);
+public sealed record RetentionStatus(TimeSpan? Shortened, string? Error);
 
 /// <summary>Measures the stores of a peer.</summary>
 /// <param name="options">The peer's options.</param>
@@ -41,14 +40,11 @@ public sealed class PeerStorage(PeerOptions options, Func<StoreManifest> getStor
         ];
 
     /// <summary>Returns the retention that currently applies, or null if the journal does not respond.</summary>
-    /// <param name="registry">The running peer's actors.</param>
-    /// <param name="usedBytes">The size of all stores.</param>
-    /// <param name="cancellationToken">Cancels the request.</param>
-    public static async Task<RetentionStatus?> GetRetentionAsync(IReadOnlyActorRegistry registry, long usedBytes, CancellationToken cancellationToken)
+    public static async Task<RetentionStatus?> GetRetentionAsync(IReadOnlyActorRegistry registry, CancellationToken cancellationToken)
     {
         try
         {
-            var request = new RetentionActor.GetStatus(usedBytes);
+            var request = new RetentionActor.GetStatus();
             return await registry.Get<RetentionActor>().AskAsync<object>(request, StatusTimeout, cancellationToken).ConfigureAwait(false) as RetentionStatus;
         }
         catch (AskTimeoutException)

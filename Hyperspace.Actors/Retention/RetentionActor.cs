@@ -47,7 +47,7 @@ internal sealed class RetentionActor : JournaledActor
         Command<Sweep>(_ => Begin(Sender));
         Command<Measured>(OnMeasured);
         Command<Swept>(End);
-        Command<GetStatus>(get => GetStatusAsync(_state, _error, get.UsedBytes).PipeTo(Sender, failure: e => new RetentionStatus(null, null, e.Message)));
+        Command<GetStatus>(_ => Sender.Tell(new RetentionStatus(_state?.Shortened, _error)));
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -84,30 +84,15 @@ internal sealed class RetentionActor : JournaledActor
 
     private async Task<Measured> MeasureAsync(RetentionState? state) =>
         new(
-            state ?? await _sweep.CreateStateAsync().ConfigureAwait(false),
+            state ?? new RetentionState(_time.GetUtcNow()),
             await _sweep.GetPositionsAsync().ConfigureAwait(false),
             await _sweep.GetUsedBytesAsync().ConfigureAwait(false)
         );
-
-    private async Task<RetentionStatus> GetStatusAsync(RetentionState? state, string? error, long usedBytes)
-    {
-        state ??= await _sweep.CreateStateAsync().ConfigureAwait(false);
-        return new(state.Shortened, state.GetTimeToFirstDeletion(usedBytes, _storage.Options.Retention), error);
-    }
 
     private void OnMeasured(Measured measured)
     {
         var (options, now) = (_storage.Options.Retention, _time.GetTimestamp());
         var next = measured.State.Advance(_time.GetElapsedTime(_sweptAt ?? now, now), _time.GetUtcNow(), measured.Positions, measured.UsedBytes, options);
-        if ((_sweptAt is null || next.Age.Days != measured.State.Age.Days) && next.GetTimeToFirstDeletion(measured.UsedBytes, options) is { } left)
-        {
-            Log.Warning(
-                "This version deletes old sessions and tasks, and compacts old payments into totals. The first deletion is in {0} days. "
-                    + "To keep everything, start the peer with --retention unlimited --ledger-retention unlimited --max-disk unlimited.",
-                Math.Ceiling(left.TotalDays)
-            );
-        }
-
         _sweptAt = now;
         PersistFor(_sweepCaller!, next, written =>
         {
@@ -143,8 +128,8 @@ internal sealed class RetentionActor : JournaledActor
     /// <summary>The result of a sweep, with the first error or null.</summary>
     public sealed record Swept(string? Error);
 
-    /// <summary>Requests the <see cref="RetentionStatus"/> for the given size of all stores.</summary>
-    public sealed record GetStatus(long UsedBytes);
+    /// <summary>Requests the <see cref="RetentionStatus"/>.</summary>
+    public sealed record GetStatus;
 
     private sealed record Measured(RetentionState State, JournalPositions Positions, long UsedBytes);
 }

@@ -22,7 +22,6 @@ public static class RetentionExtensions
                 new()
                 {
                     WallTicks = state.Wall.UtcTicks,
-                    IsUpgrade = state.IsUpgrade,
                     AgeTicks = state.Age.Ticks,
                     GapTicks = state.Gap.Ticks,
                     ShortenedTicks = state.Shortened?.Ticks ?? 0,
@@ -37,7 +36,7 @@ public static class RetentionExtensions
                     },
                 },
             m =>
-                new(new DateTimeOffset(m.WallTicks, TimeSpan.Zero), m.IsUpgrade)
+                new(new DateTimeOffset(m.WallTicks, TimeSpan.Zero))
                 {
                     Age = new(m.AgeTicks),
                     Gap = new(m.GapTicks),

@@ -17,9 +17,6 @@ public static class RetentionLimits
     /// <summary>The maximum finite retention period.</summary>
     public static readonly TimeSpan MaxPeriod = TimeSpan.FromDays(3650);
 
-    /// <summary>The minimum time between an upgrade from a version without retention and the first deletion.</summary>
-    public static readonly TimeSpan UpgradeNotice = TimeSpan.FromDays(7);
-
     /// <summary>The maximum downtime that counts toward the age of records. A longer gap cannot be distinguished from a wrong clock.</summary>
     public static readonly TimeSpan MaxDowntime = TimeSpan.FromDays(7);
 }

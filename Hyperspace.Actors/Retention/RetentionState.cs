@@ -20,8 +20,7 @@ internal readonly record struct RetentionCutoffs(long Traces, long ConfiguredTra
 /// time plus plausible downtime. Each sweep records the journals' positions against that clock. This type is immutable and does no I/O.
 /// </summary>
 /// <param name="Wall">The wall time that corresponds to <see cref="Age"/>.</param>
-/// <param name="IsUpgrade">Whether the journals have records from a version without retention.</param>
-internal sealed record RetentionState(DateTimeOffset Wall, bool IsUpgrade)
+internal sealed record RetentionState(DateTimeOffset Wall)
 {
     private const double ShorteningFactor = 0.8;
     private static readonly TimeSpan GapTolerance = TimeSpan.FromMinutes(1);
@@ -41,8 +40,6 @@ internal sealed record RetentionState(DateTimeOffset Wall, bool IsUpgrade)
 
     /// <summary>The recorded journal positions, oldest first: one per sweep for the last two days, and one per day before that.</summary>
     public ImmutableList<RetentionMark> Marks { get; init; } = [];
-
-    private bool IsInNoticePeriod => IsUpgrade && Age < RetentionLimits.UpgradeNotice;
 
     /// <summary>Returns the state at the start of a sweep.</summary>
     /// <param name="elapsed">The monotonic time since this process's previous sweep.</param>
@@ -78,19 +75,7 @@ internal sealed record RetentionState(DateTimeOffset Wall, bool IsUpgrade)
 
     /// <summary>Returns the journal positions up to which events are older than the retention period.</summary>
     public RetentionCutoffs GetCutoffs(RetentionOptions options) =>
-        IsInNoticePeriod
-            ? default
-            : new(FindPositions(Min(Shortened, options.Traces)).Default, FindPositions(options.Traces).Default, FindPositions(options.Ledger).Payments);
-
-    /// <summary>
-    /// Returns the time until records from before the upgrade are first deleted. Returns null if deletion has already started or will never happen.
-    /// </summary>
-    public TimeSpan? GetTimeToFirstDeletion(long usedBytes, RetentionOptions options)
-    {
-        var period = usedBytes > options.MaxDiskBytes ? TimeSpan.Zero : Min(Shortened, Min(options.Traces, options.Ledger));
-        var first = period > RetentionLimits.UpgradeNotice ? period : RetentionLimits.UpgradeNotice;
-        return IsUpgrade && first != TimeSpan.MaxValue && Age < first ? first - Age : null;
-    }
+        new(FindPositions(Min(Shortened, options.Traces)).Default, FindPositions(options.Traces).Default, FindPositions(options.Ledger).Payments);
 
     private static TimeSpan Min(TimeSpan? a, TimeSpan b) => a < b ? a.Value : b;
 
@@ -116,7 +101,7 @@ internal sealed record RetentionState(DateTimeOffset Wall, bool IsUpgrade)
 
     private RetentionState WithDiskUse(long usedBytes, TimeSpan elapsed, RetentionOptions options)
     {
-        if (usedBytes <= options.MaxDiskBytes || IsInNoticePeriod)
+        if (usedBytes <= options.MaxDiskBytes)
         {
             return this with { Shortened = Shortened + elapsed < Min(options.Traces, RetentionLimits.MaxPeriod) ? Shortened + elapsed : null };
         }

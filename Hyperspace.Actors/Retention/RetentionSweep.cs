@@ -19,14 +19,6 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
     private readonly HashSet<JournalTables> _shrunk = [];
     private string? _error;
 
-    /// <summary>Creates the state of a peer that has never run a sweep.</summary>
-    public async Task<RetentionState> CreateStateAsync()
-    {
-        var now = time.GetUtcNow();
-        var before = now - RetentionLimits.MinPeriod;
-        return new(now, await _default.StartsBeforeAsync(before).ConfigureAwait(false) || await _payments.StartsBeforeAsync(before).ConfigureAwait(false));
-    }
-
     /// <summary>Returns the positions of the newest events.</summary>
     public async Task<JournalPositions> GetPositionsAsync() =>
         new(await _default.GetPositionAsync().ConfigureAwait(false), await _payments.GetPositionAsync().ConfigureAwait(false));

@@ -54,13 +54,5 @@ public class ClusterSettingsTests
         Assert.Contains("chain 8453", Assert.Throws<CommandException>(() => ClusterSettings.Apply(Defaults, published)).Message, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("00:01:30", "90s")]
-    [InlineData("01:10:00", "70m")]
-    [InlineData("01:00:00", "1h")]
-    [InlineData("7.00:00:00", "7d")]
-    public void Duration_that_an_earlier_version_stored_is_accepted(string stored, string shown) =>
-        Assert.Equal(shown, SettingTypes.Duration.Format!(SettingTypes.Duration.Parse(new(stored, "test"))));
-
     private static PeerOptions WithChain(string chain) => Defaults with { Chains = ChainsFile.Parse($$"""{"chains": [{{chain}}]}""", "test") };
 }

@@ -9,7 +9,7 @@ public class RetentionStateTests
     private const int Day = 24;
     private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private RetentionOptions _options = new();
-    private RetentionState _state = new(Start, IsUpgrade: false);
+    private RetentionState _state = new(Start);
     private int _hour;
 
     private RetentionCutoffs Cutoffs => _state.GetCutoffs(_options);
@@ -63,18 +63,6 @@ public class RetentionStateTests
     }
 
     [Fact]
-    public void Upgraded_peer_deletes_nothing_for_a_week_even_above_the_disk_limit()
-    {
-        _state = _state with { IsUpgrade = true };
-        Assert.Equal(TimeSpan.FromDays(30), _state.GetTimeToFirstDeletion(0, _options));
-        Run(6 * Day, usedBytes: long.MaxValue);
-        Assert.Equal((default, TimeSpan.FromDays(1)), (Cutoffs, _state.GetTimeToFirstDeletion(long.MaxValue, _options)));
-        Run(2 * Day, usedBytes: long.MaxValue);
-        Assert.True(Cutoffs.Traces > 0);
-        Assert.Null(_state.GetTimeToFirstDeletion(long.MaxValue, _options));
-    }
-
-    [Fact]
     public void Unlimited_retention_expires_nothing()
     {
         _options = new RetentionOptions
@@ -83,16 +71,13 @@ public class RetentionStateTests
             Ledger = TimeSpan.MaxValue,
             MaxDiskBytes = long.MaxValue,
         };
-        _state = _state with { IsUpgrade = true };
         Run(100 * Day, usedBytes: long.MaxValue);
         Assert.Equal(default, Cutoffs);
-        Assert.Null(_state.GetTimeToFirstDeletion(0, _options));
     }
 
     [Fact]
     public void State_round_trips_through_the_journal()
     {
-        _state = _state with { IsUpgrade = true };
         Run(8 * Day, usedBytes: long.MaxValue);
         Run(1, clockError: TimeSpan.FromDays(-1));
         var read = (RetentionState)RetentionExtensions.Format.FromBytes("retention-state:1", RetentionExtensions.Format.ToBytes(_state));

@@ -25,20 +25,11 @@ public class RetentionTests
     public Task Old_records_are_deleted_and_the_accounts_stay_correct() => RunFourMonthsAsync(null, "journal.db");
 
     [Fact]
-    public async Task Upgraded_peer_warns_before_the_first_deletion_and_shows_its_disk_use()
+    public async Task Diagnosis_shows_the_disk_use()
     {
         await using var network = TestNetwork.OnRealTime();
-        var peer = await network.StartAsync("old");
-        await peer.CallAsync("state.begin", new { budget = new { max = 1 } });
-        Assert.Null((await peer.CallAsync("node.disk"))["daysToFirstDeletion"]);
-        using (var journal = SqliteJournals.Open(peer.DataDirectory, Journals.Default))
-        {
-            journal.Execute($"UPDATE journal SET created = created - {TimeSpan.FromDays(400).Ticks}");
-        }
-
+        var peer = await network.StartAsync("peer");
         var diagnosis = await peer.CallAsync("node.diagnose");
-        var finding = Assert.Single(diagnosis["findings"]!.AsArray(), finding => (string?)finding!["part"] == "retention")!;
-        Assert.EndsWith("The first deletion is in 30 days.", (string)finding["problem"]!, StringComparison.Ordinal);
         Assert.Contains(diagnosis["disk"]!["stores"]!.AsArray(), store => (string?)store!["name"] == "payments.db" && (long)store["bytes"]! > 0);
     }
 

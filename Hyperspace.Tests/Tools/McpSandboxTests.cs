@@ -174,13 +174,6 @@ public sealed class McpSandboxTests : IDisposable
         Assert.Equal("library", await RunAsync(new McpServerSpec($"stdio://{tool}", [], new Dictionary<string, string>())));
     }
 
-    [SkippableFact]
-    public async Task Server_from_an_older_version_keeps_only_the_folders_in_its_arguments()
-    {
-        var spec = Shell(ReadSecrets, null);
-        Assert.Equal("note", await RunAsync(spec with { Args = [.. spec.Args, $"{_project}/docs", _home, _data, "/"] }));
-    }
-
     [SkippableTheory]
     [InlineData(true)]
     [InlineData(false)]

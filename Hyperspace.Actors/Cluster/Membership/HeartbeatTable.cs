@@ -105,12 +105,10 @@ internal static class HeartbeatTable
     /// <summary>Lists all processes, leader first.</summary>
     public static async Task<IReadOnlyList<ProcessInfo>> ListAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
-        // Read the newer columns through JSON, because they do not exist while only older builds use the database.
         await using var command = connection.Command(
             """
-            SELECT host, process_id, is_active, since, now() - seen, coalesce((to_jsonb(p) ->> 'calls')::integer, 0), to_jsonb(p) ->> 'address',
-            coalesce((to_jsonb(p) ->> 'is_member')::boolean, false), coalesce((to_jsonb(p) ->> 'served')::bigint, 0), to_jsonb(p) ->> 'problem' AS problem
-            FROM hyperspace.processes p ORDER BY is_active DESC, since
+            SELECT host, process_id, is_active, since, now() - seen, calls, address, is_member, served, problem
+            FROM hyperspace.processes ORDER BY is_active DESC, since
             """
         );
         await using var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);

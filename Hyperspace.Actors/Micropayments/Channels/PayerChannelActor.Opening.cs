@@ -132,12 +132,6 @@ internal sealed partial class PayerChannelActor
 
     private async Task<IOpeningResult> SelectEscrowAsync(PayerChannelCommands.Open open, ChannelTermsReply reply)
     {
-        if (reply.Escrows.Count == 0)
-        {
-            // Earlier versions name their escrow only in the terms.
-            reply.Escrows.Add(reply.Terms);
-        }
-
         var selected = await new DepositPlanner(_payer, _registry).SelectAsync(open.ChannelKey, reply, open.Deposit.MicroUnits).ConfigureAwait(false);
         return selected.Value is { Offer: { } offer }
             ? new TermsReceived(open, offer, reply.Binding, reply.Credit)

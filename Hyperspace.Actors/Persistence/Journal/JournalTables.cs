@@ -29,11 +29,6 @@ internal abstract class JournalTables(Serialization serialization, string events
     public async Task<long> GetPositionAsync() =>
         (await QueryAsync($"SELECT coalesce(max(ordering), 0) FROM {events}", row => row.GetInt64(0)).ConfigureAwait(false))[0];
 
-    /// <summary>Returns whether the journal's first event was written before a time.</summary>
-    public async Task<bool> StartsBeforeAsync(DateTimeOffset time) =>
-        await QueryAsync($"SELECT created FROM {events} ORDER BY ordering LIMIT 1", row => row.GetInt64(0)).ConfigureAwait(false) is [var created]
-        && created < time.UtcTicks;
-
     /// <summary>Returns whether a persistence id has events.</summary>
     public async Task<bool> ContainsAsync(string id) =>
         await QueryAsync($"SELECT 1 FROM {events} WHERE persistence_id = $1 LIMIT 1", _ => true, id).ConfigureAwait(false) is [_];

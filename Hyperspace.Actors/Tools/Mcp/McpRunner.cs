@@ -249,7 +249,7 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             );
         }
 
-        // Earlier builds computed pins differently, so on a mismatch compare against the approved definition.
+        // An equal pin saves comparing the tool with its approved definition.
         return tool.Pin == config.Pin || tool.DescribeChangesSince(definition) is not { } changes
             ? (connection, null)
             : (

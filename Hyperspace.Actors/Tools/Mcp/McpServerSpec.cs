@@ -35,7 +35,7 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     /// <summary>The headers to add to each request to an HTTP server.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>The sandbox settings of a stdio server, or null if an older version registered the server.</summary>
+    /// <summary>The sandbox settings of a stdio server, or null for a sandbox without grants.</summary>
     public SandboxSettings? Sandbox { get; init; }
 
     /// <inheritdoc cref="ToolCommands.RegisterMcpServer.Name"/>

@@ -127,7 +127,7 @@ internal sealed partial record ToolRegistryState
             }
             else
             {
-                // The tool is listed again, its annotations changed, or its pin was computed by an earlier build with a different algorithm.
+                // The tool is listed again, or its annotations changed.
                 var provider = tool.Provider with { Configuration = (approved with { Pin = current.Pin }).ToString() };
                 events.Add(new ToolAdded(new RegisteredTool(tool.Definition with { Hints = current.Hints }, provider)));
             }

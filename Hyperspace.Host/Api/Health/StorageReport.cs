@@ -18,7 +18,7 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
     public async Task<(DiskUse Disk, IReadOnlyList<Finding> Findings)> CreateAsync(CancellationToken cancellationToken)
     {
         var stores = await Task.Run(storage.Measure, cancellationToken);
-        var status = await PeerStorage.GetRetentionAsync(registry, stores.Sum(store => store.Bytes), cancellationToken);
+        var status = await PeerStorage.GetRetentionAsync(registry, cancellationToken);
         var disk = ToDiskUse(stores, storage.Options.Retention, status);
         return (disk, [.. Check(disk, status)]);
     }
@@ -30,8 +30,7 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
             [.. stores.Select(store => new StoreUse(store.Name, store.Bytes))],
             options.MaxDiskBytes == long.MaxValue ? null : options.MaxDiskBytes,
             ToDays(status?.Shortened ?? options.Traces),
-            ToDays(options.Ledger),
-            ToDays(status?.TimeToFirstDeletion)
+            ToDays(options.Ledger)
         );
 
     /// <summary>Formats one line with the total size, the disk limit and the sizes of the larger stores.</summary>
@@ -57,16 +56,6 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
 
     private static IEnumerable<Finding> Check(DiskUse disk, RetentionStatus? status)
     {
-        if (disk.DaysToFirstDeletion is { } days)
-        {
-            yield return Findings.Warning(
-                "retention",
-                "This version deletes old sessions and tasks, and compacts old payments into totals. "
-                    + $"The first deletion is in {FormatDays(Math.Ceiling(days))}.",
-                "To archive the records, run 'hyperspace backup'. To keep them, set --retention, --ledger-retention and --max-disk to unlimited."
-            );
-        }
-
         if (status?.Shortened is not null)
         {
             yield return Findings.Warning(

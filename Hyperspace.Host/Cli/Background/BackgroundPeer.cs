@@ -52,7 +52,7 @@ internal static partial class BackgroundPeer
             return false;
         }
 
-        // The log reveals who buys which tools, and earlier versions created a directory that other users can access.
+        // The log reveals who buys which tools, and other users may have access to the directory.
         var log = Path.Combine(dataDirectory, BackgroundFiles.LogFileName);
         PrivateFiles.Touch(log);
 

@@ -4,7 +4,6 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
-using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
@@ -54,28 +53,10 @@ internal static class DoctorCommand
             );
     }
 
-    /// <summary>Requests a diagnosis from a running peer. Returns a warning if the peer runs an older version that does not support diagnostics.</summary>
+    /// <summary>Requests a diagnosis from a running peer.</summary>
     /// <exception cref="CommandException">The peer does not respond.</exception>
-    public static async Task<Diagnosis> GetDiagnosisAsync(ApiClient client, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return (await client.CallAsync("node.diagnose", null, cancellationToken)).Deserialize<Diagnosis>(ApiJson.Options)!;
-        }
-        catch (CommandException e) when (e.JsonRpcCode == JsonRpcException.MethodNotFound)
-        {
-            return Findings.ToDiagnosis(
-                ["peer"],
-                [
-                    Findings.Warning(
-                        "peer",
-                        "The running peer is an older version that does not support diagnostics.",
-                        "Restart it with 'hyperspace stop' and 'hyperspace start --detach'."
-                    ),
-                ]
-            );
-        }
-    }
+    public static async Task<Diagnosis> GetDiagnosisAsync(ApiClient client, CancellationToken cancellationToken) =>
+        (await client.CallAsync("node.diagnose", null, cancellationToken)).Deserialize<Diagnosis>(ApiJson.Options)!;
 
     /// <summary>Requests a diagnosis from the peer that uses a data directory. Returns null if there is no valid response.</summary>
     private static async Task<Diagnosis?> GetDiagnosisAsync(string data, CancellationToken cancellationToken)

@@ -72,14 +72,9 @@ internal static class StatusCommand
         var health = info!["health"]!;
         var peers = info["peers"]!.AsArray();
         info.AsObject().Remove("peers");
-
-        // A running peer of an older version does not report its network.
-        if (info["network"].Deserialize<NetworkStatus>(ApiJson.Options) is { } network)
-        {
-            info["network"] = NetworkText.DescribeMode(network);
-            info["reachable"] = NetworkText.DescribeReachability(network);
-        }
-
+        var network = info["network"].Deserialize<NetworkStatus>(ApiJson.Options)!;
+        info["network"] = NetworkText.DescribeMode(network);
+        info["reachable"] = NetworkText.DescribeReachability(network);
         info["health"] = health["status"]!.DeepClone();
         foreach (var (name, component) in health["parts"]!.AsObject().Where(component => component.Value!["reason"] is not null))
         {

@@ -5,7 +5,6 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
-using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
@@ -94,15 +93,6 @@ internal sealed class WalletPeer : IDisposable
 
     private PeerOptions ReadSavedOptions() => new Settings(_data).Read().Options;
 
-    private async Task<T> CallAsync<T>(string method, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return (await _client!.CallAsync(method, null, cancellationToken)).Deserialize<T>(ApiJson.Options)!;
-        }
-        catch (CommandException e) when (e.JsonRpcCode == JsonRpcException.MethodNotFound)
-        {
-            throw new CommandException("The running peer is an older version. Run 'hyperspace stop', then repeat this command.");
-        }
-    }
+    private async Task<T> CallAsync<T>(string method, CancellationToken cancellationToken) =>
+        (await _client!.CallAsync(method, null, cancellationToken)).Deserialize<T>(ApiJson.Options)!;
 }

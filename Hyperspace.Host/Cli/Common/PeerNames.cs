@@ -25,7 +25,7 @@ internal static class PeerNames
         }
         catch (CommandException)
         {
-            // The command has succeeded, so its result is printed with IDs if the peer has stopped since or is an older version.
+            // The command has succeeded, so its result is printed with IDs if the peer has stopped since.
             Current.Value = null;
         }
 

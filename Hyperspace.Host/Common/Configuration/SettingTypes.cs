@@ -226,9 +226,6 @@ internal static class SettingTypes
             [.., 'm'] => TimeSpan.FromMinutes(count),
             [.., 'h'] => TimeSpan.FromHours(count),
             [.., 'd'] => TimeSpan.FromDays(count),
-
-            // Earlier versions stored a cluster's durations as d.hh:mm:ss.
-            [.., ':', _, _, ':', _, _] when TimeSpan.TryParseExact(value.Text, "c", CultureInfo.InvariantCulture, out var stored) => stored,
             _ => TimeSpan.Zero,
         };
         return duration.TotalDays is > 0 and <= 30 ? duration : throw value.Invalid("duration", "1s to 30d, such as 90s, 10m, 12h or 7d");

@@ -41,7 +41,7 @@ internal static class ProtocolRunMapper
         task.EndedAt ?? task.Steps.SelectMany(step => step.Attempts).Max(attempt => attempt.EndedAt ?? attempt.StartedAt) ?? task.StartedAt;
 
     /// <summary>Returns the id of the agent that a run was sent to.</summary>
-    public static string GetAgentId(TaskView task) => GetRequest(task)?["agentId"]?.ToString() ?? task.Request.TaskType ?? RunRequest.DefaultAgentId;
+    public static string GetAgentId(TaskView task) => GetOwnContext(task)?["agentId"]?.ToString() ?? task.Request.TaskType ?? RunRequest.DefaultAgentId;
 
     /// <summary>Returns a run's input messages. Each message is added to the thread, or replaces an existing message, before the run's reply.</summary>
     public static IEnumerable<ChatMessage> GetInputMessages(TaskView task)
@@ -51,7 +51,7 @@ internal static class ProtocolRunMapper
             return ChatMessage.ParseList(JsonSerializer.SerializeToElement(messages))!;
         }
 
-        // The task was created through another API or by an older version.
+        // The task was created through another API.
         if (A2aTaskMapper.GetOriginalMessage(task)?["parts"] is not JsonArray parts)
         {
             var text = StrictJson.ParseNode(task.Request.Input) switch
@@ -82,7 +82,7 @@ internal static class ProtocolRunMapper
     /// <summary>Converts a task to an Agent Protocol run object.</summary>
     public static JsonObject ToJson(TaskView task)
     {
-        var metadata = GetRequest(task)?["run"]?.DeepClone() as JsonObject ?? [];
+        var metadata = GetOwnContext(task)?["run"]?.DeepClone() as JsonObject ?? [];
         metadata["spent"] = task.Spent.ToDecimal();
         var agent = GetAgentId(task);
         var json = new JsonObject
@@ -113,9 +113,6 @@ internal static class ProtocolRunMapper
     }
 
     private static JsonObject? GetOwnContext(TaskView task) => (StrictJson.ParseNode(task.Request.Context ?? "null") as JsonObject)?[ContextName] as JsonObject;
-
-    // Older versions stored the agent id and the metadata in the A2A message.
-    private static JsonObject? GetRequest(TaskView task) => GetOwnContext(task) ?? A2aTaskMapper.GetOriginalMessage(task)?["metadata"] as JsonObject;
 
     private static (string Code, string Message) GetError(TaskView task) =>
         ErrorText.Parse(task.Error ?? "") is { Code.Length: > 0 } error ? (error.Code, error.Message)

@@ -84,13 +84,12 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     /// <summary>Changes the start settings of a server, so that it runs in the sandbox.</summary>
     /// <param name="start">The start settings. The file name must be a full path.</param>
     /// <param name="key">The server's key, which names its private home directory.</param>
-    /// <param name="settings">The grants, or null for a server that an older version registered.</param>
+    /// <param name="settings">The grants, or null for none.</param>
     /// <param name="buyer">The buyer that the process serves, or null for the owner. Each buyer has a separate home directory.</param>
     /// <exception cref="IOException">A grant is invalid, or the private home directory cannot be created.</exception>
     public void Wrap(ProcessStartInfo start, string key, SandboxSettings? settings, McpBuyer? buyer = null)
     {
-        // An older version had no grants, so the paths in the arguments stand in for them.
-        settings ??= new SandboxSettings([], [.. start.ArgumentList.Where(argument => ValidateGrant(argument, Access.Write) is null)]);
+        settings ??= new SandboxSettings([], []);
         if (Validate(settings) is { } problem)
         {
             throw new IOException(problem);

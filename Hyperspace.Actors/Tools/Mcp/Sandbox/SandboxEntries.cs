@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Mcp.Sandbox;
 
-/// <summary>Converts sandbox settings to and from their protobuf form. Entries from older versions have no settings.</summary>
+/// <summary>Converts sandbox settings to and from their protobuf form.</summary>
 internal static class SandboxEntries
 {
     public static SandboxEntry? ToEntry(this SandboxSettings? settings) =>
