@@ -57,7 +57,11 @@ internal sealed partial class MatrixStore : IDisposable
 
     /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables except the full-text index are mirrored.</summary>
     public static SharedStore Shared { get; } =
-        new(FileName, path => SqliteFile.Open(path, Schema), ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs", "audiences"])
+        new(
+            FileName,
+            path => SqliteFile.Open(path, Schema),
+            ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs", "audiences"]
+        )
         {
             MaintainIndexes = CapabilityIndex.RegisterFullTextTriggers,
         };

@@ -7,10 +7,5 @@ public static class MatrixStores
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(
-            new DataFile(MatrixStore.FileName, DataFileUses.Backup, DataFileKind.Database)
-            {
-                SharedTables = () => MatrixStore.Shared,
-            }
-        );
+        new(new DataFile(MatrixStore.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => MatrixStore.Shared });
 }

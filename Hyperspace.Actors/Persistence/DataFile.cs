@@ -28,7 +28,7 @@ public enum DataFileUses
     /// <summary>The entry is never copied, because it can be rebuilt or belongs to a single process.</summary>
     None = 0,
 
-    /// <summary>Backups include the entry. If the entry is a database, the <c>doctor</c> command also checks its integrity.</summary>
+    /// <summary>Backups include the entry. A database without this flag is a view, which is deleted if it is damaged.</summary>
     Backup = 1,
 
     /// <summary>The <c>cluster export</c> command includes the file, because all processes in a peer's cluster must use the same file.</summary>
@@ -65,11 +65,8 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     /// </summary>
     public Func<string, string?>? DescribeLoss { get; init; }
 
-    /// <summary>
-    /// The file's current schema version. Different builds of Hyperspace compare these versions to check that they are compatible. A value of 0 excludes the
-    /// file from that check. A build must also be able to read all earlier versions of the file.
-    /// </summary>
-    public int FormatVersion { get; init; }
+    /// <summary>A function that copies the readable rows of a damaged database (first path) to a new one, and returns their number.</summary>
+    internal Func<string, string, int>? Salvage { get; init; }
 
     /// <summary>The size above which a log file is rotated, in bytes, or 0 if the file is not a log. One previous file is kept.</summary>
     public long MaxLogBytes { get; init; }

@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.SharedTables;
 
 namespace Hyperspace.Actors.Persistence;
@@ -39,15 +38,13 @@ public sealed record StoreManifest(params IReadOnlyList<DataFile> Files)
     public IReadOnlyList<string> GetNames(DataFileUses use, DataFileKind kind) => [.. GetFiles(use).Where(file => file.Kind == kind).Select(file => file.Name)];
 
     /// <summary>
-    /// Returns the name and version of every event, snapshot and file format, for example <c>state/session-begun:1</c>. To become the cluster's leader, a
+    /// Returns the data version and the name of every event and snapshot type, for example <c>state/session-begun:1</c>. To become the cluster's leader, a
     /// process must support all formats that earlier leaders supported.
     /// </summary>
     public IReadOnlyList<string> GetFormats() =>
         [
             .. JournalFormats.SelectMany(journal => journal.GetFormat().Manifests.Select(manifest => $"{journal.Name}/{manifest}")),
-            .. Files.SelectMany(file => Enumerable.Range(1, file.FormatVersion).Select(version => $"{file.Name}:{version}")),
-            SharedStore.Format,
-            PostgresSchema.Format,
+            $"data:{Configuration.DataVersion.Current}",
         ];
 
     /// <summary>Creates local SQLite copies (mirrors) of all stores whose rows are kept in PostgreSQL. Applies only to a peer that uses PostgreSQL.</summary>

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts;
@@ -50,13 +51,10 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     private const string IsServed = "status IN (0, 1)";
 
     private readonly Lock _gate = new();
-    private readonly SqliteEraser _eraser = new(path);
+    private readonly SqliteDatabase _database = new(path, RecordTable.Schema) { CreateMirror = createMirror };
     private readonly Dictionary<string, CirclePolicy> _policies = [];
     private Dictionary<string, CircleAuthors>? _circles;
-    private SqliteStatements? _file;
-    private StoreOutboxWriter? _mirror;
     private bool _hasNewCircles;
-    private bool _isDisposed;
 
     /// <summary>Raised after each transaction, before any other thread sees its effects. Handlers must not block or call the store.</summary>
     public event Action<RecordCommit>? Committed;
@@ -67,7 +65,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <inheritdoc cref="RecordLimits.MaxHistoryBytes"/>
     public long MaxHistoryBytes { get; init; } = RecordLimits.MaxHistoryBytes;
 
-    private SqliteStatements File => _isDisposed ? throw new ObjectDisposedException(FileName) : _file ??= Open();
+    private SqliteStatements File => _database.Writer;
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -97,7 +95,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     public RecordCommit Import(IReadOnlyList<SignedEnvelope> records) => Read(_ => Commit(commit => Put(records, commit, isOwnWrite: false)));
 
     /// <summary>Waits until PostgreSQL has the committed records, if the peer uses it.</summary>
-    public Task FlushAsync() => _mirror?.FlushAsync() ?? Task.CompletedTask;
+    public Task FlushAsync() => _database.FlushAsync();
 
     /// <summary>Deletes the records that have expired.</summary>
     public void Prune() => Read(file => Commit(commit => file.Headers("WHERE expires_ms <= $0", NowMs).ForEach(header => Delete(header, commit))));
@@ -142,19 +140,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     {
         lock (_gate)
         {
-            _isDisposed = true;
-            _mirror?.Dispose();
-            _eraser.Dispose();
-            _file?.Dispose();
+            _database.Dispose();
         }
-    }
-
-    private SqliteStatements Open()
-    {
-        _mirror ??= createMirror?.Invoke();
-        var connection = RecordTable.Shared.Open(path);
-        _mirror?.CaptureChanges(connection);
-        return new SqliteStatements(connection);
     }
 
     private T Read<T>(Func<SqliteStatements, T> read)
@@ -173,6 +160,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         // Without its row, a damaged record is fetched again.
         foreach (var (header, _) in rows.Where(row => row.Record is null))
         {
+            const string Notice = $"{FileName} had damaged records. Check the disk. Circle records return from the members, and others only from a backup.";
+            DataNotices.Add(Path.GetDirectoryName(path)!, Notice);
             Commit(commit =>
             {
                 Delete(header, commit);
@@ -209,7 +198,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
 
         if (commit.DeletesText)
         {
-            _eraser.Request();
+            File.Connection.TruncateLog(0);
+            _database.Erase();
         }
 
         Committed?.Invoke(commit);

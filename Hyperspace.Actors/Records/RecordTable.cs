@@ -33,9 +33,8 @@ internal static class RecordTable
 {
     private const string Header = "id, type, author, slot, status, position, audience, circle, wall_ms, counter";
 
-    // Deleted text must not stay in free pages, hence secure_delete. A withheld record leaves its slot free for the accepted version.
-    private const string Schema = """
-        PRAGMA secure_delete = ON;
+    /// <summary>The SQL that creates the tables. A withheld record leaves its slot free for the accepted version.</summary>
+    public const string Schema = """
         CREATE TABLE IF NOT EXISTS records (
             position INTEGER PRIMARY KEY AUTOINCREMENT, id BLOB NOT NULL, type TEXT NOT NULL, author TEXT NOT NULL, slot TEXT NOT NULL,
             status INTEGER NOT NULL, audience TEXT NOT NULL, circle TEXT NOT NULL, wall_ms INTEGER NOT NULL, counter INTEGER NOT NULL,
@@ -56,7 +55,7 @@ internal static class RecordTable
         """;
 
     /// <summary>The tables that a peer with several processes also stores in PostgreSQL.</summary>
-    public static SharedStore Shared { get; } = new(RecordStore.FileName, path => SqliteFile.Open(path, Schema, canShrink: true), ["records", "policies"]);
+    public static SharedStore Shared { get; } = new(RecordStore.FileName, path => SqliteFile.Open(path, Schema), ["records", "policies"]);
 
     /// <summary>Returns whether records of a type accumulate without anybody writing them, so that old ones must make way.</summary>
     public static bool IsHistory(string type) =>
@@ -82,6 +81,42 @@ internal static class RecordTable
             IsHistory(header.Type) ? 1 : 0,
             record.Bytes.ToArray()
         );
+
+    /// <summary>Copies the records of a damaged file that still have a valid signature to a new file, and returns their number.</summary>
+    public static int Salvage(string damaged, string path)
+    {
+        using var database = new SqliteDatabase(path, Schema) { IsSynced = true };
+        var ids = new HashSet<string>();
+        database.Write(file =>
+        {
+            foreach (var row in SqlitePageScanner.ReadRows(damaged))
+            {
+                if (
+                    row is [null, _, _, _, _, long status, string audience, string circle, _, _, var expiresMs, .., byte[] bytes]
+                    && SignedEnvelope.OpenAnyAudience(bytes, null, out _) is { } record
+                    && ids.Add(record.Id)
+                )
+                {
+                    var header = new RecordHeader(record.Id, record.Type, record.Author.ToString(), record.SlotOrId, (RecordStatus)status);
+                    file.Insert(
+                        header with
+                        {
+                            Audience = Audience.FromWire(audience) ?? Audience.Private,
+                            CircleId = circle,
+                            Time = record.Time,
+                        },
+                        record,
+                        expiresMs as long?
+                    );
+                }
+            }
+
+            // Without a fingerprint, each circle's policy is applied again.
+            file.Execute("INSERT INTO policies SELECT DISTINCT circle, '' FROM records WHERE circle <> ''");
+        });
+        database.Writer.Connection.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
+        return ids.Count;
+    }
 
     /// <summary>Returns the headers of the rows that match a clause.</summary>
     public static List<RecordHeader> Headers(this SqliteStatements file, string clause, params ReadOnlySpan<object?> values) =>

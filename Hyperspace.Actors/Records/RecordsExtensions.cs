@@ -12,7 +12,13 @@ public static partial class RecordsExtensions
 {
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
-        new(new DataFile(RecordStore.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => RecordTable.Shared });
+        new(
+            new DataFile(RecordStore.FileName, DataFileUses.Backup, DataFileKind.Database)
+            {
+                SharedTables = () => RecordTable.Shared,
+                Salvage = RecordTable.Salvage,
+            }
+        );
 
     /// <summary>Registers <see cref="RecordStore"/>, <see cref="RecordExchange"/> and <see cref="CircleModeration"/>.</summary>
     public static IServiceCollection AddRecords(this IServiceCollection services) =>

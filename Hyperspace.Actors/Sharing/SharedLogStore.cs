@@ -49,19 +49,20 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
     private readonly SqliteDatabase _database = new(path, Schema);
 
     /// <summary>Adds entries in one transaction, and deletes the oldest entries of each kind that exceeds its limit.</summary>
-    public void Add(IReadOnlyList<SharedEntry> entries) => _database.Write(file =>
-    {
-        foreach (var (kind, to, id, summary, firstAt, at, count) in entries)
+    public void Add(IReadOnlyList<SharedEntry> entries) =>
+        _database.Write(file =>
         {
-            var hash = BitConverter.ToInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"{kind}\n{to.Type}\n{to.Name}\n{id}\n{summary}")));
-            file.Execute(Upsert, hash, kind, to.Type, to.Name, id, summary, firstAt.ToUnixTimeMilliseconds(), at.ToUnixTimeMilliseconds(), count);
-        }
+            foreach (var (kind, to, id, summary, firstAt, at, count) in entries)
+            {
+                var hash = BitConverter.ToInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"{kind}\n{to.Type}\n{to.Name}\n{id}\n{summary}")));
+                file.Execute(Upsert, hash, kind, to.Type, to.Name, id, summary, firstAt.ToUnixTimeMilliseconds(), at.ToUnixTimeMilliseconds(), count);
+            }
 
-        foreach (var kind in entries.Select(entry => entry.Kind).Distinct())
-        {
-            file.Execute(Trim, kind, maxEntriesPerKind);
-        }
-    });
+            foreach (var kind in entries.Select(entry => entry.Kind).Distinct())
+            {
+                file.Execute(Trim, kind, maxEntriesPerKind);
+            }
+        });
 
     /// <summary>Returns the matching entries, newest first.</summary>
     public IReadOnlyList<SharedEntry> List(SharedFilter filter)
@@ -73,13 +74,14 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
     }
 
     /// <summary>Erases the summary of each note, run, lesson or vote that matches one of the given IDs or summaries.</summary>
-    public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries) => _database.Write(file =>
-    {
-        file.Execute(EraseText, JsonSerializer.Serialize(ids), JsonSerializer.Serialize(summaries));
+    public void Erase(IReadOnlyList<string> ids, IReadOnlyList<string> summaries) =>
+        _database.Write(file =>
+        {
+            file.Execute(EraseText, JsonSerializer.Serialize(ids), JsonSerializer.Serialize(summaries));
 
-        // Even if no entry matched, because the log may still hold an entry that was evicted.
-        _database.Erase();
-    });
+            // Even if no entry matched, because the log may still hold an entry that was evicted.
+            _database.Erase();
+        });
 
     /// <inheritdoc/>
     public void Dispose() => _database.Dispose();

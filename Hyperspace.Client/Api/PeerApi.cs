@@ -33,13 +33,7 @@ public sealed record NodeDisk : IRequest<DiskUse>;
 /// <param name="MaxBytes">The total size above which traces are deleted before their retention period ends, or null if there is no limit.</param>
 /// <param name="RetentionDays">The current retention period of traces, idle sessions and ended tasks, or null if it is unlimited.</param>
 /// <param name="LedgerRetentionDays">The time after which payments are compacted into totals, or null if they never are.</param>
-public sealed record DiskUse(
-    long TotalBytes,
-    IReadOnlyList<StoreUse> Stores,
-    long? MaxBytes,
-    double? RetentionDays,
-    double? LedgerRetentionDays
-);
+public sealed record DiskUse(long TotalBytes, IReadOnlyList<StoreUse> Stores, long? MaxBytes, double? RetentionDays, double? LedgerRetentionDays);
 
 /// <summary>The disk space of one store.</summary>
 /// <param name="Name">The name of a file or folder in the data directory, or "postgres:" and the name of a table.</param>

@@ -24,15 +24,6 @@ internal static class HostFiles
     /// <summary>The name of the file that writers of the settings lock. It is empty until the settings are first written.</summary>
     public const string ConfigurationLock = "config.lock";
 
-    /// <summary>The name of the file in which earlier versions saved the network mode.</summary>
-    public const string LegacyNetworkMode = "network-mode";
-
-    /// <summary>The name of the file in which earlier versions saved the arguments of the last start.</summary>
-    public const string LegacyStartOptions = "start-options";
-
-    /// <summary>The name of the socket that the installed hooks of earlier versions use. The upgrade links it to the API's socket.</summary>
-    public const string LegacyHookSocket = "hooks.sock";
-
     /// <summary>The name of the file that stores the network mode for which the disclosure notice was shown.</summary>
     public const string NetworkNotice = "network-notice";
 
@@ -43,8 +34,6 @@ internal static class HostFiles
             new DataFile(Chains, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ChainMode, DataFileUses.Backup | DataFileUses.Export),
             new DataFile(ImportedRuns, DataFileUses.Backup),
-            new DataFile(LegacyNetworkMode, DataFileUses.Backup),
-            new DataFile(LegacyStartOptions, DataFileUses.Backup),
             new DataFile(NetworkNotice),
             new DataFile(PeerLocation.SocketFileName),
             new DataFile(InstallPatches, Kind: DataFileKind.Folder),

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Inference.Sales;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.Health;
@@ -49,6 +50,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
     private readonly ILogger<PeerProcess> _logger;
     private readonly PayServer? _pay;
     private readonly ApiPort _port;
+    private readonly CancellationTokenSource _stopWatching = new();
+    private readonly Task _watching;
     private Task _standbyShutdown = Task.CompletedTask;
     private bool _stopped;
 
@@ -65,6 +68,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         Listen = [.. network.ListenAddresses.Select(a => a.WithPeer(network.LocalPeer).ToString())];
         Api = new Uri(app.Urls.First());
         TokenFile = Path.Combine(options.DataDirectory, PeerLocation.TokenFileName);
+        _watching = new DataIntegrity(options.DataDirectory, PeerStores.All).WatchAsync(warning => LogStartupWarning(_logger, warning), _stopWatching.Token);
     }
 
     public string PeerId { get; }
@@ -135,6 +139,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
                     );
                 }
 
+                DataVersionCheck.ThrowIfUnusable(options.DataDirectory);
+                new DataIntegrity(options.DataDirectory, PeerStores.All).Repair(usesPostgres: options.Database is not null);
                 database = await PeerDatabase.OpenAsync(options, OnFollower, Warn, cancellationToken);
                 await standby.CancelAsync();
                 if (options.Database?.Cluster is not null)
@@ -226,6 +232,8 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
         await _app.DisposeAsync();
         await _standbyShutdown;
+        await _stopWatching.CancelAsync();
+        await _watching;
 
         // Clients that wait for this process to exit check whether its URL file is gone.
         await _port.DisposeAsync();
@@ -247,7 +255,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
 
         // Bind before starting anything else, so that a port conflict is reported immediately.
         var api = await port.AcquireSocketAsync();
-        var warnings = new List<string>();
+        var warnings = DataNotices.Read(options.DataDirectory).ToList();
         if (options.Database is { } shared)
         {
             shared.Status.Api = (IPEndPoint)api.LocalEndPoint!;

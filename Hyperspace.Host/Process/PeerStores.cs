@@ -30,13 +30,11 @@ namespace Hyperspace.Host.Process;
 /// </summary>
 internal static class PeerStores
 {
-    /// <summary>
-    /// The combined list of the data that all components persist. The list is rebuilt on each access instead of being cached, so a peer that starts without a
-    /// database never has to build it.
-    /// </summary>
+    /// <summary>The combined list of the data that all components persist.</summary>
     public static StoreManifest All =>
         StoreManifest.Combine(
             IdentityStore.Manifest,
+            DataIntegrity.Manifest,
             JournalAccess.Manifest,
             RetentionExtensions.Manifest,
             ClusterStores.Manifest,

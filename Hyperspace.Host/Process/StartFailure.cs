@@ -22,8 +22,8 @@ internal static class StartFailure
                 $"A database in {options.DataDirectory} is locked by another program. Close that program, then start the peer again."
             ),
             SqliteException file => new CommandException(
-                $"A journal or other database in {options.DataDirectory} cannot be used. Run 'hyperspace doctor' to identify the file. "
-                    + $"Restore the file from a backup, or move it out of the directory to start without its data. Reason: {file.Message}"
+                $"A journal or other database in {options.DataDirectory} cannot be used. Run 'hyperspace doctor' to identify the file and the remedy. "
+                    + $"Reason: {file.Message}"
             ),
             DbException database => new CommandException($"The database {options.Database?.Url} cannot be used: {database.Message}"),
             var reason => new CommandException($"The peer failed to start in {options.DataDirectory}: {reason.Message}"),

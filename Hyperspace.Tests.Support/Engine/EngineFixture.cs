@@ -4,6 +4,7 @@ using Hyperspace.Actors;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Tests.Circles;
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
@@ -36,6 +37,7 @@ internal sealed class EngineFixture : IAsyncDisposable
         _configure = configure;
         _services = services;
         var own = new PeerOptions { DataDirectory = Directory.CreateTempSubdirectory("hyperspace-test-").FullName };
+        new DataState(DataVersion.Current, []).Write(own.DataDirectory);
         Options = options?.Invoke(own) ?? own;
     }
 

@@ -1,7 +1,19 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Tests.Network;
+
+/// <summary>The ways in which <see cref="TestDisk.Damage"/> damages a database.</summary>
+public enum FileDamage
+{
+    Missing,
+    Emptied,
+    Truncated,
+    Header,
+    SecondPage,
+    AllButFirstPage,
+}
 
 /// <summary>
 /// A data directory whose SQLite writes fail on demand. The failure is injected below SQLite, in its OS interface (sqlite.org/vfs.html), so every store gets
@@ -57,6 +69,31 @@ internal sealed unsafe class TestDisk : IDisposable
     }
 
     public void Repair() => Volatile.Write(ref _writesLeft, long.MaxValue);
+
+    /// <summary>Damages a database of a stopped peer.</summary>
+    public void Damage(string name, FileDamage damage)
+    {
+        const int Page = 4096;
+        var path = System.IO.Path.Combine(Path, name);
+
+        // After a crash, the write-ahead log would hide the damage.
+        SqliteFile.Open(path, "PRAGMA wal_checkpoint(TRUNCATE)").Dispose();
+        var bytes = File.ReadAllBytes(path);
+        var (kept, overwritten) = damage switch
+        {
+            FileDamage.Truncated => (bytes.Length / 2, ..0),
+            FileDamage.Header => (bytes.Length, ..Page),
+            FileDamage.SecondPage => (bytes.Length, Page..(2 * Page)),
+            FileDamage.AllButFirstPage => (bytes.Length, Page..),
+            _ => (0, ..0),
+        };
+        bytes.AsSpan(overwritten).Fill(0x5a);
+        File.WriteAllBytes(path, bytes[..kept]);
+        if (damage == FileDamage.Missing)
+        {
+            File.Delete(path);
+        }
+    }
 
     public void Dispose()
     {

@@ -13,6 +13,7 @@ using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
@@ -189,6 +190,23 @@ internal sealed class TestPeer
     {
         Network.History.Add($"{Name} will crash after {writes} writes");
         Disk.Fail(writes, Disconnect);
+    }
+
+    /// <summary>Returns a backup of the peer, which may be running.</summary>
+    public async Task<byte[]> BackUpAsync()
+    {
+        Network.History.Add($"{Name} is backed up");
+        using var archive = new MemoryStream();
+        await Backup.WriteAsync(DataDirectory, archive, (_, _) => { }, default);
+        return archive.ToArray();
+    }
+
+    /// <summary>Replaces the whole data directory of the stopped peer with a backup.</summary>
+    public async Task RestoreAsync(byte[] backup)
+    {
+        Network.History.Add($"{Name} is restored");
+        Directory.Delete(DataDirectory, recursive: true);
+        await Backup.RestoreAsync(new MemoryStream(backup), DataDirectory, (_, _) => { }, default);
     }
 
     public async Task RestartAsync()

@@ -48,7 +48,7 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
         WriteHistory(First);
         await using var blocker = new NpgsqlConnection(PostgresConnection.BuildConnectionString(PostgresServer.Parse(url), isPooled: false));
         await blocker.OpenAsync();
-        await PostgresSchema.MigrateAsync(blocker, default);
+        await PostgresSchema.EnsureCreatedAsync(blocker, default);
         var transaction = await blocker.BeginTransactionAsync();
         await using (var block = blocker.Command("LOCK TABLE hyperspace.journal IN SHARE MODE"))
         {
@@ -66,36 +66,22 @@ public sealed class LeaderElectionLeaseTests(PostgresServer server) : IDisposabl
     }
 
     [ThoroughFact]
-    public async Task Schema_upgrade_requires_a_stopped_peer_and_then_locks_out_older_builds()
+    public async Task Database_rejects_writes_without_a_term_and_builds_of_another_data_version()
     {
         const string Insert = "INSERT INTO hyperspace.journal (created, deleted, persistence_id, sequence_number, message) VALUES (0, false, 'old', 1, '')";
         var url = await server.CreateAsync();
-        await using var older = await PostgresConnection.OpenAsync(PostgresConnection.BuildConnectionString(PostgresServer.Parse(url), isPooled: false));
-        await PostgresServer.QueryAsync<object>(
-            url,
-            $"""
-            {PostgresSchema.Tables} {Insert};
-            INSERT INTO hyperspace.files VALUES ('peers', 1);
-            INSERT INTO hyperspace.file_parts VALUES ('peers', 1, '', 'b'), ('peers', 0, '', 'a');
-            CREATE TABLE hyperspace.late_records AS SELECT 'memory.db' AS file;
-            INSERT INTO hyperspace.peer (peer_id) VALUES ('{IdentityStore.LoadOrCreate(First, TimeProvider.System).PeerId}');
-            """
-        );
-        Assert.True(await LeaderLockSql.TryAcquireAsync(older, default));
-        Assert.Contains("Stop all processes", await RefusalAsync(), StringComparison.Ordinal);
-        await LeaderLockSql.ReleaseAsync(older);
-        Assert.Contains("too old", await RefusalAsync(), StringComparison.Ordinal);
-        await PostgresServer.QueryAsync<object>(url, "DELETE FROM hyperspace.late_records");
-
         await (await TakeAsync(url, First)).DisposeAsync();
-        Assert.Equal("ab"u8.ToArray(), new SmallFiles(First, CreateOptions(url)).Read("peers"));
-        Assert.Equal("old", await PostgresServer.QueryAsync<string>(url, "SELECT persistence_id FROM hyperspace.journal"));
-        Assert.Contains("newer version", await RefusalAsync("rows:1"), StringComparison.Ordinal);
         var fenced = await Assert.ThrowsAsync<PostgresException>(() => PostgresServer.QueryAsync<object>(url, Insert));
         Assert.Equal(PostgresSchema.FencedErrorCode, fenced.SqlState);
 
-        async Task<string> RefusalAsync(params string[] formats) =>
-            (await Assert.ThrowsAsync<DatabaseException>(() => TakeAsync(CreateOptions(url) with { Formats = formats }, First))).Message;
+        Assert.Contains("newer version", await RefusalAsync("UPDATE hyperspace.peer SET schema_version = 99"), StringComparison.Ordinal);
+        Assert.Contains("too old", await RefusalAsync("ALTER TABLE hyperspace.peer DROP COLUMN schema_version"), StringComparison.Ordinal);
+
+        async Task<string> RefusalAsync(string change)
+        {
+            await PostgresServer.QueryAsync<object>(url, change);
+            return (await Assert.ThrowsAsync<DatabaseException>(() => TakeAsync(url, First))).Message;
+        }
     }
 
     [ThoroughFact]

@@ -298,7 +298,7 @@ public sealed class SharedTablesTests(PostgresServer server) : IDisposable
     {
         _url = await server.CreateAsync();
         await using var connection = PostgresConnection.Open(PostgresServer.Parse(_url));
-        await PostgresSchema.MigrateAsync(connection, default);
+        await PostgresSchema.EnsureCreatedAsync(connection, default);
         await RunAsync("INSERT INTO hyperspace.peer (peer_id) VALUES ('peer')");
     }
 

@@ -137,18 +137,21 @@ public sealed class SettingsPersistenceTests : IDisposable
     {
         WriteLegacyFiles(GetArguments(setting => setting == PeerSettings.Network ? null : Strict(setting)), "off");
         await RestoreAsync();
+        Assert.Contains("hyperspace start", Assert.Throws<CommandException>(() => Resolve()).Message, StringComparison.Ordinal);
+        await SettingsUpgrade.RunAsync(Other, default);
         AssertStrict(Resolve(data: Other), PeerSettings.All);
+        await SettingsUpgrade.RunAsync(Data, default);
         Start();
         AssertStrict(Resolve(), PeerSettings.All);
-        Assert.DoesNotContain(Directory.GetFiles(Data).Select(Path.GetFileName), name => name is "start-options" or "network-mode");
         Assert.Equal("api.sock", new FileInfo(Path.Combine(Data, "hooks.sock")).LinkTarget);
     }
 
     [Fact]
-    public void Upgrade_keeps_the_stricter_of_two_old_values()
+    public async Task Upgrade_keeps_the_stricter_of_two_old_values()
     {
         WriteLegacyFiles(["--share", "public", "--no-port-mapping", "--daily-limit", "0.1"], "off");
         File.WriteAllText(Config, """{"share": "none", "daily-limit": 50, "network": "public"}""");
+        await SettingsUpgrade.RunAsync(Data, default);
         AssertStrict(Start(), "share daily-limit network no-port-mapping".Split(' ').Select(PeerSettings.Get));
     }
 

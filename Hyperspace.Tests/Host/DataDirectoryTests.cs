@@ -25,7 +25,7 @@ public sealed class DataDirectoryTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(directory.FullName, "settlements.db"), "");
         await using (await PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName }, 0, default))
         {
-            string[] databases = ["journal.db", "learning.db", "ledger.db", "matrix.db", "memory.db", "payments.db", "prices.db"];
+            string[] databases = ["journal.db", "learning.db", "ledger.db", "matrix.db", "memory.db", "payments.db", "prices.db", "records.db"];
             await Eventually.PollAsync(
                 () => Task.FromResult(string.Join(' ', directory.EnumerateFiles("*.db").Select(file => file.Name).Order(StringComparer.Ordinal))),
                 names => names == string.Join(' ', databases)

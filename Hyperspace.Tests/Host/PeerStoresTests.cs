@@ -32,20 +32,11 @@ public class PeerStoresTests
             Assert.Same(store, PeerStores.All.Files.Single(file => file.Name == store.FileName).SharedTables?.Invoke())
         );
 
-    [Fact]
-    public void Format_names_of_earlier_builds_are_still_declared() =>
-        Assert.Superset(
-            "bridge chain charge fetch learning ledger micropayments reputation state tasks tools learning.db:1 matrix.db:1 rows:1 schema:2"
-                .Split(' ')
-                .ToHashSet(),
-            PeerStores.All.GetFormats().Select(format => format.Split('/')[0]).ToHashSet()
-        );
-
     [Theory]
     [InlineData(
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json chain-mode config.json challenge-key akka.pfx akka-clients.json database "
-            + "mcp-logins.json network-mode start-options network-peers ipfs-servers replaced-wallets "
+            + "mcp-logins.json data-version network-peers ipfs-servers replaced-wallets "
             + "webhooks.json peers imported-runs threads records.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
     )]
     [InlineData(

@@ -78,7 +78,7 @@ public sealed class LeaderElectionLease : IAsyncDisposable
         try
         {
             var connection = await lease.ConnectAsync(cancellationToken).ConfigureAwait(false);
-            await PostgresSchema.MigrateAsync(connection, cancellationToken).ConfigureAwait(false);
+            await PostgresSchema.EnsureCreatedAsync(connection, cancellationToken).ConfigureAwait(false);
             await PeerFencingTable.RegisterPeerAsync(connection, database, dataDirectory, time, cancellationToken).ConfigureAwait(false);
             await JournalMigration.RegisterPendingAsync(connection, dataDirectory, cancellationToken).ConfigureAwait(false);
             await lease.WaitForLeadershipAsync(dataDirectory, onFollower, cancellationToken).ConfigureAwait(false);

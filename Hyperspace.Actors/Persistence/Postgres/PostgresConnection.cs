@@ -174,9 +174,6 @@ internal static class PostgresConnection
                     $"The database {url} does not exist: {error.MessageText}. Create it with 'createdb', or pass a different database to --database.",
                 PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege } error =>
                     $"The database user is not allowed to create tables in {url}: {error.MessageText}. Make the user the owner of the database.",
-                PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable } =>
-                    $"The schema upgrade of {url} timed out after one minute because another program, such as pg_dump, is reading the tables. "
-                        + $"Restart this process when that program has finished.",
                 PostgresException error => $"The database {url} returned an error: {error.MessageText} ({error.SqlState}).",
                 _ => $"Cannot connect to the database {url}. Check that the server is running and that the URL's host, port and sslmode match it. "
                     + $"Reason: {GetInnermostMessage(e)}",

@@ -5,7 +5,7 @@ using Npgsql;
 namespace Hyperspace.Actors.Persistence.Postgres;
 
 /// <summary>
-/// Creates and upgrades the tables of a peer's database. The tables are in a dedicated PostgreSQL schema. The journal and snapshot tables are created here
+/// Creates the tables of a peer's database. The tables are in a dedicated PostgreSQL schema. The journal and snapshot tables are created here
 /// because Akka.Persistence.Sql fails when several processes create them concurrently.
 /// </summary>
 internal static class PostgresSchema
@@ -42,21 +42,22 @@ internal static class PostgresSchema
     /// <summary>The SQLSTATE code for a write that is rejected because it was issued under an earlier leader of the cluster.</summary>
     public const string FencedErrorCode = "HS001";
 
-    /// <summary>The name of this schema in <see cref="DatabaseOptions.Formats"/>. Builds that do not list the name refuse the database.</summary>
-    public const string Format = "schema:2";
+    /// <summary>The id of the advisory lock that serializes schema changes, because two processes may start concurrently.</summary>
+    public const long SchemaLockId = 0x6879_7065_7203;
 
-    // Serializes schema changes, because two processes may start concurrently.
-    private const long SchemaLockId = 0x6879_7065_7203;
+    /// <summary>The query for the database's <see cref="DataVersion"/>, which is 0 if the database has none.</summary>
+    public const string VersionQuery = "SELECT coalesce((to_jsonb(p) ->> 'schema_version')::integer, 0) FROM hyperspace.peer p";
 
-    /// <summary>The SQL that creates version 1 of the schema, which is the oldest version that can be upgraded.</summary>
-    internal static readonly string Tables = $"""
+    // The statement trigger takes the fencing lock before any event gets its position, which PostgresJournalReader relies on.
+    private static readonly string Tables = $"""
         CREATE SCHEMA IF NOT EXISTS hyperspace;
         CREATE TABLE hyperspace.peer (
             is_peer boolean PRIMARY KEY DEFAULT true CHECK (is_peer),
             peer_id text NOT NULL,
             cluster text,
             term bigint NOT NULL DEFAULT 0,
-            formats text[] NOT NULL DEFAULT ARRAY[]::text[]
+            formats text[] NOT NULL DEFAULT ARRAY[]::text[],
+            schema_version integer NOT NULL DEFAULT {DataVersion.Current}
         );
         CREATE TABLE hyperspace.processes (
             id uuid PRIMARY KEY,
@@ -67,16 +68,10 @@ internal static class PostgresSchema
             since timestamptz NOT NULL DEFAULT now(),
             seen timestamptz NOT NULL DEFAULT now(),
             calls integer NOT NULL DEFAULT 0, address text, gateway text, term bigint, build text, settings text,
-            is_member boolean NOT NULL DEFAULT false, served bigint NOT NULL DEFAULT 0
+            is_member boolean NOT NULL DEFAULT false, served bigint NOT NULL DEFAULT 0, problem text
         );
-        CREATE TABLE hyperspace.files (name text PRIMARY KEY, term bigint NOT NULL);
-        CREATE TABLE hyperspace.file_parts (
-            name text,
-            place integer,
-            hash bytea NOT NULL,
-            content bytea NOT NULL,
-            PRIMARY KEY (name, place)
-        );
+        CREATE TABLE hyperspace.files (name text PRIMARY KEY, content bytea NOT NULL);
+        CREATE TABLE hyperspace.settings (name text PRIMARY KEY, value text NOT NULL);
         {Moves}
         {Clock}
         {StoreTables}
@@ -94,15 +89,6 @@ internal static class PostgresSchema
                 RAISE EXCEPTION 'another process runs this peer now' USING ERRCODE = '{FencedErrorCode}';
             END IF;
         END $$;
-        """;
-
-    // A process that has journal files is listed here until they have been migrated into the database.
-    private const string Moves = "CREATE TABLE hyperspace.moves (host text, directory text, PRIMARY KEY (host, directory));";
-
-    // The statement trigger takes the fencing lock before any event gets its position, which PostgresJournalReader relies on.
-    private static readonly string Triggers = $"""
-        ALTER TABLE hyperspace.peer ADD COLUMN schema_version integer NOT NULL DEFAULT 2;
-        UPDATE hyperspace.peer SET formats = array_append(formats, '{Format}');
         CREATE FUNCTION hyperspace.fence() RETURNS trigger LANGUAGE plpgsql AS $$
         BEGIN
             PERFORM hyperspace.hold_term(nullif(current_setting('hyperspace.term', true), '')::bigint, false);
@@ -113,12 +99,8 @@ internal static class PostgresSchema
         {PostgresOutcomes.Trigger}
         """;
 
-    private const string FileRows = """
-        ALTER TABLE hyperspace.files DROP COLUMN term, ADD COLUMN content bytea NOT NULL DEFAULT '';
-        UPDATE hyperspace.files SET content = whole
-        FROM (SELECT name, string_agg(content, '' ORDER BY place) AS whole FROM hyperspace.file_parts GROUP BY name) AS parts WHERE parts.name = files.name;
-        DROP TABLE hyperspace.file_parts;
-        """;
+    // A process that has journal files is listed here until they have been migrated into the database.
+    private const string Moves = "CREATE TABLE hyperspace.moves (host text, directory text, PRIMARY KEY (host, directory));";
 
     // A single row with the offset of the leader's clock from the database clock, and the latest time that earlier clocks reached.
     private const string Clock = """
@@ -135,57 +117,29 @@ internal static class PostgresSchema
     /// <summary>Returns the prefix of the names of a journal's tables.</summary>
     public static string GetTablePrefix(string journal) => journal == Journals.Payments ? "payments_" : "";
 
-    /// <summary>Creates the tables or upgrades them, in one transaction. Waits up to a minute for other sessions that are reading the tables.</summary>
-    /// <exception cref="PostgresException">The tables stayed locked for too long, or the user lacks permission.</exception>
-    /// <exception cref="DatabaseException">An older version is still running, or the database is too old to upgrade.</exception>
-    public static async Task MigrateAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    /// <summary>Creates the tables in one transaction, or checks the version of the existing tables.</summary>
+    /// <exception cref="PostgresException">The user lacks permission.</exception>
+    /// <exception cref="DatabaseException">The database has another <see cref="DataVersion"/>.</exception>
+    public static async Task EnsureCreatedAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var transaction = await connection.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
-        await RunAsync($"SET LOCAL lock_timeout = '60s'; SELECT pg_advisory_xact_lock({SchemaLockId})");
-        if (await HasAsync("hyperspace.peer", "peer_id") && !await HasAsync("hyperspace.peer", "schema_version"))
+        await RunAsync($"SELECT pg_advisory_xact_lock({SchemaLockId})");
+        if (await RunAsync("SELECT to_regclass('hyperspace.peer') IS NULL") is true)
         {
-            if (!await RunAsync($"SELECT pg_try_advisory_xact_lock({LeaderLockId})"))
-            {
-                throw new DatabaseException(
-                    "The database cannot be upgraded while an older version is running. Stop all processes of this peer, then start the new version."
-                );
-            }
-
-            const string Unconverted = "SELECT true FROM hyperspace.files WHERE name LIKE '%.db' UNION SELECT true FROM hyperspace.late_records";
-            if (!await HasAsync("hyperspace.processes", "gateway") || await RunAsync(Unconverted))
-            {
-                throw new DatabaseException(
-                    "The database is too old for this version to upgrade. No data was changed. Run the peer once with a build of commit f878c6cc, then retry."
-                );
-            }
+            await RunAsync(Tables);
         }
-
-        foreach (
-            var (table, column, statements) in ((string, string, string)[])
-                [
-                    ("hyperspace.peer", "peer_id", Tables),
-                    ("hyperspace.peer", "schema_version", Triggers + FileRows),
-                    ("hyperspace.processes", "problem", "ALTER TABLE hyperspace.processes ADD COLUMN problem text"),
-                    ("hyperspace.settings", "value", "CREATE TABLE hyperspace.settings (name text PRIMARY KEY, value text NOT NULL)"),
-                ]
-        )
+        else if (await RunAsync(VersionQuery) is int version && DataVersion.Validate(version, $"The database {connection.Database}") is { } problem)
         {
-            if (!await HasAsync(table, column))
-            {
-                await RunAsync(statements);
-            }
+            throw new DatabaseException(problem);
         }
 
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
 
-        Task<bool> HasAsync(string table, string column) =>
-            RunAsync("SELECT true FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = $2 AND NOT attisdropped", table, column);
-
-        async Task<bool> RunAsync(string sql, params object[] parameters)
+        async Task<IConvertible?> RunAsync(string sql)
         {
-            await using var command = connection.Command(sql, parameters);
+            await using var command = connection.Command(sql);
             command.CommandTimeout = 600;
-            return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) is true;
+            return await command.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false) as IConvertible;
         }
     }
 

@@ -14,12 +14,6 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 internal sealed record SharedStore(string FileName, Func<string, SqliteConnection> Open, IReadOnlyList<string> Tables)
 {
     /// <summary>
-    /// The name of the storage format that keeps a store's data as PostgreSQL rows. A build of Hyperspace lists this name to show that it supports the format.
-    /// See <see cref="DatabaseOptions.Formats"/>.
-    /// </summary>
-    public const string Format = "rows:1";
-
-    /// <summary>
     /// A function that sets up a SQLite connection to keep derived data, such as a full-text index, up to date. It is called before the connection writes rows
     /// copied from PostgreSQL.
     /// </summary>

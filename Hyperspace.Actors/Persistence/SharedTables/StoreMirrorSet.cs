@@ -83,11 +83,10 @@ public sealed class StoreMirrorSet
             if (Synchronize(store, table, cancellationToken) is { } reason)
             {
                 var path = Path.Combine(_dataDirectory, store.FileName);
-                var aside = string.Create(CultureInfo.InvariantCulture, $"{path}.{File.GetLastWriteTimeUtc(path):yyyyMMdd-HHmmss-fff}.aside");
-                SqliteFile.Move(path, aside);
+                var aside = SqliteFile.MoveAside(path);
                 _log(
                     $"{store.FileName} {reason} and is being rebuilt from the database. The old file was moved to {aside}. "
-                        + $"Delete the old file once you have confirmed that no data is missing."
+                        + $"It is deleted after {SqliteFile.AsideLifetime.Days} days, so move it elsewhere if data is missing."
                 );
                 if (Synchronize(store, table, cancellationToken) is { } secondReason)
                 {

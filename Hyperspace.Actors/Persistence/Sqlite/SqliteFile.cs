@@ -1,3 +1,5 @@
+using System.Globalization;
+using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Persistence.Sqlite;
@@ -10,6 +12,12 @@ internal static class SqliteFile
 
     /// <summary>The query for the size of a file's free pages, in bytes.</summary>
     public const string FreeBytesQuery = "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size";
+
+    /// <summary>The extension of a file that <see cref="MoveAside"/> has renamed.</summary>
+    public const string AsideSuffix = ".aside";
+
+    /// <summary>The time after which a file that was moved aside is deleted. Later deletions of text do not reach such a file.</summary>
+    public static readonly TimeSpan AsideLifetime = TimeSpan.FromDays(30);
 
     /// <summary>Opens or creates a file that only its owner can read. A power failure may lose the latest commits but does not corrupt the file.</summary>
     /// <param name="path">The path of the file, or <see cref="InMemory"/>.</param>
@@ -37,6 +45,41 @@ internal static class SqliteFile
 
     /// <summary>Returns whether an exception indicates that the file is corrupt or is not a database.</summary>
     public static bool IsCorruption(SqliteException e) => e.SqliteErrorCode is 11 or 26;
+
+    /// <summary>Returns whether a file fails SQLite's integrity check. A file that is locked or cannot be opened is not known to be damaged.</summary>
+    /// <param name="path">The path of an existing file.</param>
+    /// <param name="isFull">Whether to read every page. If false, only the header, the file's length and the schema are checked.</param>
+    /// <param name="cancellationToken">Ends the check, which then returns false.</param>
+    public static bool IsDamaged(string path, bool isFull, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var connection = Connect(path, SqliteOpenMode.ReadWrite, "SELECT count(*) FROM sqlite_master");
+            using var interruption = cancellationToken.Register(() => SQLitePCL.raw.sqlite3_interrupt(connection.Handle));
+            using var check = connection.Command("PRAGMA quick_check(1)");
+            return isFull && check.ExecuteScalar() is not "ok" && !cancellationToken.IsCancellationRequested;
+        }
+        catch (SqliteException e)
+        {
+            // Some damage to the header is reported as a general error.
+            return (IsCorruption(e) || e.SqliteErrorCode == SQLitePCL.raw.SQLITE_ERROR) && !cancellationToken.IsCancellationRequested;
+        }
+    }
+
+    /// <summary>Renames a database file and its write-ahead log, if they exist, and returns the new path. The file must not be open.</summary>
+    public static string MoveAside(string path)
+    {
+        var now = RealTime.Clock.GetUtcNow().UtcDateTime;
+        var aside = string.Create(CultureInfo.InvariantCulture, $"{path}.{now:yyyyMMdd-HHmmss-fff}{AsideSuffix}");
+        foreach (var suffix in ((string[])["-wal", ""]).Where(suffix => File.Exists(path + suffix)))
+        {
+            File.SetLastWriteTimeUtc(path + suffix, now);
+            File.Move(path + suffix, aside + suffix);
+        }
+
+        Delete(path);
+        return aside;
+    }
 
     /// <summary>Deletes a database file and its <c>-wal</c> and <c>-shm</c> files, if they exist. The file must not be open.</summary>
     public static void Delete(string path)

@@ -27,35 +27,36 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
     private readonly SqliteDatabase _database = new(path, Schema);
 
     /// <summary>Adds calls in one transaction, and deletes the oldest calls above the limit.</summary>
-    public void Add(IReadOnlyList<(bool IsTrusted, CallServed Call)> calls) => _database.Write(file =>
-    {
-        foreach (var (isTrusted, call) in calls)
+    public void Add(IReadOnlyList<(bool IsTrusted, CallServed Call)> calls) =>
+        _database.Write(file =>
         {
-            file.Execute(
-                "INSERT INTO calls VALUES (NULL, $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
-                isTrusted ? 1 : 0,
-                call.At.ToUnixTimeMilliseconds(),
-                call.Tool,
-                call.Caller?.Value ?? "",
-                unchecked((long)call.Earned.MicroUnits),
-                call.Earned.Currency.Code,
-                call.Duration.Ticks,
-                call.Error is { } error ? Truncation.ToLength(error, CallLog.MaxErrorLength) : null,
-                call.InputTokens,
-                call.OutputTokens,
-                call.Arguments
-            );
-        }
+            foreach (var (isTrusted, call) in calls)
+            {
+                file.Execute(
+                    "INSERT INTO calls VALUES (NULL, $0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
+                    isTrusted ? 1 : 0,
+                    call.At.ToUnixTimeMilliseconds(),
+                    call.Tool,
+                    call.Caller?.Value ?? "",
+                    unchecked((long)call.Earned.MicroUnits),
+                    call.Earned.Currency.Code,
+                    call.Duration.Ticks,
+                    call.Error is { } error ? Truncation.ToLength(error, CallLog.MaxErrorLength) : null,
+                    call.InputTokens,
+                    call.OutputTokens,
+                    call.Arguments
+                );
+            }
 
-        foreach (var isTrusted in calls.Select(call => call.IsTrusted).Distinct())
-        {
-            file.Execute(
-                "DELETE FROM calls WHERE id IN (SELECT id FROM calls WHERE trusted = $0 ORDER BY id DESC LIMIT -1 OFFSET $1)",
-                isTrusted ? 1 : 0,
-                ToolLimits.MaxLoggedCalls
-            );
-        }
-    });
+            foreach (var isTrusted in calls.Select(call => call.IsTrusted).Distinct())
+            {
+                file.Execute(
+                    "DELETE FROM calls WHERE id IN (SELECT id FROM calls WHERE trusted = $0 ORDER BY id DESC LIMIT -1 OFFSET $1)",
+                    isTrusted ? 1 : 0,
+                    ToolLimits.MaxLoggedCalls
+                );
+            }
+        });
 
     /// <summary>Erases the calls that are older than the retention period.</summary>
     public void Expire(DateTimeOffset now)

@@ -89,7 +89,8 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
 
     public void Dispose() => _database.Dispose();
 
-    private static ToolPrice? ToPrice(SqliteDataReader row) => new ToolPrice(new Amount((ulong)row.GetInt64(0), Currency.Parse(row.GetString(1))), row.GetInt32(2));
+    private static ToolPrice? ToPrice(SqliteDataReader row) =>
+        new ToolPrice(new Amount((ulong)row.GetInt64(0), Currency.Parse(row.GetString(1))), row.GetInt32(2));
 
     private bool IsFromStranger(string tool) => _peers?.IsTrusted(tool.Split('/')[0]) == false;
 

@@ -123,51 +123,26 @@ internal static class DirectoryFindings
                     + "run 'hyperspace memory forget --all' and import them again."
             );
 
-    /// <summary>
-    /// Checks the integrity of the databases that a backup would include, starting with the journals. Returns a diagnostic finding for each corrupt database.
-    /// Call this method only while no peer is using the directory.
-    /// </summary>
-    public static IEnumerable<Finding> CheckJournals(string directory, StoreManifest stores) =>
-        from file in stores.GetFiles(DataFileUses.Backup).Reverse()
-        let path = Path.Combine(directory, file.Name)
-        where file.IsSqlite && File.Exists(path)
-        let damage = CheckIntegrity(path)
-        where damage is not null
-        select Findings.Broken(
-            "journals",
-            $"Cannot use {path}: {damage}",
-            HasDatabase(directory)
-                ? "Start the peer. The peer sets the damaged file aside and rebuilds its data from PostgreSQL."
-                : "Restore the data directory with 'hyperspace restore'. If you have no backup, move the damaged file out of the directory. "
-                    + "The peer then starts without that file's data."
-        );
+    /// <summary>Returns the unusable databases and the notices of lost data. Large files are read only if the peer is stopped.</summary>
+    public static IReadOnlyList<Finding> CheckDatabases(string directory, StoreManifest stores, bool isStopped)
+    {
+        try
+        {
+            var notices = DataNotices.Read(directory).Select(notice => Findings.FromMessage("journals", notice, ""));
+            return
+            [
+                .. new DataIntegrity(directory, stores).Check(isFull: isStopped).Select(damage => Findings.FromMessage("journals", damage.Message, "")),
+                .. notices.Select(notice => Findings.Warning(notice.Part, notice.Problem, notice.Remedy)),
+            ];
+        }
+        catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            return [Findings.FromMessage("journals", e.Message, "Check the disk and the file's permissions.")];
+        }
+    }
 
     /// <summary>Returns whether the peer that uses the given data directory stores its state in PostgreSQL.</summary>
     public static bool HasDatabase(string directory) => File.Exists(Path.Combine(directory, DatabaseOptions.MarkerFileName));
 
     private static bool HasMode(string path, UnixFileMode mode) => !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(mode);
-
-    private static string? CheckIntegrity(string path)
-    {
-        try
-        {
-            using var connection = new SqliteConnection(
-                new SqliteConnectionStringBuilder
-                {
-                    DataSource = path,
-                    Mode = SqliteOpenMode.ReadWrite,
-                    Pooling = false,
-                    DefaultTimeout = 1,
-                }.ToString()
-            );
-            connection.Open();
-            using var command = connection.CreateCommand();
-            command.CommandText = "PRAGMA quick_check(1)";
-            return command.ExecuteScalar() is "ok" ? null : "the database is corrupt.";
-        }
-        catch (SqliteException e)
-        {
-            return e.Message;
-        }
-    }
 }

@@ -67,6 +67,7 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckWritable(options.DataDirectory),
                 .. DirectoryFindings.CheckSettingsPermissions(options.DataDirectory),
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
+                .. DirectoryFindings.CheckDatabases(options.DataDirectory, stores, isStopped: false),
                 await notes,
                 .. failing.Select(component => ToFinding(component, isJournalDown)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),

@@ -81,7 +81,7 @@ internal sealed class StoppedPeerDiagnosis(
             DirectoryFindings.CheckDisk(dataDirectory, freeSpace(dataDirectory)),
             .. DirectoryFindings.CheckSettingsPermissions(dataDirectory),
             DirectoryFindings.CheckKeys(dataDirectory, stores),
-            .. DirectoryFindings.CheckJournals(dataDirectory, stores),
+            .. DirectoryFindings.CheckDatabases(dataDirectory, stores, isStopped: true),
         ];
         DiskUse? disk = null;
         var hasDatabase = DirectoryFindings.HasDatabase(dataDirectory);

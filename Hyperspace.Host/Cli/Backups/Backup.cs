@@ -1,8 +1,10 @@
 using System.IO.Compression;
 using System.Text.Json;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Upgrade;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
@@ -11,10 +13,14 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Host.Cli.Backups;
 
 /// <summary>The manifest of a backup archive, which identifies the peer and the time of the backup.</summary>
-/// <param name="Version">The version of the archive format.</param>
+/// <param name="Version">The <see cref="DataVersion"/>, or 1 for a directory that stores none.</param>
 /// <param name="PeerId">The ID of the peer that was backed up.</param>
 /// <param name="CreatedAt">The time at which the backup started.</param>
-internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset CreatedAt);
+internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset CreatedAt)
+{
+    /// <summary>The journals that a restore replaced in the peer's existing directory. Empty if the whole backup was restored.</summary>
+    internal IReadOnlyList<string> ReplacedJournals { get; init; } = [];
+}
 
 /// <summary>
 /// Backs up a data directory (keys, settings and databases) to a ZIP archive, and restores it from such an archive. Each database is copied with SQLite's
@@ -23,10 +29,10 @@ internal sealed record BackupManifest(int Version, string PeerId, DateTimeOffset
 /// </summary>
 internal static class Backup
 {
-    private const int Version = 1;
     private const string ManifestName = "backup.json";
     private const string SnapshotFolderPrefix = ".backup-";
     private static readonly IReadOnlyList<DataFile> Files = PeerStores.All.GetFiles(DataFileUses.Backup);
+    private static readonly IReadOnlyList<DataFile> FilesOfAnyVersion = [.. OldDirectory.Files.UnionBy(Files, file => file.Name)];
 
     /// <summary>Writes a backup of a data directory. The peer may be running.</summary>
     /// <param name="dataDirectory">The data directory to back up.</param>
@@ -46,7 +52,8 @@ internal static class Backup
             throw new CommandException($"No peer found in {dataDirectory}. Specify the peer's data directory with --data.");
         }
 
-        var manifest = new BackupManifest(Version, GetPeerId(dataDirectory), RealTime.Clock.GetUtcNow());
+        var version = DataVersionCheck.IsOld(dataDirectory) ? 1 : OldDirectory.GetVersion(dataDirectory);
+        var manifest = new BackupManifest(version, GetPeerId(dataDirectory), RealTime.Clock.GetUtcNow());
         DeleteAbandonedSnapshots(dataDirectory);
         var snapshotFolder = Directory.CreateDirectory(Path.Combine(dataDirectory, $"{SnapshotFolderPrefix}{Guid.NewGuid():N}"));
         try
@@ -57,7 +64,7 @@ internal static class Backup
                 await JsonSerializer.SerializeAsync(entry, manifest, JsonSerializerOptions.Web, cancellationToken);
             }
 
-            foreach (var (name, isSqlite) in ListExistingFiles(dataDirectory))
+            foreach (var (name, isSqlite) in ListExistingFiles(dataDirectory, version == DataVersion.Current ? Files : FilesOfAnyVersion))
             {
                 var file = new FileInfo(Path.Combine(dataDirectory, name));
                 onProgress(name, file.Length);
@@ -85,7 +92,7 @@ internal static class Backup
 
     /// <summary>Restores a backup into a data directory.</summary>
     /// <param name="archive">The stream to read the archive from. The stream must be seekable.</param>
-    /// <param name="dataDirectory">The target directory, which must be empty or not exist.</param>
+    /// <param name="dataDirectory">The target directory, which must be empty, not exist, or be the same peer's and have an unusable journal.</param>
     /// <param name="onProgress">A callback that receives each file's name and size in bytes before the file is written.</param>
     /// <param name="cancellationToken">A token that cancels the restore and leaves the directory unchanged.</param>
     /// <exception cref="CommandException">The directory is in use or not empty, or the archive is not a valid backup.</exception>
@@ -96,9 +103,14 @@ internal static class Backup
         CancellationToken cancellationToken
     )
     {
-        using var target = new RestoreDirectory(dataDirectory, [.. Files.Select(file => file.Name)]);
         try
         {
+            if (await TryReplaceJournalsAsync(archive, dataDirectory, cancellationToken) is { } repaired)
+            {
+                return repaired;
+            }
+
+            using var target = new RestoreDirectory(dataDirectory, [.. FilesOfAnyVersion.Select(file => file.Name)]);
             await using var zip = await ZipArchive.CreateAsync(archive, ZipArchiveMode.Read, leaveOpen: true, null, cancellationToken);
             var manifest = await ReadManifestAsync(zip, cancellationToken);
             foreach (var entry in zip.Entries.Where(entry => IsAllowedEntry(entry.FullName)))
@@ -112,6 +124,7 @@ internal static class Backup
                 throw new CommandException("The keys in the backup do not match the peer ID in the backup's manifest. Use another backup.");
             }
 
+            _ = DataVersionCheck.IsOld(target.StagingFolder, "The backup");
             target.Commit();
             return manifest;
         }
@@ -121,10 +134,46 @@ internal static class Backup
         }
     }
 
-    private static IEnumerable<(string Name, bool IsSqlite)> ListExistingFiles(string dataDirectory) =>
-        from declared in Files
+    // Rolling back the intact files too would lose newer payments and private records. Returns null if the directory has no unusable journal.
+    private static async Task<BackupManifest?> TryReplaceJournalsAsync(Stream archive, string dataDirectory, CancellationToken cancellationToken)
+    {
+        var integrity = new DataIntegrity(dataDirectory, JournalAccess.Manifest);
+        if (
+            !IdentityStore.Exists(dataDirectory)
+            || RestoreDirectory.HasIncompleteRestore(dataDirectory)
+            || integrity.Check(isFull: true, cancellationToken) is []
+        )
+        {
+            return null;
+        }
+
+        using var held = DataDirectoryLock.Acquire(dataDirectory);
+        await using var zip = await ZipArchive.CreateAsync(archive, ZipArchiveMode.Read, leaveOpen: true, null, cancellationToken);
+        var manifest = await ReadManifestAsync(zip, cancellationToken);
+        if (manifest.PeerId != GetPeerId(dataDirectory) || manifest.Version != DataState.Read(dataDirectory)?.Version)
+        {
+            throw new CommandException($"The backup is of another peer or version than {dataDirectory}. Specify an empty directory with --data.");
+        }
+
+        var damaged = integrity.Check(isFull: true, cancellationToken).Select(damage => damage.File).ToList();
+        foreach (var file in damaged)
+        {
+            var copy = Path.Combine(dataDirectory, file.Name + ".unfinished");
+            await ExtractAsync(zip.GetEntry(file.Name) ?? throw new InvalidDataException($"{file.Name} is missing."), copy, cancellationToken);
+            integrity.Restore(file, copy);
+        }
+
+        return manifest with
+        {
+            ReplacedJournals = [.. damaged.Select(file => file.Name)],
+        };
+    }
+
+    // An emptied database is left out, because its snapshot would look intact.
+    private static IEnumerable<(string Name, bool IsSqlite)> ListExistingFiles(string dataDirectory, IReadOnlyList<DataFile> files) =>
+        from declared in files
         from name in declared.Kind == DataFileKind.Folder ? ListFolder(dataDirectory, declared.Name) : [declared.Name]
-        where File.Exists(Path.Combine(dataDirectory, name))
+        where new FileInfo(Path.Combine(dataDirectory, name)) is { Exists: true } file && (file.Length > 0 || !declared.IsSqlite)
         select (name, declared.IsSqlite);
 
     private static string[] ListFolder(string dataDirectory, string name) =>
@@ -134,7 +183,7 @@ internal static class Backup
 
     // Prevents path traversal: a folder's file is only ever extracted directly into that folder.
     private static bool IsAllowedEntry(string name) =>
-        Files.Any(declared =>
+        FilesOfAnyVersion.Any(declared =>
             declared.Kind == DataFileKind.Folder
                 ? Path.GetFileName(name) is { Length: > 0 } file && name == $"{declared.Name}/{file}" && !name.Contains('\\')
                 : name == declared.Name
@@ -147,8 +196,8 @@ internal static class Backup
         );
         return await JsonSerializer.DeserializeAsync<BackupManifest>(entry, JsonSerializerOptions.Web, cancellationToken) switch
         {
-            { Version: Version, PeerId: not null } manifest => manifest,
-            { Version: > Version } newer => throw new InvalidDataException($"format version {newer.Version} requires a newer version of Hyperspace."),
+            { Version: > DataVersion.Current } newer => throw new CommandException(DataVersion.Validate(newer.Version, "The backup")!),
+            { Version: > 0, PeerId: not null } manifest => manifest,
             _ => throw new InvalidDataException($"{ManifestName} is corrupt."),
         };
     }

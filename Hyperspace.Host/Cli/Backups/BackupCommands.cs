@@ -85,13 +85,19 @@ internal static class BackupCommands
                 {
                     await using var archive = source == Pipe ? await BufferStandardInputAsync(cancellationToken) : File.OpenRead(source);
                     var manifest = await Backup.RestoreAsync(archive, data, ReportProgress, cancellationToken);
+                    await SettingsUpgrade.RunAsync(data, cancellationToken);
                     PrintResult(
                         parsed,
                         manifest,
                         source,
-                        $"Restored {manifest.PeerId} to {data} from the backup made at {manifest.CreatedAt:u}. Before you start the restored peer, "
-                            + $"make sure that the original peer is not running anywhere else. Two peers with the same keys would spend the same funds. "
-                            + "The settings are those of the backup. Review them with 'hyperspace config get'."
+                        manifest.ReplacedJournals.Count > 0
+                            ? $"Restored {string.Join(" and ", manifest.ReplacedJournals)} from the backup made at {manifest.CreatedAt:u}. "
+                                + "All other data is unchanged. Repeat any later change to tokens, tools and trusted or blocked peers."
+                            : $"Restored {manifest.PeerId} to {data} from the backup made at {manifest.CreatedAt:u}. Before you start the restored peer, "
+                                + $"make sure that the original peer is not running anywhere else. Two peers with the same keys would spend the same funds. "
+                                + "The settings are those of the backup. Review them with 'hyperspace config get'. "
+                                + "Newer records return from your circles, but newer private lessons and notes do not. "
+                                + "To keep them, copy records.db* from the peer's previous directory before you start."
                     );
                     return 0;
                 }

@@ -2,9 +2,11 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Background;
+using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
@@ -44,6 +46,7 @@ internal static class StartCommand
             async (parsed, cancellationToken) =>
             {
                 BackgroundPeer.DetachFromTerminal();
+                await SettingsUpgrade.RunAsync(parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken);
                 var settings = Settings.For(parsed, parsed.GetValue(autostart));
                 var (peerOptions, port) = parsed.GetValue(autostart) ? BackgroundPeer.ReadWithFreePorts(settings) : settings.Read();
                 settings.SaveLimits();
@@ -126,6 +129,7 @@ internal static class StartCommand
 
         settings.SaveAll();
         MarkNoticeShown(parsed, peerOptions);
+        DataNotices.Read(data).ToList().ForEach(Console.Error.WriteLine);
         using var client = ApiClient.ForDataDirectory(data);
         var info = await client.CallAsync("node.info", null, cancellationToken);
         Console.Out.WriteLine(

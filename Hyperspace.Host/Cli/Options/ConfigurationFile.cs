@@ -1,10 +1,8 @@
-using System.CommandLine;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Client;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -38,10 +36,9 @@ internal sealed class ConfigurationFile
 
     private ConfigurationFile(string directory)
     {
-        // A concurrent writer creates the file before the keys and the lock's content, and before it deletes the legacy files. Read in the opposite order.
+        // A concurrent writer creates the file before the keys and the lock's content. Read in the opposite order.
         (_directory, _hasKeys) = (directory, IdentityStore.Exists(directory));
         var wasWritten = _hasKeys && new FileInfo(GetPath(HostFiles.ConfigurationLock)) is { Exists: true, Length: > 0 };
-        var legacy = ReadLegacyFiles();
         var text = ReadText(Name);
         if (text is null && wasWritten)
         {
@@ -62,10 +59,6 @@ internal sealed class ConfigurationFile
         }
 
         _editor = new JsoncEditor(FilePath, text ?? "");
-        foreach (var (setting, value) in legacy.Where(old => Find(old.Setting) is not { } saved || !old.Setting.IsStricter(saved, old.Value)))
-        {
-            Set(setting, value.Text);
-        }
     }
 
     /// <summary>The path of the file, which might not exist.</summary>
@@ -73,7 +66,11 @@ internal sealed class ConfigurationFile
 
     /// <summary>Reads the saved settings of a data directory.</summary>
     /// <exception cref="CommandException">The file cannot be read or is invalid.</exception>
-    public static ConfigurationFile Read(string dataDirectory) => new(dataDirectory);
+    public static ConfigurationFile Read(string dataDirectory)
+    {
+        DataVersionCheck.ThrowIfUnusable(dataDirectory);
+        return new(dataDirectory);
+    }
 
     /// <summary>
     /// Changes the file atomically, under a lock, and keeps its comments. Also saves a new directory's network mode, so call this method before creating keys.
@@ -83,12 +80,18 @@ internal sealed class ConfigurationFile
     /// <exception cref="CommandException">The file is invalid, or the change cannot be written.</exception>
     public static void Update(string dataDirectory, Action<ConfigurationFile>? change = null)
     {
-        var file = Read(dataDirectory);
+        DataVersionCheck.ThrowIfUnusable(dataDirectory);
+        UpdateAnyVersion(dataDirectory, change);
+    }
+
+    /// <summary>Changes the file like <see cref="Update"/>, even if the directory awaits its upgrade.</summary>
+    public static void UpdateAnyVersion(string dataDirectory, Action<ConfigurationFile>? change)
+    {
+        var file = new ConfigurationFile(dataDirectory);
         var before = file._editor.Text;
         change?.Invoke(file);
         var isChanged = file._editor.Text != before;
-        string[] legacy = [file.GetPath(HostFiles.LegacyStartOptions), file.GetPath(HostFiles.LegacyNetworkMode)];
-        if (!isChanged && !file.NeedsNetworkMode && !legacy.Any(File.Exists))
+        if (!isChanged && !file.NeedsNetworkMode)
         {
             return;
         }
@@ -97,7 +100,7 @@ internal sealed class ConfigurationFile
         {
             PrivateFiles.CreateDirectory(dataDirectory);
             using var writeLock = Lock(file.GetPath(HostFiles.ConfigurationLock));
-            file = Read(dataDirectory);
+            file = new ConfigurationFile(dataDirectory);
             change?.Invoke(file);
             if (file.NeedsNetworkMode)
             {
@@ -107,13 +110,6 @@ internal sealed class ConfigurationFile
             var target = File.Exists(file.FilePath) ? File.ResolveLinkTarget(file.FilePath, returnFinalTarget: true)?.FullName : null;
             PrivateFiles.Write(target ?? file.FilePath, Encoding.UTF8.GetBytes(file._editor.IsEmpty ? "{}\n" : file._editor.Text));
             writeLock.SetLength(1);
-            if (legacy.Any(File.Exists) && !OperatingSystem.IsWindows())
-            {
-                File.Delete(file.GetPath(HostFiles.LegacyHookSocket));
-                File.CreateSymbolicLink(file.GetPath(HostFiles.LegacyHookSocket), PeerLocation.SocketFileName);
-            }
-
-            Array.ForEach(legacy, File.Delete);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -123,7 +119,7 @@ internal sealed class ConfigurationFile
                 throw new CommandException($"{problem} the settings to it yourself.");
             }
 
-            // Nothing is loosened: the legacy files stay in effect, and a directory without a network mode stays off.
+            // Nothing is loosened: a directory without a network mode stays off.
             Console.Error.WriteLine($"Warning: {problem} the network mode to it.");
         }
     }
@@ -212,31 +208,4 @@ internal sealed class ConfigurationFile
             JsonValue when value.ToString() is var text && !text.Contains('\0', StringComparison.Ordinal) => text,
             _ => throw CommandException.Usage($"{FilePath}: {key} must be a string, a number, true, false or an array of strings."),
         };
-
-    /// <summary>Reads the arguments of the last start and the network mode, which earlier versions saved in separate files.</summary>
-    private List<(Setting Setting, SettingValue Value)> ReadLegacyFiles()
-    {
-        List<(Setting, SettingValue)> values = [];
-        if (ReadText(HostFiles.LegacyStartOptions) is { } json)
-        {
-            var path = GetPath(HostFiles.LegacyStartOptions);
-            var start = new Command("start").WithSettings(PeerSettings.All);
-            if (
-                Parse(json, HostFiles.LegacyStartOptions) is not JsonArray arguments
-                || start.Parse([.. arguments.Select(argument => $"{argument}")], new() { ResponseFileTokenReplacer = null }) is not { Errors: [] } parsed
-            )
-            {
-                throw CommandException.Usage($"{path} contains invalid options. Copy its settings to {FilePath}, then delete it.");
-            }
-
-            values.AddRange(SettingOptions.Read(parsed).Select(given => (given.Key, given.Key.CreateValue(given.Value, path))));
-        }
-
-        if (ReadText(HostFiles.LegacyNetworkMode) is { } mode)
-        {
-            values.Add((PeerSettings.Network, new SettingValue(mode.Trim(), GetPath(HostFiles.LegacyNetworkMode))));
-        }
-
-        return values;
-    }
 }

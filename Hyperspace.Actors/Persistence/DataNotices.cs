@@ -1,0 +1,28 @@
+using System.Globalization;
+using System.Text;
+using Hyperspace.Actors.Common;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Persistence;
+
+/// <summary>The file that lists lost or dropped data, one notice per line. Every start and <c>doctor</c> show the notices until the user deletes it.</summary>
+public static class DataNotices
+{
+    /// <summary>The name of the file in the data directory.</summary>
+    public const string FileName = "notices.txt";
+
+    private const int MaxNotices = 50;
+
+    /// <summary>Returns the notices. The first sentence of each states the problem, and the rest is the remedy.</summary>
+    public static IReadOnlyList<string> Read(string directory) =>
+        [.. ReadLines(directory).Select(notice => $"{notice} To dismiss this notice, delete {Path.Combine(directory, FileName)}.")];
+
+    /// <summary>Adds a notice, unless it was already added today.</summary>
+    internal static void Add(string directory, string notice)
+    {
+        var lines = ReadLines(directory).Union([string.Create(CultureInfo.InvariantCulture, $"{RealTime.Clock.GetUtcNow():yyyy-MM-dd}: {notice}")]);
+        PrivateFiles.Write(Path.Combine(directory, FileName), Encoding.UTF8.GetBytes(string.Join('\n', lines.TakeLast(MaxNotices)) + "\n"));
+    }
+
+    private static string[] ReadLines(string directory) => Path.Combine(directory, FileName) is var path && File.Exists(path) ? File.ReadAllLines(path) : [];
+}

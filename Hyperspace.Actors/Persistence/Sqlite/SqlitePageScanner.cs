@@ -1,0 +1,106 @@
+using System.Buffers.Binary;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+
+namespace Hyperspace.Actors.Persistence.Sqlite;
+
+/// <summary>
+/// Reads rows directly from the leaf pages of a damaged file (sqlite.org/fileformat2.html). SQL cannot salvage them: without the schema or a table's root
+/// page, it reaches no row of the table. The rows come from all tables with a rowid and may be garbage, so the caller must verify them.
+/// </summary>
+internal static class SqlitePageScanner
+{
+    // SQLite's default. The header that states the size may be damaged.
+    private const int PageBytes = 4096;
+    private const byte TableLeaf = 13;
+    private const int MaxLocalBytes = PageBytes - 35;
+    private const int MinLocalBytes = ((PageBytes - 12) * 32 / 255) - 23;
+    private const int MaxRowBytes = 1024 * 1024;
+
+    /// <summary>Returns the column values of each readable row: integers, strings, byte arrays and nulls. The file must not be open.</summary>
+    public static IEnumerable<object?[]> ReadRows(string path)
+    {
+        using var file = File.OpenHandle(path);
+        for (var number = 2L; (number - 1) * PageBytes < RandomAccess.GetLength(file); number++)
+        {
+            var page = ReadPage(file, number);
+            var cells = page[0] == TableLeaf ? Math.Min((int)BinaryPrimitives.ReadUInt16BigEndian(page.AsSpan(3)), PageBytes / 4) : 0;
+            for (var cell = 0; cell < cells; cell++)
+            {
+                if (ReadPayload(file, page, BinaryPrimitives.ReadUInt16BigEndian(page.AsSpan(8 + (2 * cell)))) is { } payload && Decode(payload) is { } row)
+                {
+                    yield return row;
+                }
+            }
+        }
+    }
+
+    private static byte[] ReadPage(SafeFileHandle file, long number)
+    {
+        var page = new byte[PageBytes];
+        RandomAccess.Read(file, page, Math.Max(0, number - 1) * PageBytes);
+        return page;
+    }
+
+    // A cell holds the payload's size, the rowid, the start of the payload, and the number of the first overflow page.
+    private static byte[]? ReadPayload(SafeFileHandle file, byte[] page, int at)
+    {
+        var (size, _) = (ReadVarint(page, ref at), ReadVarint(page, ref at));
+        var fitted = size <= MaxLocalBytes ? size : MinLocalBytes + ((size - MinLocalBytes) % (PageBytes - 4));
+        var local = fitted <= MaxLocalBytes ? (int)fitted : MinLocalBytes;
+        if (size > MaxRowBytes || at + local + (local < size ? 4 : 0) > PageBytes)
+        {
+            return null;
+        }
+
+        var payload = new byte[size];
+        Array.Copy(page, at, payload, 0, local);
+        for (var (filled, link) = (local, at + local); filled < size; filled += PageBytes - 4, link = 0)
+        {
+            page = ReadPage(file, BinaryPrimitives.ReadUInt32BigEndian(page.AsSpan(link)));
+            Array.Copy(page, 4, payload, filled, Math.Min(PageBytes - 4, size - filled));
+        }
+
+        return payload;
+    }
+
+    // A payload holds the size of its header, the serial type of each column, and then the values.
+    private static object?[]? Decode(byte[] payload)
+    {
+        var (at, values) = (0, new List<object?>());
+        var headerEnd = ReadVarint(payload, ref at);
+        for (var start = headerEnd; at < headerEnd; )
+        {
+            var type = ReadVarint(payload, ref at);
+            var length = type >= 12 ? (type - 12) / 2 : ((ReadOnlySpan<byte>)[0, 1, 2, 3, 4, 6, 8, 8, 0, 0, 0, 0])[(int)type];
+            if (start + length > payload.Length)
+            {
+                return null;
+            }
+
+            var bytes = payload[(int)start..(int)(start += length)];
+            values.Add(
+                type switch
+                {
+                    >= 1 and <= 6 => bytes.Skip(1).Aggregate((long)(sbyte)bytes[0], (number, next) => (number << 8) | next),
+                    8 or 9 => type - 8,
+                    >= 12 => type % 2 == 0 ? bytes : Encoding.UTF8.GetString(bytes),
+                    _ => null,
+                }
+            );
+        }
+
+        return [.. values];
+    }
+
+    private static long ReadVarint(byte[] bytes, ref int at)
+    {
+        var value = 0L;
+        for (var (end, hasMore) = (Math.Min(bytes.Length, at + 8), true); hasMore && at < end; at++)
+        {
+            (value, hasMore) = ((value << 7) + (bytes[at] & 0x7f), bytes[at] >= 0x80);
+        }
+
+        return value;
+    }
+}
