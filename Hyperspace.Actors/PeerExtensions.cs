@@ -67,7 +67,6 @@ public static class PeerExtensions
         services.AddSingleton<PublicTools>();
         services.AddSingleton<ToolHashes>();
         services.AddSingleton<Tools.Discovery.CachedTools>();
-        services.AddSingleton(ProviderIndex.Records).AddSingleton(ProviderIndex.Digests).AddSingleton(ProviderIndex.TermLists);
         services.AddSingleton<Learning.Catalog.LessonCatalog>();
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)
@@ -75,54 +74,47 @@ public static class PeerExtensions
             services.AddSingleton(s => new TextEmbedder(model, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<IInference>));
         }
 
-        services.AddMemoryRecords();
         services.AddSingleton<ScopedTokens>();
         services.AddChains();
         services.AddSingleton(s => Micropayments.Channels.Escrows.Create(s));
         services.AddRecords();
         services.AddCircles();
         services.AddTrust();
-        services.AddSingleton(Ratings.IndexKind);
-        services.AddSingleton(SettlementRecords.IndexKind);
-        services.AddSingleton(MatrixRecords.Kind).AddSingleton<PeerSearch>().AddSingleton<ApiSearch>();
-        foreach (var kind in TaskTypeRecords.Kinds)
+        services.AddSingleton<PeerSearch>().AddSingleton<ApiSearch>();
+        RecordKind[] kinds = [ProviderIndex.Kind, TaskTypeRecords.Kind, MatrixRecords.Kind, Ratings.Kind, SettlementRecords.Kind, RingRecords.Kind];
+        services.AddNetwork(time =>
         {
-            services.AddSingleton(kind);
-        }
-
-        services.AddNetwork(time => new Dictionary<string, TopicValidator>
-        {
-            [Topics.CapabilitiesPrefix] = CapabilityDigests.Topic.CreateValidator(time),
-            [Topics.TrajectoriesPrefix] = RunAndLessonValidator.Topic.CreateValidator(time),
-            [Topics.Reputation] = Ratings.Topic.CreateValidator(time),
-            [Topics.Memory] = RingRecords.Topic.CreateValidator(time),
-            [Topics.TasksPrefix] = TaskOffers.Topic.CreateValidator(time),
-            [Topics.Settlements] = SettlementRecords.Topic.CreateValidator(time),
+            var gossiped = kinds.Where(kind => kind.TopicPrefix is not null);
+            var validators = gossiped.ToDictionary(kind => kind.TopicPrefix!, kind => (TopicValidator)(message => kind.Validate(message, time.GetUtcNow())));
+            validators[Topics.TasksPrefix] = TaskOffers.Topic.CreateValidator(time);
+            return validators;
         });
         services.AddSharedLog();
-        return services.AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
-            builder
-                .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>(), provider.GetRequiredService<TimeProvider>())
-                .WithTransport()
-                .WithCircles()
-                .WithSessions()
-                .WithChains()
-                .WithMicropayments()
-                .WithChannelsOnChain(options)
-                .WithTokenTransfers()
-                .WithCharges(options)
-                .WithFetch()
-                .WithScopedTokens()
-                .WithLedger()
-                .WithReputation()
-                .WithMatrix()
-                .WithTools()
-                .WithInference()
-                .WithLearning()
-                .WithMemory()
-                .WithTasks()
-                .WithRetention()
-                .WithBootstrap()
-        );
+        return services
+            .AddAkka(EngineExtensions.GetSystemName(options), (builder, provider) =>
+                builder
+                    .WithHyperspaceEngine(options, provider.GetRequiredService<ILoggerFactory>(), provider.GetRequiredService<TimeProvider>())
+                    .WithTransport()
+                    .WithCircles()
+                    .WithSessions()
+                    .WithChains()
+                    .WithMicropayments()
+                    .WithChannelsOnChain(options)
+                    .WithTokenTransfers()
+                    .WithCharges(options)
+                    .WithFetch()
+                    .WithScopedTokens()
+                    .WithLedger()
+                    .WithReputation()
+                    .WithMatrix()
+                    .WithTools()
+                    .WithInference()
+                    .WithLearning()
+                    .WithMemory()
+                    .WithTasks()
+                    .WithRetention()
+                    .WithBootstrap()
+            )
+            .AddPublicExchange(kinds);
     }
 }

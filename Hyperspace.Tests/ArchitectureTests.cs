@@ -63,6 +63,7 @@ public partial class ArchitectureTests
         "Retention",
         "Search",
         "Indexing",
+        "Replication",
         "Records",
         "Tokens",
     ];
@@ -71,19 +72,18 @@ public partial class ArchitectureTests
     private static readonly OrderedDictionary<string, string[]> PrimitiveDependencies = new()
     {
         ["Guard"] = [],
-        ["Replication"] = [],
         ["Transport"] = [],
-        ["Circles"] = ["Replication"],
+        ["Circles"] = [],
         ["Sharing"] = ["Guard"],
         ["Chain"] = [],
         ["State"] = ["Guard"],
-        ["Micropayments"] = ["Chain", "Replication"],
-        ["Reputation"] = ["Replication"],
-        ["Memory"] = ["Guard", "Replication", "Reputation"],
-        ["Matrix"] = ["Guard", "Replication", "Reputation"],
-        ["Learning"] = ["Guard", "Replication", "Reputation"],
-        ["Tools"] = ["Chain", "Guard", "Matrix", "Micropayments", "Replication", "Reputation"],
-        ["Tasks"] = ["Guard", "Replication", "Reputation", "State", "Tools"],
+        ["Micropayments"] = ["Chain"],
+        ["Reputation"] = [],
+        ["Memory"] = ["Guard", "Reputation"],
+        ["Matrix"] = ["Guard", "Reputation"],
+        ["Learning"] = ["Guard", "Reputation"],
+        ["Tools"] = ["Chain", "Guard", "Matrix", "Micropayments", "Reputation"],
+        ["Tasks"] = ["Guard", "Reputation", "State", "Tools"],
         ["Inference"] = ["Guard", "Micropayments", "Reputation", "Tools"],
     };
 
@@ -186,6 +186,24 @@ public partial class ArchitectureTests
             where Path.GetFileName(file) != "Program.cs" && !File.ReadLines(file).Contains($"namespace {folder};")
             select file;
         Assert.Empty(misplaced);
+    }
+
+    [Fact]
+    public void Only_the_exchange_publishes_records_or_subscribes_to_them()
+    {
+        using var module = ModuleDefinition.ReadModule(typeof(PeerOptions).Assembly.Location);
+        var folders =
+            from type in module.GetTypes()
+            from method in type.Methods
+            where method.HasBody
+            from called in method.Body.Instructions.Select(instruction => instruction.Operand).OfType<MethodReference>()
+            where
+                (called.DeclaringType.Name, called.Name) is ("IIndex" or "IndexService", "Publish" or "Observe") or ("IPubSub", "PublishAsync" or "Subscribe")
+                || called.DeclaringType.DeclaringType?.Name == nameof(Contracts.Transport.GossipCommands)
+            select type.FullName.Split('.')[2];
+
+        // Sharing logs the calls, and Transport serves users' own topics. Task offers are requests for bids, which nobody stores.
+        Assert.Equal(["Records", "Sharing", "Tasks", "Transport"], folders.Distinct().Order(StringComparer.Ordinal));
     }
 
     [Fact]

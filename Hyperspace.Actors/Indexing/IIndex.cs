@@ -45,13 +45,8 @@ internal interface IIndex
     /// expires or is replaced. Publications are held in memory, so publish again after a restart. Batch frequent changes, because each publication can open
     /// several connections.
     /// </summary>
-    /// <param name="record">The signed public record.</param>
-    /// <param name="onWritten">
-    /// Called once, when an index peer has stored the record, or immediately in <c>circles</c> mode. Not called if the record is replaced first. The callback
-    /// must return quickly.
-    /// </param>
     /// <exception cref="ArgumentException">No <see cref="IndexKind"/> accepts the record.</exception>
-    void Publish(SignedEnvelope record, Action? onWritten = null);
+    void Publish(SignedEnvelope record);
 
     /// <summary>Returns the records under some keys, highest priority first. Each was verified and accepted by its <see cref="IndexKind"/>.</summary>
     Task<IndexResult<SignedEnvelope>> GetAsync(IndexQuery query, CancellationToken cancellationToken);

@@ -47,7 +47,7 @@ internal sealed class IndexEntry
             envelope.Audience.IsPublic
             && expiresAt > now
             && envelope.Bytes.Length <= kind.MaxRecordBytes
-            && kind.Place(envelope, now) is { Terms.Count: <= IndexLimits.MaxTerms, Priority: not double.NaN } placement
+            && kind.Place(envelope, now) is { Terms.Count: <= IndexLimits.MaxTerms, Priority: not double.NaN, IsIgnored: false } placement
             ? new IndexEntry(envelope, kind, placement, expiresAt)
             : null;
     }

@@ -2,7 +2,20 @@ using Hyperspace.Actors.Identity;
 
 namespace Hyperspace.Actors.Indexing;
 
-/// <summary>The place of a record in the index.</summary>
+/// <summary>How soon an author writes a record to the index.</summary>
+internal enum Urgency
+{
+    /// <summary>The record waits for its subject's backoff and for the budget.</summary>
+    Normal,
+
+    /// <summary>Like <see cref="Normal"/>, but the record is skipped if the index has enough equally good records. Its priority is measured in days.</summary>
+    Optional,
+
+    /// <summary>The record never waits. Its feature limits the number of such records.</summary>
+    Immediate,
+}
+
+/// <summary>The place of a public record in the index and in gossip.</summary>
 /// <param name="Key">The key under which <see cref="IIndex.GetAsync"/> returns the record.</param>
 /// <param name="Slot">Distinguishes an author's records under one key. A record replaces the older record with the same type, author, key and slot.</param>
 internal sealed record IndexPlacement(IndexKey Key, string Slot = "")
@@ -15,9 +28,21 @@ internal sealed record IndexPlacement(IndexKey Key, string Slot = "")
 
     /// <summary>The rank among the key's records. Higher values are returned first and evicted last. Ties favor earlier arrivals.</summary>
     public double Priority { get; init; }
+
+    /// <summary>The name by which readers request the record, such as a task type or a peer ID. Keys can collide, but subjects cannot.</summary>
+    public string Subject { get; init; } = "";
+
+    /// <summary>The gossip topic that carries the record, or null if there is none.</summary>
+    public string? Topic { get; init; }
+
+    /// <inheritdoc cref="Indexing.Urgency"/>
+    public Urgency Urgency { get; init; }
+
+    /// <summary>Whether this peer drops the record although a peer with another clock or version may accept it.</summary>
+    public bool IsIgnored { get; init; }
 }
 
-/// <summary>The rules for one type of public record that index peers store. Register each kind as a singleton service.</summary>
+/// <summary>The rules for one type of public record that index peers store.</summary>
 /// <param name="EnvelopeType">The envelope type.</param>
 /// <param name="Place">Validates a verified envelope's payload and returns its placement, or null if the record is invalid. Must have no side effects.</param>
 internal sealed record IndexKind(string EnvelopeType, Func<SignedEnvelope, DateTimeOffset, IndexPlacement?> Place)

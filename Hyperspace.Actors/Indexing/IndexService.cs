@@ -45,15 +45,11 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         }
     }
 
-    public void Publish(SignedEnvelope record, Action? onWritten = null)
+    public void Publish(SignedEnvelope record)
     {
         var entry = (_kinds.TryGetValue(record.Type, out var kind) ? IndexEntry.Create(record, kind, _time.GetUtcNow()) : null)
             ?? throw new ArgumentException($"The index does not accept this {record.Type} record: it is invalid, expired or not public.", nameof(record));
-        if (!_routing.IsEnabled)
-        {
-            onWritten?.Invoke();
-        }
-        else if (Locked(Add))
+        if (_routing.IsEnabled && Locked(Add))
         {
             _wake[entry.IsTermList ? 1 : 0].Set();
         }
@@ -61,7 +57,7 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
         bool Add(DateTimeOffset now)
         {
             _publications.RemoveIfInFuture(entry, now);
-            return _publications.Add(entry, onWritten);
+            return _publications.Add(entry);
         }
     }
 

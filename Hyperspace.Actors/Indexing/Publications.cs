@@ -8,16 +8,14 @@ internal sealed class Publications(IndexNode node)
     private readonly Dictionary<(string, PeerId, IndexKey, string), Publication> _records = [];
 
     /// <summary>Adds a record, which is due immediately. Returns false if the same or a newer version was already published.</summary>
-    /// <param name="entry">The record.</param>
-    /// <param name="onWritten">Called after the first write that an index peer accepts.</param>
-    public bool Add(IndexEntry entry, Action? onWritten = null)
+    public bool Add(IndexEntry entry)
     {
         if (_records.GetValueOrDefault(entry.Identity)?.Entry.Envelope.Time.CompareTo(entry.Envelope.Time) >= 0)
         {
             return false;
         }
 
-        _records[entry.Identity] = new Publication(entry) { OnFirstReplica = onWritten };
+        _records[entry.Identity] = new Publication(entry);
         if (_records.Count > IndexLimits.MaxPublications)
         {
             // The most numerous kind gives way, so that many ratings cannot displace the capability record.
@@ -81,11 +79,6 @@ internal sealed class Publications(IndexNode node)
             if (_records.GetValueOrDefault(entry.Identity) is { } record && record.Entry == entry)
             {
                 record.Replicas = write.CountReplicas(entry);
-                if (record is { Replicas: > 0, OnFirstReplica: { } notify })
-                {
-                    record.OnFirstReplica = null;
-                    notify();
-                }
 
                 // Repeating a whole term list for one weak shard is expensive, and index peers copy records among themselves.
                 record.Replicas = entry.IsTermList && !isSmall && record.Replicas > 0 ? Math.Max(record.Replicas, IndexLimits.MinServers) : record.Replicas;
@@ -103,8 +96,6 @@ internal sealed class Publications(IndexNode node)
     private sealed class Publication(IndexEntry entry)
     {
         public IndexEntry Entry => entry;
-
-        public Action? OnFirstReplica { get; set; }
 
         public int Replicas { get; set; }
 

@@ -26,7 +26,7 @@ internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, 
     public async Task ImportAsync(IReadOnlyList<SignedEnvelope> records, CancellationToken cancellationToken)
     {
         // This peer's own retraction is new if its data was restored from an older backup.
-        var imported = records.Where(record => record.Author != self || IsRetraction(record));
+        var imported = records.Where(record => record.Author != self || record.Audience.IsPublic || IsRetraction(record));
         foreach (var group in imported.GroupBy(record => (TaskType: TaskTypeRecords.FindTaskType(record), record.Type)))
         {
             if (group.Key.TaskType is not { } taskType)

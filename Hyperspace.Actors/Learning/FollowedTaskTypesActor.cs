@@ -1,17 +1,21 @@
 using Akka.Actor;
+using Akka.Event;
 using Akka.Hosting;
 using Akka.Persistence;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Persists two lists of task types: those that this peer follows (subscribes to), and those that it uses only privately or in circles. Also keeps an actor
-/// running for each followed task type. There is one instance per peer.
+/// Persists two lists of task types: those that this peer follows (subscribes to), and those that it uses only privately or in circles. Requesting public
+/// records discloses a task type, so this actor requests them only for followed task types. There is one instance per peer.
 /// </summary>
 internal sealed class FollowedTaskTypesActor : JournaledActor
 {
@@ -26,58 +30,86 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
     private readonly SortedSet<string> _followed = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _private = new(StringComparer.Ordinal);
     private readonly IReadOnlyActorRegistry _registry;
+    private readonly PublicExchange _exchange;
 
-    public FollowedTaskTypesActor(IReadOnlyActorRegistry registry)
+    public FollowedTaskTypesActor(IReadOnlyActorRegistry registry, PublicExchange exchange, ShareMode share)
         : base("learning-followed", Journals.Default)
     {
-        _registry = registry;
+        (_registry, _exchange) = (registry, exchange);
         Recover<TaskTypeRemembered>(e => (e.IsPrivate ? _private : _followed).Add(e.TaskType));
-        Recover<RecoveryCompleted>(_ => StartAll());
-        Command<FollowMessages.AddFollowed>(OnAddFollowed);
-        Command<FollowMessages.AddPrivate>(OnAddPrivate);
-        Command<TrajectoryCommands.ListTaskTypes>(_ => Sender.Tell(new TrustedTaskTypes([.. _followed.Union(_private)])));
-        Command<FollowMessages.GetFollowStatus>(ask => Sender.Tell(new FollowMessages.FollowStatus(ask.TaskType, _followed.Contains(ask.TaskType))));
-        Command<TaskTypeMessages.IndexRecordStored>(stored =>
-        {
-            if (_followed.Contains(stored.TaskType))
+        Recover<RecoveryCompleted>(_ => _followed.ToList().ForEach(taskType => exchange.Follow(TaskTypeRecords.Kind, taskType)));
+        Command<TrajectoryCommands.Follow>(follow => Add(follow.TaskType, Sender, () =>
             {
-                _registry.Get<LearningExtensions.TaskTypes>().Tell(stored);
+                OnUsed(follow.TaskType);
+                Sender.Tell(_followed.Contains(follow.TaskType) ? new TaskTypeFollowed(follow.TaskType) : TooMany);
+            }));
+        Command<TrajectoryCommands.GetContext>(get =>
+        {
+            if (get.IsTaskTypePublic || share == ShareMode.Public)
+            {
+                Add(get.TaskType, Sender, () => CatchUp(get));
+            }
+            else
+            {
+                CatchUp(get);
             }
         });
-        Command<FollowMessages.StartAll>(_ => StartAll());
+        Command<FollowMessages.AddFollowed>(add => Add(add.TaskType, ActorRefs.Nobody, () => OnUsed(add.TaskType)));
+        Command<FollowMessages.AddPrivate>(OnAddPrivate);
+        Command<FollowMessages.Used>(used => OnUsed(used.TaskType));
+        Command<TrajectoryCommands.ListTaskTypes>(_ => Sender.Tell(new TrustedTaskTypes([.. _followed.Union(_private)])));
+        Command<FollowMessages.StartAll>(_ => { });
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
     protected override object WriteFailedReply =>
-        new FollowMessages.Refused(
-            new Refusal(
-                ErrorCodes.JournalFailed,
-                "Failed to persist the list of task types that this peer follows. Check the disk or the database, then try again."
-            )
+        new Refusal(
+            ErrorCodes.JournalFailed,
+            "Failed to persist the list of task types that this peer follows. Check the disk or the database, then try again."
         );
 
-    private void OnAddFollowed(FollowMessages.AddFollowed command)
+    private static Refusal TooMany =>
+        new(ErrorCodes.TooLarge, $"This peer already follows the maximum of {MaxTaskTypes} task types. Use one of the existing task types.");
+
+    private void Add(string taskType, IActorRef replyTo, Action then)
     {
-        if (_followed.Contains(command.TaskType))
+        if (_followed.Count < MaxTaskTypes && !_followed.Contains(taskType))
         {
-            Sender.Tell(new FollowMessages.FollowedAdded(command.TaskType));
-        }
-        else if (_followed.Count >= MaxTaskTypes)
-        {
-            Sender.Tell(
-                new FollowMessages.Refused(
-                    new Refusal(ErrorCodes.TooLarge, $"This peer already follows the maximum of {MaxTaskTypes} task types. Use one of the existing task types.")
-                )
-            );
-        }
-        else
-        {
-            Persist(new TaskTypeRemembered { TaskType = command.TaskType }, e =>
+            PersistFor(replyTo, new TaskTypeRemembered { TaskType = taskType }, e =>
             {
                 _followed.Add(e.TaskType);
-                Sender.Tell(new FollowMessages.FollowedAdded(e.TaskType));
+                then();
             });
+            return;
         }
+
+        if (!_followed.Contains(taskType))
+        {
+            Log.Warning("Failed to follow task type {0}: {1}", taskType, TooMany.Message);
+        }
+
+        then();
+    }
+
+    private void OnUsed(string taskType)
+    {
+        if (_followed.Contains(taskType))
+        {
+            _exchange.Follow(TaskTypeRecords.Kind, taskType);
+            _ = _exchange.WantAsync(TaskTypeRecords.Kind, taskType);
+        }
+    }
+
+    // A context waits for the index on first use, and after the task type was idle for so long that its topic was left.
+    private void CatchUp(TrajectoryCommands.GetContext request)
+    {
+        string[] subjects = _followed.Contains(request.TaskType) ? [request.TaskType] : [];
+        _exchange
+            .FetchAsync(TaskTypeRecords.Kind, subjects, RunExchangeLimits.TopicIdleTimeout, RunExchangeLimits.CatchUpTimeout)
+            .PipeTo(_registry.Get<LearningExtensions.TaskTypes>(), Sender, read =>
+                read.Count > 0 ? new TaskTypeMessages.CaughtUp(request.TaskType, request) : request
+            );
+        OnUsed(request.TaskType);
     }
 
     // A task type beyond the limit still works. It is only missing from the list.
@@ -86,14 +118,6 @@ internal sealed class FollowedTaskTypesActor : JournaledActor
         if (_private.Count < MaxTaskTypes && !_private.Contains(command.TaskType) && !_followed.Contains(command.TaskType))
         {
             PersistFor(ActorRefs.Nobody, new TaskTypeRemembered { TaskType = command.TaskType, IsPrivate = true }, e => _private.Add(e.TaskType));
-        }
-    }
-
-    private void StartAll()
-    {
-        foreach (var taskType in _followed)
-        {
-            _registry.Get<LearningExtensions.TaskTypes>().Tell(new TaskTypeMessages.Start(taskType));
         }
     }
 }

@@ -2,10 +2,9 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -15,7 +14,7 @@ namespace Hyperspace.Actors.Learning;
 
 /// <summary>
 /// Routes each learning message to the actor for the message's task type. The task type's name is validated first, because it becomes part of an entity id and
-/// a gossip topic. This actor also keeps the actors of followed task types running. After a crash, it resumes the
+/// a gossip topic. This actor also starts the list of followed task types. After a crash, it resumes the
 /// processing of recorded runs.
 /// </summary>
 internal sealed class LearningActor : HandlerActor, IWithTimers
@@ -26,19 +25,17 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private static readonly TimeSpan StartDelay = TimeSpan.FromSeconds(3);
 
     private readonly IActorRef _followed;
-    private readonly PeerId _localPeer;
-    private readonly RunExchange _exchange;
+    private readonly PublicExchange _exchange;
     private readonly ITrajectoryStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LearningAccess _access;
     private readonly CircleRecordImporter _importer;
-    private IReadOnlyList<IDisposable> _indexSubscriptions = [];
+    private IDisposable? _publicSubscription;
     private IDisposable? _circleSubscription;
 
-    public LearningActor(IActorRef taskTypes, IActorRef followed, PeerId self, RunExchange exchange, ITrajectoryStore store, LearningAccess access)
+    public LearningActor(IActorRef taskTypes, IActorRef followed, PeerId self, PublicExchange exchange, ITrajectoryStore store, LearningAccess access)
     {
         _followed = followed;
-        _localPeer = self;
         _exchange = exchange;
         _store = store;
         _access = access;
@@ -57,8 +54,13 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             {
                 CheckAudience(add.TrajectoryId!, add.Audience, add.Scope, audience => add with { Audience = audience });
             }
+            else if (message is TrajectoryCommands.Follow or TrajectoryCommands.GetContext)
+            {
+                followed.Forward(message);
+            }
             else
             {
+                followed.Tell(new FollowMessages.Used(message.TaskType));
                 taskTypes.Forward(message);
             }
         });
@@ -101,27 +103,14 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(FollowMessages.StartAll), new FollowMessages.StartAll(), StartDelay, StartInterval);
         Timers.StartSingleTimer(nameof(FindUnfinishedTaskTypes), FindUnfinishedTaskTypes.Instance, StartDelay);
 
-        // In a small network, every peer stores every record, so records that gossip missed take effect without a read.
-        _indexSubscriptions = _exchange.Observe(OnIndexRecordStored);
+        _publicSubscription = _exchange.Subscribe(CircleRecordImporter.Types, _importer.ImportAsync);
         _circleSubscription = _access.Circles.Subscribe("learning", CircleRecordImporter.Types, _importer.ImportAsync);
     }
 
     protected override void PostStop()
     {
-        foreach (var subscription in _indexSubscriptions)
-        {
-            subscription.Dispose();
-        }
-
+        _publicSubscription?.Dispose();
         _circleSubscription?.Dispose();
-    }
-
-    private void OnIndexRecordStored(SignedEnvelope record)
-    {
-        if (record.Author != _localPeer && TaskTypeRecords.FindTaskType(record) is { } taskType)
-        {
-            _followed.Tell(new TaskTypeMessages.IndexRecordStored(taskType, record), ActorRefs.NoSender);
-        }
     }
 
     // The run can belong to another task type, so its audience is looked up here.

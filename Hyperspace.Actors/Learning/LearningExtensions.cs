@@ -8,7 +8,6 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Reflectors;
@@ -16,6 +15,7 @@ using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -30,18 +30,13 @@ namespace Hyperspace.Actors.Learning;
 public static class LearningExtensions
 {
     /// <summary>
-    /// Registers <see cref="ActorKeys.Learning"/> and the handler for <c>trajectories.body</c>. Call this method after the actor system is configured and
-    /// <see cref="ActorKeys.Gossip"/> is registered. Requires the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>,
-    /// <see cref="PeerOptions"/>, <see cref="IRpc"/>, <see cref="ISwitch"/>, <see cref="IIndex"/>, <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>,
-    /// <see cref="ITrafficBudget"/>, <see cref="PublicTools"/> and <see cref="LessonCatalog"/>. The caller must also register
-    /// <see cref="TaskTypeRecords.Kinds"/>, and <see cref="RunAndLessonValidator"/> for the gossip topics that start with
-    /// <see cref="Topics.TrajectoriesPrefix"/>.
+    /// Registers <see cref="ActorKeys.Learning"/> and the handler for <c>trajectories.body</c>. Call this method after the actor system is configured.
+    /// Requires the peer's identity, network and directory, and a <see cref="PublicExchange"/> with <see cref="TaskTypeRecords.Kind"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
     {
-        // Created together with the first shard region. LearningActor uses them too.
+        // Created together with the first shard region. LearningActor uses it too.
         TrajectoryStore? store = null;
-        RunExchange? exchange = null;
         return builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
             .WithEntities<TaskTypes>(
@@ -68,9 +63,7 @@ public static class LearningExtensions
                     var time = resolver.GetService<TimeProvider>();
                     var bodies = new RunBodyService(identity.PeerId, rpc, network, store, time);
                     rpc.Handle(RpcMethods.TrajectoriesBody, bodies.Serve);
-                    var logger = resolver.GetService<ILoggerFactory>().CreateLogger("learning");
-                    exchange = new RunExchange(resolver.GetService<IIndex>(), network, resolver.GetService<ITrafficBudget>(), options.Learning, time, logger);
-                    system.CloseAfterTermination(exchange.Dispose);
+                    var exchange = resolver.GetService<PublicExchange>();
                     var trajectories = new TrajectoryServices(identity, resolver.GetService<HybridClock>(), time, exchange, store, bodies, access)
                     {
                         InvalidateCatalog = StartCatalogUpdater(system, registry, resolver, store).Invalidate,
@@ -94,7 +87,11 @@ public static class LearningExtensions
             )
             .WithEntities<FollowedTaskTypes>(
                 "followed-task-types",
-                (_, registry, _) => _ => ActorProps.Create(() => new FollowedTaskTypesActor(registry)),
+                (_, registry, resolver) =>
+                    _ =>
+                        ActorProps.Create(() =>
+                            new FollowedTaskTypesActor(registry, resolver.GetService<PublicExchange>(), resolver.GetService<PeerOptions>().Share)
+                        ),
                 _ => FollowedTaskTypesActor.EntityId
             )
             .WithActors(
@@ -105,7 +102,10 @@ public static class LearningExtensions
                     var self = resolver.GetService<PeerIdentity>().PeerId;
                     var access = CreateAccess(resolver);
                     registry.Register<ActorKeys.Learning>(
-                        system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, self, exchange!, store!, access)), "learning")
+                        system.ActorOf(
+                            ActorProps.Create(() => new LearningActor(taskTypes, followed, self, resolver.GetService<PublicExchange>(), store!, access)),
+                            "learning"
+                        )
                     );
                 }
             );

@@ -6,18 +6,17 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// The entity for one task type. It subscribes to the task type's gossip topic and routes messages to its child actors, but stores no data itself. One child,
+/// The entity for one task type. It routes messages to its child actors, but stores no data itself. One child,
 /// the <see cref="TrajectoryExchangeActor"/>, always runs. The other children (<see cref="TaskTypeChildren"/>) use a lot of memory. They are therefore started
 /// only when a request arrives, and are stopped when other task types need the memory (ADR-0026).
 /// </summary>
-internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithStash
+internal sealed class TaskTypeActor : HandlerActor, IWithStash
 {
     // The memory of four nearly empty actors, two of which are persistent.
     private const long BaseMemoryBytes = 64 * 1024;
@@ -32,17 +31,14 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     private readonly string _taskType;
-    private readonly string _topic;
     private readonly LearningServices _services;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly AuthorRateLimiter _rateLimiter;
     private readonly IActorRef _exchange;
     private TaskTypeChildren? _children;
     private bool _isStopping;
     private bool _shouldReactivate;
     private bool _deferredDelivered;
-    private bool _hasRepublished;
     private IReadOnlyList<SignedEnvelope>? _playbookEnvelopes;
     private IReadOnlyList<SignedEnvelope>? _contextEnvelopes;
     private long _footprint;
@@ -52,23 +48,17 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
     public TaskTypeActor(string taskType, LearningServices services, IReadOnlyActorRegistry registry)
     {
         _taskType = taskType;
-        _topic = Topics.Trajectories(taskType);
         _services = services;
         _registry = registry;
-        _rateLimiter = new AuthorRateLimiter(services.Options.MaxRecordsPerAuthorPerMinute, window: TimeSpan.FromMinutes(1), maxAuthors: 4_096);
-        _topicBudget = new ExchangeBudget(RunExchangeLimits.TopicBytesPerDay * services.Options.TrafficBudgetFactor);
         _exchange = Context.Watch(Context.ActorOf(ActorProps.Create(() => new TrajectoryExchangeActor(taskType, services.Trajectories)), "exchange"));
         WhenPassivated();
     }
 
     public IStash Stash { get; set; } = null!;
 
-    public ITimerScheduler Timers { get; set; } = null!;
-
     protected override void PreStart()
     {
         Context.SetReceiveTimeout(IdleTimeout);
-        RequestFollowStatus();
     }
 
     // A failed child is not restarted on its own, because it would lack the messages that its siblings sent earlier.
@@ -108,7 +98,8 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         Receive<TrajectoryCommands.Reflect>(reflect => ForwardTo(_children!.Playbook, reflect));
         Receive<ILessonCommand>(command => ForwardTo(_children!.Playbook, command));
         Receive<TrajectoryCommands.GetPlaybook>(get => ForwardTo(_children!.Playbook, get));
-        Receive<TrajectoryCommands.GetContext>(OnGetContext);
+        Receive<TrajectoryCommands.GetContext>(get => ForwardTo(_children!.Contexts, get));
+        Receive<TaskTypeMessages.CaughtUp>(caughtUp => ForwardTo(_children!.Runs, new TrajectoryMessages.Rank(caughtUp.Request)));
         Receive<TrajectoryCommands.Retract>(retract => ForwardTo(TrajectoryRules.IsTrajectoryId(retract.Id) ? _children!.Runs : _children!.Playbook, retract));
         Receive<TaskTypeMessages.GetCatalogEntries>(_ => _children!.Runs.Forward(new TrajectoryMessages.BuildCatalogEntries()));
         Receive<TaskTypeMessages.CircleRecordsReceived>(received => Ingest(new TrajectoryMessages.ReceivedEnvelopes(received.Envelopes, Sender)));
@@ -167,15 +158,24 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
             _deferredDelivered = true;
             BecomeActiveWhenReady();
         });
-        RegisterGossipHandlers();
-        RegisterFollowHandlers();
+        Receive<TrajectoryMessages.Publish>(publish =>
+            _ =
+                publish.Envelope.Audience.IsPublic ? _services.Trajectories.Exchange.Records.PublishAsync(publish.Envelope)
+                : publish.Envelope.Audience.IsPrivate ? Task.CompletedTask
+                : _services.Trajectories.Access.Circles.PublishAsync(publish.Envelope)
+        );
+        Receive<TrajectoryMessages.TaskTypeUsed>(used =>
+            _registry
+                .Get<LearningExtensions.FollowedTaskTypes>()
+                .Tell(used.IsPublic ? new FollowMessages.AddFollowed(_taskType) : new FollowMessages.AddPrivate(_taskType))
+        );
+        Receive<Refusal>(refusal => _log.Warning("Journal write failed in a child actor of task type {0}: {1}", _taskType, refusal.Message));
         RegisterPassivationHandlers();
     }
 
     private void ForwardTo(IActorRef child, object request)
     {
         child.Forward(request);
-        OnUsed();
         ReportMemory(used: true);
     }
 
@@ -211,12 +211,6 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         if (_playbookEnvelopes is not null && _contextEnvelopes is not null)
         {
             IReadOnlyList<SignedEnvelope> all = [.. _playbookEnvelopes, .. _contextEnvelopes];
-            if (!_hasRepublished)
-            {
-                _hasRepublished = true;
-                _exchange.Tell(new TrajectoryMessages.Republish([.. all.Where(envelope => envelope.Author == _services.Trajectories.Identity.PeerId)]));
-            }
-
             _sharedBytes = EnvelopeMemoryFactor * all.Sum(envelope => (long)envelope.Bytes.Length);
             ReportMemory(used: false);
         }
@@ -255,7 +249,6 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
 
     private void Passivate()
     {
-        FlushContextRequests();
         _children!.Stop();
         Become(InTransition);
     }
@@ -269,14 +262,10 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
                 return;
             }
 
-            // Stay active if this is a duplicate eviction request or if context requests are waiting for the index.
-            if (_reportedBytes == 0 || _pendingContextRequests.Count > 0)
+            // Stay active if this is a duplicate eviction request.
+            if (_reportedBytes == 0)
             {
                 ReportMemory(used: true);
-            }
-            else if (_isFollowing)
-            {
-                Passivate();
             }
             else
             {
@@ -301,8 +290,6 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
             if (_children is not { IsStopping: true } || terminated.ActorRef.Equals(_exchange))
             {
                 Context.System.EventStream.Publish(new StoppedByJournal(Self, ChildFailed));
-                _pendingFollowCallers.ForEach(caller => caller.Tell(ChildFailed));
-                _pendingContextRequests.ForEach(waiting => waiting.ReplyTo.Tell(ChildFailed));
                 Context.Stop(Self);
             }
             else if (_children.OnStopped(terminated.ActorRef))
@@ -317,7 +304,7 @@ internal sealed partial class TaskTypeActor : HandlerActor, IWithTimers, IWithSt
         // Strangers' lessons were held only in memory.
         if (_playbookEnvelopes?.Any(_services.Trajectories.Access.IsFromStranger) == true)
         {
-            _services.Trajectories.Exchange.Invalidate(_taskType);
+            _services.Trajectories.Exchange.Invalidate(TaskTypeRecords.Kind, _taskType);
         }
 
         (_children, _playbookEnvelopes, _contextEnvelopes) = (null, null, null);

@@ -8,10 +8,8 @@ namespace Hyperspace.Actors.Learning;
 /// <summary>Internal messages between the learning actors.</summary>
 internal static class TaskTypeMessages
 {
-    /// <summary>
-    /// A message that starts a task type's actor, which then checks its gossip subscription. Sent every minute for task types that this peer follows.
-    /// </summary>
-    public sealed record Start(string TaskType) : ITaskTypeMessage;
+    /// <summary>A request for a context, for which new runs were just read from the index. The runs are ranked before the request is served.</summary>
+    public sealed record CaughtUp(string TaskType, TrajectoryCommands.GetContext Request) : ITaskTypeMessage;
 
     /// <summary>A message that tells a task type's actor to finish processing the runs that were recorded before a crash.</summary>
     public sealed record ResumeRuns(string TaskType) : ITaskTypeMessage;
@@ -24,12 +22,6 @@ internal static class TaskTypeMessages
 
     /// <summary>Requests the trusted lessons and example runs of a task type. The reply is <see cref="Catalog.TaskTypeEntries"/> or a refusal.</summary>
     public sealed record GetCatalogEntries(string TaskType) : ITaskTypeMessage;
-
-    /// <summary>
-    /// Delivers a valid public record that this peer stores as an index peer. <c>FollowedTaskTypesActor</c> forwards the message to the task type's actor
-    /// if the task type is followed.
-    /// </summary>
-    public sealed record IndexRecordStored(string TaskType, SignedEnvelope Envelope) : ITaskTypeMessage, IFollowMessage;
 
     /// <summary>A message that delivers verified records from other peers to the child actor that stores them.</summary>
     /// <param name="Envelopes">The envelopes, in order of arrival.</param>
@@ -53,27 +45,15 @@ internal interface IFollowMessage;
 /// <summary>The messages of the actor that maintains the list of followed task types.</summary>
 internal static class FollowMessages
 {
-    /// <summary>
-    /// A message that permanently adds a task type to those that this peer follows (subscribes to). The reply is <see cref="FollowedAdded"/> or
-    /// <see cref="Refused"/>.
-    /// </summary>
+    /// <summary>A message that permanently adds a task type to those that this peer follows (subscribes to). There is no reply.</summary>
     public sealed record AddFollowed(string TaskType) : IFollowMessage;
 
     /// <summary>A message that lists a task type locally without subscribing to it, so that strangers do not learn its name. There is no reply.</summary>
     public sealed record AddPrivate(string TaskType) : IFollowMessage;
 
-    /// <summary>A message that asks whether this peer follows (subscribes to) a task type. The reply is <see cref="FollowStatus"/>.</summary>
-    public sealed record GetFollowStatus(string TaskType) : IFollowMessage;
+    /// <summary>Reports a request for a task type. If the task type is followed, its public records are kept up to date. There is no reply.</summary>
+    public sealed record Used(string TaskType) : IFollowMessage;
 
-    /// <summary>A reply that confirms that the task type was saved in the list of followed task types.</summary>
-    public sealed record FollowedAdded(string TaskType);
-
-    /// <summary>Reports that the task type could not be followed.</summary>
-    public sealed record Refused(Contracts.Refusal Refusal);
-
-    /// <summary>Reports whether a task type is followed.</summary>
-    public sealed record FollowStatus(string TaskType, bool IsFollowed);
-
-    /// <summary>A message that starts an actor for each task type that this peer follows, unless that actor is already running.</summary>
+    /// <summary>A message that starts the actor, which then subscribes to the followed task types.</summary>
     public sealed record StartAll : IFollowMessage;
 }

@@ -8,8 +8,9 @@ using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Embedding;
 using Hyperspace.Actors.Matrix.Model;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Microsoft.Data.Sqlite;
 
@@ -22,7 +23,6 @@ namespace Hyperspace.Actors.Matrix;
 /// </summary>
 internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 {
-    private static readonly TimeSpan MergeTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan FullWarningInterval = TimeSpan.FromMinutes(10);
 
@@ -35,7 +35,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private readonly IActorRef _embedder = ActorRefs.Nobody;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Action _onDirectoryChanged;
-    private IDisposable? _circleRecords;
+    private IDisposable[] _subscriptions = [];
     private DateTimeOffset _lastFullWarning = DateTimeOffset.MinValue;
 
     /// <summary>Opens the matrix store and starts the child actors.</summary>
@@ -43,18 +43,10 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     {
         _services = services;
         _localPeerId = services.Identity.PeerId.ToString();
-        var (interval, factor) = (services.Options.RefreshInterval, services.Options.TrafficBudgetFactor);
-        _outbox = new SumsOutbox(new ExchangeBudget(MatrixExchangeLimits.PublishBytesPerDay * factor), interval);
-        _pulls = new PullSchedule(
-            new ExchangeBudget(MatrixExchangeLimits.FetchBytesPerDay * factor),
-            interval,
-            MatrixExchangeLimits.MaxFetchBytes,
-            MatrixExchangeLimits.MaxRecordsPerCapability
-        );
         var store = new MatrixStore(services.DataDirectory, services.RowWriterFactory);
         try
         {
-            _state = new MatrixState(store, _localPeerId, services.Trust, directory: services.Directory);
+            _state = new MatrixState(store, _localPeerId, services.Trust, directory: services.Directory) { CanWrite = services.Exchange.Records.CanWrite };
         }
         catch
         {
@@ -100,10 +92,16 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<MatrixCommands.Feedback>(OnFeedback);
         Receive<MatrixCommands.Observe>(OnObserve);
         Receive<MatrixMessages.Offered>(OnOffered);
-        Receive<CircleDeltas>(OnCircleDeltas);
+        Receive<MatrixMessages.Fetch>(fetch => Fetch(fetch.Capabilities));
+        Receive<PublicSums>(OnPublicSums);
+        Receive<RecordChanges>(changes =>
+        {
+            _state.Apply(changes);
+            _commits.Schedule();
+            Sender.Tell(Akka.Done.Instance);
+        });
         Receive<Tick>(OnTick);
         RegisterChildHandlers();
-        RegisterExchangeHandlers();
     }
 
     /// <summary>
@@ -123,13 +121,12 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     {
         Timers.StartPeriodicTimer(Tick.Expire, Tick.Expire, ExpiryInterval);
         _services.Directory.Changed += _onDirectoryChanged;
-
-        // Merging is idempotent, so delivery starts from the oldest record. This also restores the sums after the store was lost.
         var self = Self;
-        _circleRecords = _services.CircleRecords.Subscribe(null, [EnvelopeTypes.MatrixDelta], (records, cancellationToken) =>
-            self.AskAsync<Akka.Done>(new CircleDeltas([.. records.Select(r => (r.Id, r.Bytes.ToArray()))]), MergeTimeout, cancellationToken)
-        );
-        StartExchange();
+        _subscriptions =
+        [
+            _services.Exchange.Records.Subscribe([EnvelopeTypes.MatrixDelta], self.DeliverAsync),
+            _services.Exchange.Subscribe([EnvelopeTypes.MatrixDelta], (records, token) => self.DeliverAsync(new PublicSums(records), token)),
+        ];
     }
 
     protected override void PreRestart(Exception reason, object message)
@@ -145,8 +142,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     protected override void PostStop()
     {
         _services.Directory.Changed -= _onDirectoryChanged;
-        _circleRecords?.Dispose();
-        StopExchange();
+        Array.ForEach(_subscriptions, subscription => subscription.Dispose());
         if (_state.Store.IsDirty)
         {
             try
@@ -187,8 +183,11 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         var (replyTo, self, sharing) = (Sender, Self, _state.Restrict(vote.Id, vote.Sharing));
-        Share(vote.Id, sharing);
-        _commits.Schedule(() => replyTo.Tell(new MatrixVoteRecorded(outcomes) { Sharing = sharing, Redacted = redactor.Report }, self), replyTo);
+        var (records, recorded) = (Share(vote.Id, sharing), new MatrixVoteRecorded(outcomes) { Redacted = redactor.Report });
+        _commits.Schedule(
+            () => PublishAsync(records).PipeTo(replyTo, self, isShared => recorded with { Sharing = isShared ? sharing : OutcomeSharing.None }),
+            replyTo
+        );
         NotifyOutcomesChanged();
     }
 
@@ -196,46 +195,56 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     {
         var query = Redactor.Apply(run.Query, run.Sharing.Audience);
         List<CapabilityOutcome> outcomes = [.. run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Id, query))];
+        List<SignedEnvelope> records = [];
         if (outcomes.Count > 0 && _state.Store.PutRun(run.RunId))
         {
             foreach (var capability in _state.Learn(outcomes, query, GetEmbeddingHits(run.Query), run.Sharing))
             {
-                Share(capability, _state.Restrict(capability, run.Sharing));
+                records.AddRange(Share(capability, _state.Restrict(capability, run.Sharing)));
                 NotifyOutcomesChanged();
             }
         }
 
         var (replyTo, self) = (Sender, Self);
-        _commits.Schedule(() => replyTo.Tell(new RunObserved(run.RunId), self), ActorRefs.Nobody);
+        _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, _ => new RunObserved(run.RunId)), ActorRefs.Nobody);
     }
 
-    private void Share(string capability, OutcomeSharing sharing)
+    private List<SignedEnvelope> Share(string capability, OutcomeSharing sharing)
     {
-        if (sharing.PublishesCounts)
-        {
-            SchedulePublish(capability);
-
-            // A read discloses that this peer uses the capability, so it follows the same rule as the counts.
-            Fetch([capability]);
-        }
-
-        if (
-            sharing.Audience.CircleId is not null
-            && _state.Model.Find(OutcomeSource.Create(_localPeerId, sharing.Audience), capability) is { Outcomes: > 0 } sums
-        )
-        {
-            var record = MatrixRecords.SealCircleDelta(_services.Identity, sums.ToWire(capability), sharing.Audience, _services.Clock.Next());
-            _commits.Schedule(() => _ = _services.CircleRecords.PublishAsync(record));
-        }
+        // A read discloses that this peer uses the capability, so it follows the same rule as the counts.
+        Fetch(sharing.PublishesCounts ? [capability] : []);
+        return
+        [
+            .. from audience in new[] { sharing.Audience, sharing.PublishesCounts ? Audience.Public : Audience.Private }.Distinct()
+            let sums = _state.Model.Find(OutcomeSource.Create(_localPeerId, audience), capability)
+            where !audience.IsPrivate && sums.Outcomes > 0
+            select MatrixRecords.Sign(_services.Exchange.Records, sums.ToWire(capability), audience),
+        ];
     }
 
-    private void OnCircleDeltas(CircleDeltas deltas)
+    // Sums are totals, so the next outcome makes up for a refused record.
+    private async Task<bool> PublishAsync(List<SignedEnvelope> records) =>
+        records.Count == 0 || !(await _services.Exchange.Records.PublishAsync(records).ConfigureAwait(false)).IsRefused;
+
+    // Sums cannot change the order of a single hit.
+    private void FetchCandidates(IEnumerable<string> bestFirst) =>
+        Fetch(bestFirst.Take(MatrixExchangeLimits.CandidatesPerSearch).ToList() is { Count: > 1 } candidates ? candidates : []);
+
+    // A key discloses its capability to index peers, so only public capabilities are read.
+    private void Fetch(IEnumerable<string> capabilities) =>
+        _ = _services.Exchange.WantAsync(MatrixRecords.Kind, [.. capabilities.Where(capability => _state.Index.GetAudience(capability).IsPublic)]);
+
+    private void OnPublicSums(PublicSums received)
     {
-        foreach (var (id, bytes) in deltas.Records)
+        foreach (var record in received.Records)
         {
-            if (SignedEnvelope.OpenStored(bytes, id) is { } record && MatrixRecords.ReadDelta(record) is { } delta)
+            if (
+                MatrixRecords.Read(record) is var (capability, sums)
+                && _state.Index.Contains(capability)
+                && _state.Merge(record.Author.ToString(), capability, sums)
+            )
             {
-                _state.MergeFromCircle(record, delta);
+                NotifyOutcomesChanged();
             }
         }
 
@@ -271,10 +280,6 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         {
             _commits.Commit();
         }
-        else if (ReferenceEquals(tick, Tick.Publish))
-        {
-            PublishDueSums();
-        }
         else if (ReferenceEquals(tick, Tick.Expire))
         {
             _state.Index.Expire(_services.Time.GetUtcNow().ToUnixTimeMilliseconds());
@@ -287,12 +292,11 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
     }
 
-    private sealed record CircleDeltas(IReadOnlyList<(string Id, byte[] Bytes)> Records);
+    private sealed record PublicSums(IReadOnlyList<SignedEnvelope> Records);
 
     private sealed record Tick(string Name)
     {
         public static readonly Tick Commit = new("commit");
-        public static readonly Tick Publish = new("publish");
         public static readonly Tick DirectoryChanged = new("directory-changed");
         public static readonly Tick Expire = new("expire");
     }

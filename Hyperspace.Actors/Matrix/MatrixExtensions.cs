@@ -1,15 +1,13 @@
 using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Matrix;
 
@@ -18,9 +16,8 @@ public static class MatrixExtensions
 {
     /// <summary>
     /// Registers the actor that searches and ranks tools, under <see cref="ActorKeys.Matrix"/>. Requires the <see cref="PeerOptions"/>,
-    /// <see cref="PeerIdentity"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IIndex"/>,
-    /// <see cref="ITrafficBudget"/>, <see cref="IPeerDirectory"/> and <see cref="ICircleRecords"/> services. <c>ITrust</c>, <c>TextEmbedder</c> and
-    /// <c>PeerSearch</c> are optional. The caller must also register <see cref="MatrixRecords.Kind"/>.
+    /// <see cref="PeerIdentity"/>, <see cref="TimeProvider"/>, <see cref="IPeerDirectory"/> and <see cref="PublicExchange"/> services.
+    /// <c>ITrust</c>, <c>TextEmbedder</c> and <c>PeerSearch</c> are optional.
     /// </summary>
     public static AkkaConfigurationBuilder WithMatrix(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -29,19 +26,14 @@ public static class MatrixExtensions
                 var services = new MatrixServices(
                     resolver.GetService<PeerOptions>().DataDirectory,
                     resolver.GetService<PeerIdentity>(),
-                    resolver.GetService<HybridClock>(),
                     resolver.GetService<TimeProvider>(),
-                    resolver.GetService<IIndex>(),
-                    resolver.GetService<ISwitch>(),
+                    resolver.GetService<PublicExchange>(),
                     Random.Shared,
                     resolver.GetService<ITrust>(),
                     resolver.GetService<TextEmbedder>()
                 )
                 {
-                    Options = resolver.GetService<PeerOptions>().Learning,
-                    Traffic = resolver.GetService<ITrafficBudget>(),
                     Directory = resolver.GetService<IPeerDirectory>(),
-                    CircleRecords = resolver.GetService<ICircleRecords>(),
                     RowWriterFactory = MatrixStore.Shared.GetWriterFactory(resolver.GetService<PeerOptions>(), Logging.GetLogger(system, typeof(MatrixStore))),
                 };
                 var matrix = system.ActorOf(

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix.Model;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -18,13 +19,23 @@ internal static class MatrixRecords
     /// <summary>The maximum length of a query, in characters.</summary>
     public const int MaxQueryLength = 2048;
 
-    /// <summary>The rules by which index peers store public sums: one record for each author and capability.</summary>
-    public static IndexKind Kind { get; } =
-        new(EnvelopeTypes.MatrixDelta, (record, _) => Place(record))
+    /// <summary>The rules for public sums: one record for each author and capability. A subject is a capability's ID.</summary>
+    public static RecordKind Kind { get; } =
+        new(
+            new IndexKind(EnvelopeTypes.MatrixDelta, (record, _) => Place(record))
+            {
+                MaxAge = ExchangeLimits.MaxRecordAge,
+                MaxRecordBytes = MatrixExchangeLimits.MaxRecordBytes,
+                MaxRecordsPerKey = MatrixExchangeLimits.MaxRecordsPerCapability,
+            }
+        )
         {
-            MaxAge = ExchangeLimits.MaxRecordAge,
-            MaxRecordBytes = MatrixExchangeLimits.MaxRecordBytes,
-            MaxRecordsPerKey = MatrixExchangeLimits.MaxRecordsPerCapability,
+            Reads = new(capability => [GetKey(capability)], MatrixExchangeLimits.MaxFetchBytes, MatrixExchangeLimits.FetchBytesPerDay)
+            {
+                MaxKnownIds = MatrixExchangeLimits.MaxRecordsPerCapability,
+            },
+            PublishDelay = MatrixExchangeLimits.PublishDelay,
+            DeliversAllSubjects = true,
         };
 
     /// <summary>Returns the index key of a capability's public sums.</summary>
@@ -37,62 +48,25 @@ internal static class MatrixRecords
         && rest.All(part => part.Length > 0)
         && PeerId.TryParse(peer, out _);
 
-    /// <summary>Wraps one capability's sums in a public record.</summary>
-    public static SignedEnvelope SealPublicDelta(PeerIdentity identity, MatrixSums sums, HybridTime time) =>
-        SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.MatrixDelta, new MatrixDelta { Sums = { sums }, RespectsAudiences = true }.ToByteArray(), time);
+    /// <summary>Signs one capability's sums. The record replaces the author's earlier record for that capability and audience.</summary>
+    public static SignedEnvelope Sign(RecordExchange records, MatrixSums sums, Audience audience) =>
+        records.Sign(EnvelopeTypes.MatrixDelta, new MatrixDelta { Sums = { sums } }.ToByteArray(), audience, GetSlot(sums.Capability));
 
-    /// <summary>Wraps one capability's sums in a circle record, which replaces the author's earlier record for that capability.</summary>
-    public static SignedEnvelope SealCircleDelta(PeerIdentity identity, MatrixSums sums, Audience circle, HybridTime time) =>
-        SignedEnvelope.Seal(
-            identity.Keys,
-            EnvelopeTypes.MatrixDelta,
-            new MatrixDelta { Sums = { sums }, RespectsAudiences = true }.ToByteArray(),
-            time,
-            audience: circle,
-            slot: "matrix/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(sums.Capability)))
-        );
-
-    /// <summary>Parses the sums in a verified envelope. Returns null if the envelope has no sums or any sums are invalid.</summary>
-    public static IReadOnlyList<(string Capability, OutcomeSums Sums)>? ReadDelta(SignedEnvelope envelope) =>
-        Parse(envelope) is { } delta ? ReadSums(envelope.Author.ToString(), delta) : null;
-
-    /// <summary>
-    /// Parses a public record, which holds the sums of exactly one capability. Returns null if the record is invalid. Also returns null for a legacy record
-    /// that predates audiences, because it contains query words that its author never chose to publish.
-    /// </summary>
-    public static (string Capability, OutcomeSums Sums)? ReadPublic(SignedEnvelope envelope) =>
-        Parse(envelope) is { RespectsAudiences: true, Sums.Count: 1 } delta && ReadSums(envelope.Author.ToString(), delta) is [var sums] ? sums : null;
-
-    private static IndexPlacement? Place(SignedEnvelope record) =>
-        ReadPublic(record) is { } read
-            ? new IndexPlacement(GetKey(read.Capability), read.Capability) { Priority = Math.Min(read.Sums.Outcomes, MatrixExchangeLimits.MaxPriorityOutcomes) }
+    /// <summary>Parses a verified record, which holds the sums of exactly one capability. Returns null if the record is invalid.</summary>
+    public static (string Capability, OutcomeSums Sums)? Read(SignedEnvelope record) =>
+        record.Type == EnvelopeTypes.MatrixDelta
+        && record.TryParse(MatrixDelta.Parser)?.Sums is [var wire]
+        && IsCapabilityId(wire.Capability)
+        && (record.Audience.IsPublic || record.Slot == GetSlot(wire.Capability))
+        && !MatrixModel.IsOfferedBy(record.Author.ToString(), wire.Capability)
+        && OutcomeSums.FromWire(wire) is { } sums
+            ? (wire.Capability, sums)
             : null;
 
-    private static List<(string Capability, OutcomeSums Sums)>? ReadSums(string author, MatrixDelta delta)
-    {
-        var read = new List<(string, OutcomeSums)>(delta.Sums.Count);
-        foreach (var wire in delta.Sums)
-        {
-            if (!IsCapabilityId(wire.Capability) || MatrixModel.IsOfferedBy(author, wire.Capability) || OutcomeSums.FromWire(wire) is not { } sums)
-            {
-                return null;
-            }
+    private static string GetSlot(string capability) => "matrix/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(capability)), 0, 16);
 
-            read.Add((wire.Capability, sums));
-        }
-
-        return read.Count > 0 ? read : null;
-    }
-
-    private static MatrixDelta? Parse(SignedEnvelope envelope)
-    {
-        try
-        {
-            return envelope.Type == EnvelopeTypes.MatrixDelta ? MatrixDelta.Parser.ParseFrom(envelope.Payload.Span) : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
-    }
+    private static IndexPlacement? Place(SignedEnvelope record) =>
+        Read(record) is var (capability, sums)
+            ? new(GetKey(capability), capability) { Subject = capability, Priority = Math.Min(sums.Outcomes, MatrixExchangeLimits.MaxPriorityOutcomes) }
+            : null;
 }

@@ -1,7 +1,7 @@
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -25,6 +25,7 @@ internal sealed class MatrixState : IDisposable
     private readonly SearchResultRanker _ranker;
     private readonly RecentSums _recent = new();
     private readonly Dictionary<string, Tally> _predictions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (string Source, string Capability, ulong Outcomes)> _circleRecords = [];
     private Func<string, double> _weightOf;
     private long _trustVersion = -1;
     private int _weightedAuthorCount;
@@ -43,8 +44,15 @@ internal sealed class MatrixState : IDisposable
 
         // Only part of the strangers' sums fits their disk quota. The rest stays in memory, and is fetched again when a search needs it after a restart.
         var saved = new MatrixModel(self);
-        _model.Changed += saved.Apply;
-        store.LoadSums(_model, self);
+        _model.Changed += change =>
+        {
+            // Members' sums are a view of the record store.
+            if (OutcomeSource.IsPublic(change.Author) || _model.IsSelf(change.Author))
+            {
+                saved.Apply(change);
+            }
+        };
+        store.LoadSums(_model);
         saved.Changed += StoreSums;
         _eviction = new MatrixEviction(_model, trust, maxSize);
         _strangerQuotas = directory is null
@@ -79,14 +87,8 @@ internal sealed class MatrixState : IDisposable
     /// <summary>The statistics that determine how much weight each ranking method gets in a search, based on past accuracy.</summary>
     public Fusion Fusion { get; private set; }
 
-    /// <summary>Returns the capabilities whose public sums are published at startup: those with unpublished outcomes, and the most recently used.</summary>
-    public IReadOnlyList<string> GetCapabilitiesToRepublish()
-    {
-        var (sums, published) = (_model.GetSums(_localPeerId), Store.LoadPublished(_localPeerId));
-        var recent = LocalOutcomes.All.Reverse().Select(o => o.Capability).Where(sums.ContainsKey).Distinct(StringComparer.Ordinal);
-        var unpublished = sums.Where(s => s.Value.Outcomes > published.GetValueOrDefault(s.Key)).Select(s => s.Key);
-        return [.. recent.Take(MatrixExchangeLimits.RepublishedCapabilities).Union(unpublished, StringComparer.Ordinal)];
-    }
+    /// <summary>Returns whether this peer may write to a circle. If it may not, its outcomes for that circle stay private.</summary>
+    public Func<Audience, bool> CanWrite { private get; init; } = _ => true;
 
     /// <summary>Returns the capabilities that match a query, best first.</summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null)
@@ -110,14 +112,17 @@ internal sealed class MatrixState : IDisposable
     /// Restricts the requested recipients of an outcome to the capability's audience, so that the capability's ID is not disclosed outside it. Outcomes of
     /// this peer's own capabilities stay private, because other peers would reject them.
     /// </summary>
-    public OutcomeSharing Restrict(string capability, OutcomeSharing requested) =>
-        Index.GetAudience(capability) switch
+    public OutcomeSharing Restrict(string capability, OutcomeSharing requested)
+    {
+        var sharing = Index.GetAudience(capability) switch
         {
             _ when MatrixModel.IsOfferedBy(_localPeerId, capability) => OutcomeSharing.None,
             { IsPublic: true } => requested with { PublishesCounts = requested.PublishesCounts || requested.Audience.IsPublic },
             var allowed when requested.Audience.IsPublic || requested.Audience == allowed => new OutcomeSharing(allowed, PublishesCounts: false),
             _ => OutcomeSharing.None,
         };
+        return sharing.Audience.CircleId is null || CanWrite(sharing.Audience) ? sharing : sharing with { Audience = Audience.Private };
+    }
 
     /// <summary>
     /// Records a success or failure that this peer observed for a capability. Returns how many outcomes this peer has now recorded for the capability, or 0 if
@@ -147,7 +152,7 @@ internal sealed class MatrixState : IDisposable
     }
 
     /// <summary>
-    /// Merges an author's verified public sums for a capability. The author can be this peer, when it restores lost data from the index. Returns whether
+    /// Merges an author's verified sums for a capability. The author can be this peer, when it restores lost data from the index. Returns whether
     /// the sums were new.
     /// </summary>
     public bool Merge(string author, string capability, OutcomeSums sums)
@@ -161,18 +166,24 @@ internal sealed class MatrixState : IDisposable
         return true;
     }
 
-    /// <summary>Merges a delta that arrived as a circle record.</summary>
-    public void MergeFromCircle(SignedEnvelope record, IReadOnlyList<(string Capability, OutcomeSums Sums)> delta)
+    /// <summary>Applies changes of the record store. This peer's own records restore its sums if they are newer, and are never taken away.</summary>
+    public void Apply(RecordChanges changes)
     {
-        var source = OutcomeSource.Create(record.Author.ToString(), record.Audience);
-        if (_eviction.TryAdmit(source, delta.Aggregate(0UL, (sum, d) => sum + d.Sums.Outcomes)))
+        foreach (var id in changes.Removed)
         {
-            foreach (var (capability, sums) in delta)
+            if (_circleRecords.Remove(id, out var old) && _model.Find(old.Source, old.Capability) is var held && held.Outcomes == old.Outcomes)
             {
-                _model.Merge(source, capability, sums);
+                _model.Apply(new SumsChange(old.Source, old.Capability, held, OutcomeSums.Empty));
             }
+        }
 
-            _eviction.Shrink();
+        foreach (var record in changes.Added.Where(record => !record.Audience.IsPrivate))
+        {
+            var source = OutcomeSource.Create(record.Author.ToString(), record.Audience);
+            if (MatrixRecords.Read(record) is var (capability, sums) && Merge(source, capability, sums) && !_model.IsSelf(source))
+            {
+                _circleRecords[record.Id] = (source, capability, sums.Outcomes);
+            }
         }
     }
 

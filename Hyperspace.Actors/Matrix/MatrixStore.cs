@@ -33,11 +33,6 @@ internal sealed partial class MatrixStore : IDisposable
         CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5 (name, body, content='', contentless_delete=1, tokenize='unicode61 remove_diacritics 0');
         CREATE VIRTUAL TABLE IF NOT EXISTS vocabulary USING fts5vocab (words, row);
         CREATE TABLE IF NOT EXISTS sums (author TEXT NOT NULL, capability TEXT NOT NULL, sums BLOB NOT NULL, PRIMARY KEY (author, capability)) WITHOUT ROWID;
-        CREATE TABLE IF NOT EXISTS proofs (
-          author TEXT NOT NULL, capability TEXT NOT NULL, outcomes INTEGER NOT NULL, key INTEGER NOT NULL,
-          PRIMARY KEY (author, capability)) WITHOUT ROWID;
-        CREATE TABLE IF NOT EXISTS envelopes (key INTEGER PRIMARY KEY, author TEXT NOT NULL, bytes BLOB NOT NULL);
-        CREATE INDEX IF NOT EXISTS envelopes_by_author ON envelopes (author);
         CREATE TABLE IF NOT EXISTS outcomes (number INTEGER PRIMARY KEY, capability TEXT NOT NULL, terms BLOB NOT NULL, good INTEGER NOT NULL);
         CREATE TABLE IF NOT EXISTS embeddings (id TEXT PRIMARY KEY, model TEXT NOT NULL, vector BLOB NOT NULL) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS counters (name TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
@@ -57,11 +52,7 @@ internal sealed partial class MatrixStore : IDisposable
 
     /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables except the full-text index are mirrored.</summary>
     public static SharedStore Shared { get; } =
-        new(
-            FileName,
-            path => SqliteFile.Open(path, Schema),
-            ["capabilities", "sums", "proofs", "envelopes", "outcomes", "embeddings", "counters", "runs", "audiences"]
-        )
+        new(FileName, path => SqliteFile.Open(path, Schema), ["capabilities", "sums", "outcomes", "embeddings", "counters", "runs", "audiences"])
         {
             MaintainIndexes = CapabilityIndex.RegisterFullTextTriggers,
         };

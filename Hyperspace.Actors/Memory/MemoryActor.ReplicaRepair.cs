@@ -4,7 +4,6 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory;
@@ -70,8 +69,6 @@ internal sealed partial class MemoryActor
             Self.Tell(new MaintenanceFailed(failed.Cause));
         });
         Receive<Akka.Done>(_ => { });
-        Receive<GossipPublished>(_ => { });
-        Receive<Refusal>(refusal => _log.Info("Failed to announce this peer's ring: {0}", refusal.Message));
     }
 
     private void ExpireNotes(DateTimeOffset now)
@@ -153,11 +150,7 @@ internal sealed partial class MemoryActor
         Task.Run(() =>
             {
                 var notes = _services.Store.Find(null, ids).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<ItemRecord>();
-                if (_publisher.Publish(ring, [.. notes.Select(note => note.Item.Open.Text)], now) is { } record)
-                {
-                    _services.Gossip.Tell(new GossipCommands.Publish(Topics.MemoryFor(_services.LocalPeerId.ToString()), record.Bytes.ToArray()), _self);
-                }
-
+                _publisher.Publish(ring, [.. notes.Select(note => note.Item.Open.Text)], now);
                 return Akka.Done.Instance;
             })
             .PipeTo(_self, failure: e => new MaintenanceFailed(e));

@@ -40,7 +40,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         (_services, _replicaHost, _self) = (services, replicaHost, Self);
         (_replicator, _network, _repair) = (new RecordReplicator(services), new NetworkRecall(services), new ReplicaRepair(services));
-        _publisher = new RingPublisher(services.Identity, services.Clock, services.Index, services.Tokenizer);
+        _publisher = new RingPublisher(services.Identity, services.Clock, services.Exchange, services.Tokenizer);
         _circleNotes = new CircleNotes(services.Tokenizer, services.Directory);
         _repairs = new ReplicaRepairScheduler(services.Options);
         _reranker = services.Embedder is { } model

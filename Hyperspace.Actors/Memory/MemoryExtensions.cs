@@ -12,6 +12,7 @@ using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Search;
@@ -19,7 +20,6 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Actors.Memory;
 
@@ -28,16 +28,11 @@ public static class MemoryExtensions
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Registers the kinds of records that the memory stores in the index.</summary>
-    public static IServiceCollection AddMemoryRecords(this IServiceCollection services) =>
-        services.AddSingleton(RingRecords.RingKind).AddSingleton(RingRecords.TermsKind);
-
     /// <summary>
     /// Registers the actor that stores and searches notes, under <see cref="ActorKeys.Memory"/>, and serves the <c>memory.*</c> RPC methods.
-    /// <see cref="ActorKeys.Gossip"/> must be registered first. Requires the <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
+    /// Requires the <see cref="PublicExchange"/>, <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
     /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>, <see cref="IRpc"/>,
-    /// <see cref="ISwitch"/>, <see cref="ITrafficBudget"/> and <c>IIndex</c> services. <c>TextEmbedder</c> is optional. The caller must also register the
-    /// validator for the gossip topics under <see cref="Topics.Memory"/>.
+    /// <see cref="ISwitch"/>, <see cref="ITrafficBudget"/> and <c>IIndex</c> services. <c>TextEmbedder</c> is optional.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -63,7 +58,7 @@ public static class MemoryExtensions
                     new ReplicaClient(rpc),
                     network,
                     index,
-                    registry.Get<ActorKeys.Gossip>(),
+                    resolver.GetService<PublicExchange>(),
                     new LocalRing(network, index, directory, resolver.GetService<ITrust>().GetReputation, time, options.Memory.MaxAbsence, hostsReplicas),
                     new RingCache(index, time, options.Memory.CheckInterval),
                     resolver.GetService<ITrafficBudget>(),

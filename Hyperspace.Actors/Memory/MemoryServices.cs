@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -8,6 +7,7 @@ using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Search;
 using Hyperspace.Libp2p;
 
@@ -27,7 +27,7 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Replicas">The client for calling replica peers.</param>
 /// <param name="Network">The switch, which provides the connected peers and their addresses.</param>
 /// <param name="Index">The index, which stores ring records and term lists.</param>
-/// <param name="Gossip">The gossip actor.</param>
+/// <param name="Exchange">The exchange that announces this peer's ring.</param>
 /// <param name="Ring">This peer's own ring.</param>
 /// <param name="Rings">The rings of other authors.</param>
 /// <param name="Budget">The budget for background traffic.</param>
@@ -48,7 +48,7 @@ internal sealed record MemoryServices(
     ReplicaClient Replicas,
     ISwitch Network,
     IIndex Index,
-    IActorRef Gossip,
+    PublicExchange Exchange,
     LocalRing Ring,
     RingCache Rings,
     ITrafficBudget Budget,

@@ -77,6 +77,10 @@ internal sealed partial class RecordExchange : IDisposable
         return new Publication(SendAsync(added));
     }
 
+    /// <summary>Returns whether this peer may publish to an audience. A reader or a former member of a circle may not.</summary>
+    public bool CanWrite(Audience audience) =>
+        audience.CircleId is not { } id || _store.GetPolicy(id).Authors?.Writers.Contains(_keys.PeerId.ToString()) == true;
+
     /// <summary>Returns the record that deletes one of this peer's private or circle records, here and at every member, once it is published.</summary>
     /// <param name="record">The record, as a subscription or a lookup returned it.</param>
     public SignedEnvelope SignDeletion(SignedEnvelope record) =>

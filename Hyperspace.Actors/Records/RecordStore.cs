@@ -106,6 +106,10 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <summary>Returns the records of all authors and audiences that have a slot and that views may see.</summary>
     public List<SignedEnvelope> FindBySlot(string slot) => Select($"WHERE slot = $0 AND {IsVisible}", slot);
 
+    /// <summary>Returns this peer's latest public records of a type.</summary>
+    public List<SignedEnvelope> FindOwnPublic(string type, int limit) =>
+        Select($"{RecordTable.OfTypes([type])} AND audience = $0 AND author = $1 ORDER BY position DESC LIMIT $2", Audience.Public.Value, self, limit);
+
     /// <summary>Returns a circle's record if members may receive it, or null.</summary>
     public SignedEnvelope? FindServed(string circleId, byte[] id) => Select($"WHERE id = $0 AND circle = $1 AND {IsServed}", id, circleId).FirstOrDefault();
 

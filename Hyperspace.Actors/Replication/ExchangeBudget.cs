@@ -12,6 +12,10 @@ internal sealed class ExchangeBudget(double perDay)
     public static int GetRequestBytes(ISwitch network) =>
         network.ConnectedPeers.Count < ExchangeLimits.SmallNetworkPeers ? ExchangeLimits.SmallNetworkRequestBytes : ExchangeLimits.RequestBytes;
 
+    /// <summary>Returns <see cref="ExchangeLimits.InitialBackoff"/> after a number of doublings, up to a maximum.</summary>
+    public static TimeSpan GetBackoff(int doublings, TimeSpan max) =>
+        TimeSpan.FromSeconds(Math.Min(Math.ScaleB(ExchangeLimits.InitialBackoff.TotalSeconds, doublings), max.TotalSeconds));
+
     /// <summary>
     /// Returns whether the budget allows a request. Repeated requests can use only half of the budget, because the other half is reserved for first
     /// requests.

@@ -39,10 +39,6 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
         return new PublishedRatings(all.RemoveAll(r => now - r.Entry.RatedAt >= Day && !current.Contains(r.Envelope.Id)));
     }
 
-    /// <summary>Returns the ratings to publish again after a restart.</summary>
-    public IEnumerable<VerifiedRating> GetRecent(DateTimeOffset now) =>
-        GetCurrent(OldestFirst, now).GroupBy(r => r.Ratee, StringComparer.Ordinal).Take(ReputationLimits.MaxRepublishedPayees).SelectMany(ratings => ratings);
-
     // The latest unexpired rating of each slot, newest first.
     private static IEnumerable<VerifiedRating> GetCurrent(ImmutableList<VerifiedRating> ratings, DateTimeOffset now) =>
         ratings

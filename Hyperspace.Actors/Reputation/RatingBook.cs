@@ -27,6 +27,9 @@ internal sealed record RatingEntry(string ReceiptId, double Value, ulong PaidMic
     /// </summary>
     public string Session { get; init; } = "";
 
+    /// <summary>The ID of the circle record that holds the rating, or null. Such a rating is a view of the record store, and is not persisted again.</summary>
+    public string? RecordId { get; init; }
+
     /// <summary>
     /// Whether this entry is an agent's rating of a whole session or peer, instead of a single call. Such a rating is published with the receipt of one of the
     /// calls. The rating is then stored twice: once for that call alone, and once for all the calls. This property is true only for the entry that covers all

@@ -3,13 +3,12 @@ using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Reputation;
 
@@ -45,8 +44,10 @@ public static class Ratings
     /// <summary>The placeholder that replaces a non-public tool's name in a receipt, because the payer can publish the receipt.</summary>
     public const string HiddenToolName = "-";
 
+    /// <summary>The prefix of the slot and of the subject of a rating's copy under its author's key.</summary>
+    internal const string ByAuthor = "by:";
+
     private const int MaxReceiptBytes = 1024;
-    private const string AuthorSlot = "author";
     private const int Scale = 100;
     private const int CounterBits = 16;
     private const int SessionTagBytes = 16;
@@ -64,29 +65,33 @@ public static class Ratings
     // The index returns the newest ratings first. An agent's rating ranks as if it were this much newer.
     private static readonly TimeSpan AgentRatingLead = TimeSpan.FromDays(7);
 
-    /// <summary>The rules for ratings in the index.</summary>
-    internal static IndexKind IndexKind { get; } =
-        new(EnvelopeTypes.Rating, Place)
+    /// <summary>The rules for public ratings. A subject is a payee's ID, or <see cref="ByAuthor"/> and an author's ID.</summary>
+    internal static RecordKind Kind { get; } =
+        new(
+            new IndexKind(EnvelopeTypes.Rating, Place)
+            {
+                MaxAge = ReputationLimits.IndexLifetime,
+                MaxRecordBytes = MaxBytes,
+                MaxRecordsPerKey = ReputationLimits.MaxRatingsPerKey,
+            }
+        )
         {
-            MaxAge = ReputationLimits.IndexLifetime,
-            MaxRecordBytes = MaxBytes,
-            MaxRecordsPerKey = ReputationLimits.MaxRatingsPerKey,
+            TopicPrefix = Topics.Reputation,
+            GetPeer = subject => subject.Replace(ByAuthor, "", StringComparison.Ordinal),
+            Reads = new(subject => [GetKey(subject)], ReputationLimits.MaxFetchBytesPerKey, ReputationLimits.MaxFetchBytesPerDay)
+            {
+                Interval = ReputationLimits.RefreshInterval,
+            },
+
+            // A provider also follows its own topic.
+            Follows = new(
+                Topics.ReputationFor,
+                ReputationLimits.MaxFollowedProviders + 1,
+                ReputationLimits.FollowDuration,
+                ReputationLimits.MaxTopicBytesPerDay,
+                ReputationLimits.MaxFollowBytesPerDay
+            ),
         };
-
-    /// <summary>
-    /// Validates and parses the ratings on gossip topics that start with <see cref="Topics.Reputation"/>. A rating must arrive on the rated payee's topic. If
-    /// only its timestamps are invalid, the rating is ignored, but the sender is not penalized. The reason is that each rating includes a receipt that the
-    /// payee dated. A malicious payee could otherwise get an honest payer penalized by choosing a date that some peers reject.
-    /// </summary>
-    internal static RecordTopic<VerifiedRating> Topic { get; } = new(Validate);
-
-    private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out VerifiedRating? verified)
-    {
-        verified = Read(data, out _);
-        return verified is null || topic != Topics.ReputationFor(verified.Ratee) ? Validation.Reject
-            : ValidateTime(verified, now).Length > 0 ? Validation.Ignore
-            : Validation.Accept;
-    }
 
     /// <summary>Creates and signs a payee's receipt for a single call.</summary>
     internal static SignedEnvelope SealReceipt(PeerIdentity payee, PeerId payer, string requestId, string tool, Amount price, HybridTime time) =>
@@ -131,7 +136,7 @@ public static class Ratings
             }.ToByteArray(),
             time,
             audience: receipt.Audience,
-            slot: receipt.Audience.IsPublic ? "" : GetSlot(receipt, scope)
+            slot: GetSlot(receipt.Payee, scope, receipt.Content.RequestId, receipt.Audience)
         );
 
     /// <summary>
@@ -186,44 +191,49 @@ public static class Ratings
     internal static VerifiedRating? Read(ReadOnlyMemory<byte> data, out string reason) =>
         Open(data, MaxBytes, EnvelopeTypes.Rating, out reason) is { } envelope ? Read(envelope, out reason) : null;
 
-    /// <summary>Returns the index key of the ratings that a payee has received.</summary>
-    internal static IndexKey GetPayeeKey(string payee) => IndexKey.For("ratings", payee);
-
-    /// <summary>Returns the index key of the ratings that an author has given.</summary>
-    internal static IndexKey GetAuthorKey(string author) => IndexKey.For("ratings-by", author);
+    /// <summary>Returns the index key of a subject's ratings.</summary>
+    internal static IndexKey GetKey(string subject) => IndexKey.For("ratings", subject);
 
     /// <summary>
     /// Signs a copy of a rating to store under its author's index key. A payee can flood its own key with ratings from fake identities, but cannot flood
     /// its raters' keys.
     /// </summary>
     internal static SignedEnvelope SealAuthorCopy(PeerIdentity author, SignedEnvelope rating) =>
-        SignedEnvelope.Seal(author.Keys, EnvelopeTypes.Rating, rating.Payload, rating.Time, slot: AuthorSlot);
+        SignedEnvelope.Seal(author.Keys, EnvelopeTypes.Rating, rating.Payload, rating.Time, slot: ByAuthor + rating.Slot);
 
     /// <summary>Returns a rating's slot in the index. An author has two slots for each payee and scope.</summary>
-    internal static string GetIndexSlot(VerifiedRating rating) =>
-        $"{rating.Ratee}/{(int)rating.Entry.Scope}/{SHA256.HashData(Encoding.UTF8.GetBytes(rating.Entry.ReceiptId))[0] % 2}";
+    internal static string GetIndexSlot(VerifiedRating rating) => GetSlot(rating.Ratee, rating.Entry.Scope, rating.Entry.ReceiptId, Audience.Public);
 
-    private static IndexPlacement? Place(SignedEnvelope envelope, DateTimeOffset now) =>
-        ReadVerified(envelope, now) is { } rating && Enum.IsDefined(rating.Entry.Scope)
-            ? new IndexPlacement(envelope.Slot == AuthorSlot ? GetAuthorKey(rating.Rater) : GetPayeeKey(rating.Ratee), GetIndexSlot(rating))
-            {
-                Priority = envelope.Time.WallMs + (rating.Entry.Scope == RatingScope.Automatic ? 0 : AgentRatingLead.TotalMilliseconds),
-            }
-            : null;
+    /// <summary>Returns whether a record is the result of <see cref="SealAuthorCopy"/>.</summary>
+    internal static bool IsAuthorCopy(SignedEnvelope record) => record.Slot.StartsWith(ByAuthor, StringComparison.Ordinal);
 
-    /// <summary>Reads a rating from a verified envelope. Returns null if the rating is invalid or too old.</summary>
-    internal static VerifiedRating? ReadVerified(SignedEnvelope envelope, DateTimeOffset now) =>
-        envelope.Type == EnvelopeTypes.Rating
-        && envelope.Bytes.Length <= MaxBytes
-        && HasValidPayload(envelope)
-        && Read(envelope, out _) is { } verified
-        && ValidateTime(verified, now).Length == 0
-            ? verified
-            : null;
+    private static IndexPlacement? Place(SignedEnvelope envelope, DateTimeOffset now)
+    {
+        if (ReadVerified(envelope) is not { } rating)
+        {
+            return null;
+        }
+
+        var subject = IsAuthorCopy(envelope) ? ByAuthor + rating.Rater : rating.Ratee;
+        return new IndexPlacement(GetKey(subject), GetIndexSlot(rating))
+        {
+            Subject = subject,
+            Topic = IsAuthorCopy(envelope) ? null : Topics.ReputationFor(subject),
+            Priority = envelope.Time.WallMs + (rating.Entry.Scope == RatingScope.Automatic ? 0 : AgentRatingLead.TotalMilliseconds),
+            Urgency = Urgency.Immediate,
+
+            // The payee dates the receipt, and must not be able to get an honest payer penalized.
+            IsIgnored = ValidateTime(rating, now).Length > 0 || !Enum.IsDefined(rating.Entry.Scope),
+        };
+    }
+
+    /// <summary>Reads a rating from a verified envelope, whatever its dates. Returns null if the rating is invalid.</summary>
+    internal static VerifiedRating? ReadVerified(SignedEnvelope envelope) =>
+        envelope.Type == EnvelopeTypes.Rating && envelope.Bytes.Length <= MaxBytes && HasValidPayload(envelope) ? Read(envelope, out _) : null;
 
     // Peers count only a rater's latest ratings, so a fixed number of slots bounds the circle's records. An automatic rating never replaces an agent's rating.
-    private static string GetSlot(VerifiedReceipt receipt, RatingScope scope) =>
-        $"rating/{receipt.Payee}/{(int)scope}/{SHA256.HashData(Encoding.UTF8.GetBytes(receipt.Content.RequestId))[0] % (2 * RatingBook.MaxPerRater)}";
+    private static string GetSlot(string payee, RatingScope scope, string requestId, Audience audience) =>
+        $"rating/{payee}/{(int)scope}/{SHA256.HashData(Encoding.UTF8.GetBytes(requestId))[0] % (audience.IsPublic ? 2 : 2 * RatingBook.MaxPerRater)}";
 
     private static VerifiedRating? Read(SignedEnvelope envelope, out string reason)
     {
@@ -248,6 +258,7 @@ public static class Ratings
                 CreateEntry(receipt, (double)rating.Value / Scale, envelope.Time) with
                 {
                     Scope = rating.Scope,
+                    RecordId = envelope.Audience.IsPublic ? null : envelope.Id,
                     Session = rating.Session.Length == SessionTagBytes ? Convert.ToHexStringLower(rating.Session.Span) : "",
                 },
                 envelope
@@ -315,19 +326,6 @@ public static class Ratings
     // A payee could otherwise issue a receipt that expires before the payer's rating arrives.
     private static bool HasExpiry(ReadOnlyMemory<byte> envelope) => Envelope.Parser.ParseFrom(envelope.Span).ExpiresMs != 0;
 
-    private static bool HasValidPayload(SignedEnvelope envelope)
-    {
-        try
-        {
-            _ =
-                envelope.Type == EnvelopeTypes.Rating
-                    ? (IMessage)Rating.Parser.ParseFrom(envelope.Payload.Span)
-                    : ServiceReceipt.Parser.ParseFrom(envelope.Payload.Span);
-            return true;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return false;
-        }
-    }
+    private static bool HasValidPayload(SignedEnvelope envelope) =>
+        envelope.Type == EnvelopeTypes.Rating ? envelope.TryParse(Rating.Parser) is not null : envelope.TryParse(ServiceReceipt.Parser) is not null;
 }

@@ -94,7 +94,7 @@ internal sealed partial class ReputationActor
     {
         (_strangerEntries, _strangerWrites, _hasDeferredEvidence) = (0, 0, false);
         _pendingSnapshots++;
-        return ReputationSnapshot.FromState(_state, _time.GetUtcNow()) with { Published = [.. _published.OldestFirst.Select(r => r.Envelope.Bytes.ToArray())] };
+        return ReputationSnapshot.FromState(_state.WithoutRecords(_ => true), _time.GetUtcNow());
     }
 
     private sealed record SnapshotDue;

@@ -1,12 +1,11 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Reputation;
@@ -26,7 +25,6 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private const int MaxRatedPeers = 4096;
     private const int MaxCallsPerWrite = 16;
     private static readonly TimeSpan CallFlushInterval = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan MergeTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RatingWindow = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ReplayInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TrustUpdateDelay = TimeSpan.FromMilliseconds(200);
@@ -36,17 +34,13 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private readonly HybridClock _clock;
     private readonly TimeProvider _time;
     private readonly CurrentTrust _currentTrust;
-    private readonly IActorRef _gossip;
+    private readonly PublicExchange _exchange;
     private readonly AuthorRateLimiter _autoRatingLimiter = new(perWindow: 1, RatingWindow, MaxRatedPeers);
     private readonly Dictionary<string, ReputationCommands.Replayed> _pendingReplays = new(StringComparer.Ordinal);
     private readonly List<ReputationCommands.CallCompleted> _pendingCalls = [];
     private readonly ShareMode _share;
-    private readonly IPeerDirectory? _directory;
-    private readonly ICircleRecords? _circleRecords;
-    private readonly IIndex? _index;
-    private readonly ITrafficBudget? _traffic;
+    private readonly IPeerDirectory _directory;
     private readonly Action _onDirectoryChanged;
-    private IDisposable? _circleRatings;
     private ReputationState _state;
 
     public ReputationActor(
@@ -55,11 +49,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         TimeProvider time,
         PeerOptions options,
         CurrentTrust current,
-        IActorRef gossip,
-        IPeerDirectory? directory,
-        ICircleRecords? circleRecords,
-        IIndex? index,
-        ITrafficBudget? traffic
+        IPeerDirectory directory,
+        PublicExchange exchange
     )
         : base("reputation", Journals.Default)
     {
@@ -67,9 +58,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         _clock = clock;
         _time = time;
         _currentTrust = current;
-        _gossip = gossip;
-        (_share, _directory, _circleRecords, _index, _traffic) = (options.Share, directory, circleRecords, index, traffic);
-        _subscriptions = new RatingSubscriptions(index is not null && options.Profile == PeerProfile.Full ? identity.PeerId.ToString() : null);
+        (_share, _directory, _exchange) = (options.Share, directory, exchange);
         var self = Self;
         _onDirectoryChanged = () => self.Tell(TrustUpdateDue.Instance);
         var empty = ReputationState.Empty(identity.PeerId.ToString(), options.Learning.Confirmations, directory);
@@ -80,13 +69,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
             _state = _state.Apply(e);
             _strangerEntries += CountStrangerEntries(e);
         });
-        Recover<RatingPublished>(e => RecoverPublished(e.Envelope));
-        Recover<SnapshotOffer>(offer =>
-        {
-            var snapshot = (ReputationSnapshot)offer.Snapshot;
-            _state = snapshot.Restore(empty);
-            _published = new PublishedRatings([.. snapshot.Published.Select(envelope => Ratings.Read(envelope, out _)).OfType<VerifiedRating>()]);
-        });
+        Recover<SnapshotOffer>(offer => _state = ((ReputationSnapshot)offer.Snapshot).Restore(empty));
         Recover<RecoveryCompleted>(_ => OnRecoveryCompleted());
 
         Command<ReputationCommands.Replayed>(OnReplayed);
@@ -106,15 +89,23 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         });
         CommandAfterCalls<Flush>(_ => SaveDeferredEvidence(Sender));
         Command<SnapshotDue>(_ => SaveDeferredEvidence(ActorRefs.Nobody));
-        Command<MergeRatings>(batch =>
-            OnRatings(batch.Records.Select(record => Ratings.ReadVerified(record, _time.GetUtcNow())), () => Sender.Tell(Akka.Done.Instance))
-        );
+        Command<MergeRatings>(batch => OnRatings(batch.Records.Select(Ratings.ReadVerified), () => Sender.Tell(Akka.Done.Instance)));
+        Command<RecordChanges>(OnRecordsChanged);
+        Command<Explain>(explain =>
+        {
+            UpdateTrust();
+            Sender.Tell(ReputationExplainer.Explain(_state, _currentTrust.Table, explain.PeerId, _time.GetUtcNow()));
+        });
         Command<TrustUpdateDue>(_ =>
         {
             UpdateTrust();
-            UpdateSubscriptions();
+
+            // A provider's own subscription connects its customers to each other.
+            if (options.Profile == PeerProfile.Full)
+            {
+                exchange.Follow(Ratings.Kind, _state.Self);
+            }
         });
-        RegisterExchangeHandlers();
     }
 
     private PeerReputation GetReputation(string peerId) =>
@@ -136,9 +127,9 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
 
     protected override void PostStop()
     {
-        _directory?.Changed -= _onDirectoryChanged;
-        _circleRatings?.Dispose();
-        _indexRatings?.Dispose();
+        _directory.Changed -= _onDirectoryChanged;
+        _storedRatings?.Dispose();
+        _publicRatings?.Dispose();
         _currentTrust.PrefetchRequested = null;
         base.PostStop();
     }
@@ -147,16 +138,9 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         UpdateTrust();
         Timers.StartPeriodicTimer(nameof(TrustUpdateInterval), TrustUpdateDue.Instance, TrustUpdateInterval);
-        _directory?.Changed += _onDirectoryChanged;
+        _directory.Changed += _onDirectoryChanged;
         StartExchange();
-        var self = Self;
-        _circleRatings = _circleRecords?.Subscribe("reputation", [EnvelopeTypes.Rating], async (records, cancellationToken) =>
-        {
-            if (await self.AskAsync<object>(new MergeRatings(records), MergeTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal)
-            {
-                throw new IOException(refusal.Message);
-            }
-        });
+        Self.Tell(TrustUpdateDue.Instance);
     }
 
     /// <summary>
@@ -226,10 +210,11 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     {
         Apply(call);
         ScheduleTrustUpdate();
-        OnProviderUsed(call.PeerId);
+        _exchange.Follow(Ratings.Kind, call.PeerId);
+        _currentTrust.PrefetchRatings([call.PeerId]);
         if (call.Receipt is { } receipt && (_share != ShareMode.None || !receipt.Audience.IsPublic) && _autoRatingLimiter.TryAcquire(call.PeerId, call.At))
         {
-            TryPublish(receipt, call.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic);
+            _ = TryPublishAsync(receipt, call.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic);
         }
     }
 
@@ -246,8 +231,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         PersistAllFor(Sender, events, Apply, () =>
         {
             UpdateTrust();
-            var shared = receipts.Count(receipt => TryPublish(receipt, command.Value, time, ReputationState.GetScope(command)));
-            Sender.Tell(new PeersRated([.. events.Select(rating => rating.Ratee)], shared));
+            Task.WhenAll(receipts.Select(receipt => TryPublishAsync(receipt, command.Value, time, ReputationState.GetScope(command))))
+                .PipeTo(Sender, success: shared => new PeersRated([.. events.Select(rating => rating.Ratee)], shared.Count(isShared => isShared)));
         });
     }
 
@@ -297,7 +282,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     /// <summary>Persists the pending calls and the evidence that is held only in memory. The reply is <see cref="Akka.Done"/>.</summary>
     public sealed record Flush;
 
-    /// <summary>Merges ratings whose envelopes have been verified. The reply is <see cref="Akka.Done"/>.</summary>
+    /// <summary>Merges valid public ratings. The reply is <see cref="Akka.Done"/>.</summary>
     public sealed record MergeRatings(IReadOnlyList<SignedEnvelope> Records);
 
     private sealed record ReplayDue(string Source);

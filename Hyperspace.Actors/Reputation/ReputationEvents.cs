@@ -40,7 +40,3 @@ internal sealed record RatingAccepted(string Ratee, string Rater, RatingEntry En
     /// <summary>The id of the rated request or session, or null if the rating is not for a specific request or session.</summary>
     public string? RatedId { get; init; }
 }
-
-/// <summary>An event that stores one of this peer's public ratings, so that it can be published again after a restart.</summary>
-/// <param name="Envelope">The signed rating.</param>
-internal sealed record RatingPublished(byte[] Envelope);

@@ -6,9 +6,8 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts.Reputation;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -26,10 +25,8 @@ public static class ReputationExtensions
             .AddSingleton<ITrust>(s => s.GetRequiredService<CurrentTrust>());
 
     /// <summary>
-    /// Registers the reputation actor under <see cref="ActorKeys.Reputation"/>. Call this method after the engine is configured and
-    /// <see cref="ActorKeys.Gossip"/> is registered. Requires <see cref="AddTrust"/> and the services <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/> and <see cref="PeerOptions"/>. To exchange ratings with other peers, also register <see cref="IIndex"/>,
-    /// <see cref="Ratings.IndexKind"/>, and <see cref="Ratings.Topic"/> as the validator for the topic prefix <see cref="Contracts.Topics.Reputation"/>.
+    /// Registers the reputation actor under <see cref="ActorKeys.Reputation"/>. Call this method after the engine is configured.
+    /// Requires <see cref="AddTrust"/> and the services in the constructor of <see cref="ReputationActor"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithReputation(this AkkaConfigurationBuilder builder) =>
         builder
@@ -39,10 +36,6 @@ public static class ReputationExtensions
                 {
                     var trust = resolver.GetService<CurrentTrust>();
                     trust.Changed = PeerCluster.For(system)?.Reputation.Publish(system, () => trust.Table.ToEntries());
-
-                    // Earlier versions stored all gossiped ratings in this file.
-                    SqliteFile.Delete(Path.Combine(resolver.GetService<PeerOptions>().DataDirectory, "ratings.db"));
-                    var gossip = registry.Get<ActorKeys.Gossip>();
                     var actor = ActorProps.Create(() =>
                         new ReputationActor(
                             resolver.GetService<PeerIdentity>(),
@@ -50,11 +43,8 @@ public static class ReputationExtensions
                             resolver.GetService<TimeProvider>(),
                             resolver.GetService<PeerOptions>(),
                             resolver.GetService<CurrentTrust>(),
-                            gossip,
                             resolver.GetService<IPeerDirectory>(),
-                            resolver.GetService<ICircleRecords>(),
-                            resolver.GetService<IIndex>(),
-                            resolver.GetService<ITrafficBudget>()
+                            resolver.GetService<PublicExchange>()
                         )
                     );
                     registry.Register<ActorKeys.Reputation>(

@@ -10,9 +10,6 @@ namespace Hyperspace.Actors.Reputation;
 /// <summary>A snapshot of the reputation state. Use <see cref="Restore"/> to convert it back.</summary>
 internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEvidence> Peers, IReadOnlyList<VerifiedReceipt> Receipts)
 {
-    /// <summary>The envelopes of this peer's public ratings, oldest first.</summary>
-    public IReadOnlyList<byte[]> Published { get; init; } = [];
-
     /// <summary>Creates a snapshot of the state. Only a limited part of the evidence that strangers supplied is included.</summary>
     public static ReputationSnapshot FromState(ReputationState state, DateTimeOffset now) => new(ReputationEviction.SelectForDisk(state, now), state.Receipts);
 
@@ -78,18 +75,12 @@ internal static class ReputationJournal
                     RatedId = m.RatedId.Length > 0 ? m.RatedId : null,
                 }
             )
-            .Map<RatingPublished, RatingPublishedV1>(
-                "reputation-published:1",
-                e => new RatingPublishedV1 { Envelope = ByteString.CopyFrom(e.Envelope) },
-                m => new RatingPublished(m.Envelope.ToByteArray())
-            )
             .Map<ReputationSnapshot, ReputationSnapshotV1>("reputation-snapshot:1", ConvertSnapshot, ConvertSnapshot);
 
     private static ReputationSnapshotV1 ConvertSnapshot(ReputationSnapshot snapshot) =>
         new()
         {
             Peers = { snapshot.Peers.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => ConvertPeer(p.Key, p.Value)) },
-            Published = { snapshot.Published.Select(envelope => ByteString.CopyFrom(envelope)) },
             Receipts =
             {
                 snapshot.Receipts.Select(r => new HeldReceiptV1
@@ -106,10 +97,7 @@ internal static class ReputationJournal
         new(
             message.Peers.ToDictionary(p => p.PeerId, ConvertPeer, StringComparer.Ordinal),
             [.. message.Receipts.Select(r => ReadReceipt(r.Envelope, r.SessionId, r.Audience) with { FailureWeight = r.Against })]
-        )
-        {
-            Published = [.. message.Published.Select(envelope => envelope.ToByteArray())],
-        };
+        );
 
     private static PeerV1 ConvertPeer(string peerId, PeerEvidence record) =>
         new()

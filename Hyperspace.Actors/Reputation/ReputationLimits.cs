@@ -36,9 +36,6 @@ internal static class ReputationLimits
     /// <summary>The part of <see cref="MaxPublishedPayees"/> that automatic ratings can fill.</summary>
     public const int MaxAutomaticPayees = 64;
 
-    /// <summary>The number of most recently rated payees whose ratings are published again after a restart.</summary>
-    public const int MaxRepublishedPayees = 16;
-
     /// <summary>The maximum number of ratings that an index peer stores for one payee or author.</summary>
     public const int MaxRatingsPerKey = 64;
 
@@ -53,25 +50,16 @@ internal static class ReputationLimits
     /// <summary>The maximum size of the ratings that one read returns for a payee or an author, in bytes.</summary>
     public const int MaxFetchBytesPerKey = 12_000;
 
-    /// <summary>The estimated cost of finding and connecting to the index peers of one key, in bytes.</summary>
-    public const int LookupCostBytes = 40_000;
-
     /// <summary>The daily budget for background reads, in bytes, including lookups and duplicates.</summary>
     public const int MaxFetchBytesPerDay = 4_000_000;
-
-    /// <summary>The maximum number of concurrent reads. Further requests are answered from the known ratings.</summary>
-    public const int MaxConcurrentFetches = 16;
-
-    /// <summary>The maximum number of keys whose last read is remembered.</summary>
-    public const int MaxCachedKeys = 1024;
 
     /// <summary>The maximum number of providers whose reputation topics this peer follows.</summary>
     public const int MaxFollowedProviders = 8;
 
-    /// <summary>The daily limit on ratings received on one topic, in bytes. At the limit, this peer leaves the topic for the rest of the day.</summary>
+    /// <summary>The daily limit on ratings received on one topic, in bytes. At the limit, this peer leaves the topic.</summary>
     public const int MaxTopicBytesPerDay = 16_000;
 
-    /// <summary>The daily limit on ratings received on all topics, in bytes. At the limit, this peer leaves the topics for the rest of the day.</summary>
+    /// <summary>The daily limit on ratings received on all topics, in bytes. At the limit, this peer leaves the topics.</summary>
     public const int MaxFollowBytesPerDay = 64_000;
 
     /// <summary>The minimum interval between automatic public ratings of one payee.</summary>
@@ -83,7 +71,7 @@ internal static class ReputationLimits
     /// <summary>The minimum interval between background reads of one key.</summary>
     public static readonly TimeSpan RefreshInterval = TimeSpan.FromHours(12);
 
-    /// <summary>The minimum interval before a failed background read is repeated, or before <c>reputation.get</c> reads a key again.</summary>
+    /// <summary>The minimum interval before <c>reputation.get</c> reads a key again.</summary>
     public static readonly TimeSpan MinFetchInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>The maximum time that <c>reputation.get</c> waits for one index read. A request makes at most two reads.</summary>

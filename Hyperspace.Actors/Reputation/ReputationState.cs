@@ -251,6 +251,16 @@ internal sealed class ReputationState
     /// <summary>Returns the state with a peer's evidence restored from a snapshot.</summary>
     public ReputationState WithRestoredPeer(string peerId, PeerEvidence record) => With(peerId, _ => record);
 
+    /// <summary>Returns the state without the ratings from the circle records whose IDs match a predicate.</summary>
+    public ReputationState WithoutRecords(Func<string, bool> matches) =>
+        (
+            from peer in _peers
+            from rater in peer.Value.Ratings.Raters
+            from entry in rater.Value.Values
+            where entry.RecordId is not null && matches(entry.RecordId)
+            group (rater.Key, entry.ReceiptId) by peer.Key
+        ).Aggregate(this, (state, ratings) => state.With(ratings.Key, p => p with { Ratings = p.Ratings.Without(ratings) }));
+
     /// <summary>Returns the state with a receipt added, or the same instance if the receipt is null.</summary>
     public ReputationState WithReceipt(VerifiedReceipt? receipt) =>
         receipt is null ? this : new ReputationState(_settings, _peers, _ratingCount, _receipts.Add(receipt));
@@ -305,13 +315,13 @@ internal sealed class ReputationState
 
     /// <summary>
     /// Returns true if a receipt matches the currency, amount and time of the actual payment. The payee writes the receipt, and the receipt determines how much
-    /// the payer's rating counts. Without this check, a payee could control the weight of the ratings that it receives.
+    /// the payer's rating counts. Without this check, a payee could control the weight of the ratings that it receives. A member's clock is not checked.
     /// </summary>
-    private static bool MatchesPayment(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
+    private bool MatchesPayment(VerifiedReceipt receipt, PaidCall paid, DateTimeOffset now)
     {
         var amount = receipt.Content.AmountMicro;
         return receipt.Content.Currency == paid.Cost.Currency.ToString()
-            && Ratings.WasSignedDuring(receipt, paid.StartedAt, now)
+            && (!GetAudience(receipt).IsPublic || Ratings.WasSignedDuring(receipt, paid.StartedAt, now))
             && (amount == paid.Cost.MicroUnits || (paid.IsStream && amount < paid.Cost.MicroUnits));
     }
 

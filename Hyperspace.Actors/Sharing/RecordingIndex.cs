@@ -10,9 +10,9 @@ namespace Hyperspace.Actors.Sharing;
 /// </summary>
 internal sealed class RecordingIndex(IIndex inner, SharedLog log) : IIndex
 {
-    public void Publish(SignedEnvelope record, Action? onWritten = null)
+    public void Publish(SignedEnvelope record)
     {
-        inner.Publish(record, onWritten);
+        inner.Publish(record);
         log.Record(new Route(Medium.Index, record.Type, Recipient.Public), record.Bytes.Span);
     }
 

@@ -14,6 +14,7 @@ using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Telemetry;
 using Hyperspace.Actors.Tools.A2a;
@@ -50,9 +51,9 @@ public static class ToolsExtensions
     /// Registers the actor <see cref="ActorKeys.Tools"/> and serves the RPC methods <c>tool.invoke</c> and <c>capabilities.get</c>. Requires the services
     /// <see cref="PeerIdentity"/>, <see cref="PeerOptions"/>, <see cref="HybridClock"/>, <see cref="TimeProvider"/>, <see cref="ISwitch"/>, <see cref="IRpc"/>
     /// and <see cref="IIndex"/>. Also requires the services added by <see cref="ReputationExtensions.AddTrust"/>, and
-    /// <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>, <see cref="PublicTools"/> and <see cref="ToolHashes"/>. Register
-    /// <see cref="ActorKeys.Gossip"/> before calling this method. To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor
-    /// beforehand too. The session and channel actors are looked up when needed, so they can be registered later.
+    /// <see cref="IPeerDirectory"/>, <see cref="PublicExchange"/>, <see cref="PublicTools"/> and <see cref="ToolHashes"/>.
+    /// To make tools searchable through <see cref="ActorKeys.Matrix"/>, register that actor
+    /// beforehand. The session and channel actors are looked up when needed, so they can be registered later.
     /// </summary>
     public static AkkaConfigurationBuilder WithTools(this AkkaConfigurationBuilder builder) =>
         builder
@@ -96,25 +97,35 @@ public static class ToolsExtensions
             )
             : "";
 
-    // The circle feeds stop with the peer, so the subscription needs no disposal.
-    private static void FollowCircles(ICircleRecords circles, PeerServices peer, CapabilityStore store)
+    // The exchange stops with the peer, so the subscriptions need no disposal.
+    private static void Subscribe(PublicExchange exchange, PeerServices peer, CapabilityStore store, CapabilityFollower follower)
     {
         peer.Directory.Changed += store.OnDirectoryChanged;
-        circles.Subscribe(null, [EnvelopeTypes.Capabilities, EnvelopeTypes.CapabilityDigest], (envelopes, _) =>
+        exchange.Subscribe([EnvelopeTypes.CapabilityDigest], (digests, _) =>
         {
-            foreach (var envelope in envelopes.Where(envelope => envelope.Author != peer.Identity.PeerId))
+            digests.ToList().ForEach(digest => follower.OnDigest(CapabilityDigests.Read(digest)!));
+            return Task.CompletedTask;
+        });
+        exchange.Records.Subscribe([EnvelopeTypes.Capabilities, EnvelopeTypes.CapabilityDigest], (changes, _) =>
+        {
+            foreach (var envelope in changes.Added.Where(envelope => envelope.Author != peer.Identity.PeerId))
             {
+                // A member counts as online from the record's arrival. The member's own clock only identifies a record that was stored long ago.
+                var (fresh, dated) = (peer.Time.GetUtcNow() + DiscoveryLimits.DigestLifetime, CapabilityRecords.GetLiveUntil(envelope));
+                var liveUntil = fresh - dated <= DiscoveryLimits.MaxMemberClockSkew || peer.Switch.ConnectedPeers.Contains(envelope.Author) ? fresh : dated;
                 if (CapabilityRecords.Read(envelope, out string _) is { } record)
                 {
                     peer.Switch.AddAddresses(record.Peer, record.Addresses);
-                    store.AddCircleRecord(record, envelope.Audience);
+                    store.AddCircleRecord(record with { LiveUntil = liveUntil }, envelope.Audience);
                 }
                 else if (CapabilityDigests.Read(envelope) is { } digest)
                 {
-                    store.AddCircleDigest(digest, envelope.Audience);
+                    store.AddCircleDigest(digest with { LiveUntil = liveUntil }, envelope.Audience);
                 }
             }
 
+            // Removals come last, so that a tool does not disappear while its record is replaced.
+            store.RemoveCircleRecords(changes.Removed.Except(changes.Added.Select(envelope => envelope.Id)).ToHashSet());
             return Task.CompletedTask;
         });
     }
@@ -160,17 +171,16 @@ public static class ToolsExtensions
         var matrix = registry.TryGet<ActorKeys.Matrix>(out var known) ? known : null;
         var feed = new SearchIndexFeed(matrix, peer.Identity.PeerId);
         var store = new CapabilityStore(peer.Time, peer.Directory, feed.Others);
-        var circles = resolver.GetService<ICircleRecords>();
-        FollowCircles(circles, peer, store);
+        var exchange = resolver.GetService<PublicExchange>();
         resolver.GetService<PublicTools>().SetSource(id => IsPublic(new ToolId(id), catalog, store));
         resolver.GetService<ToolHashes>().SetSource(id => HashDefinition(new ToolId(id), catalog, store));
         var fetcher = new CapabilityFetcher(peer, store);
         var traffic = resolver.GetService<ITrafficBudget>();
-        var follower = new CapabilityFollower(peer, store, fetcher, traffic);
+        var follower = new CapabilityFollower(peer, store, fetcher, traffic, exchange);
+        Subscribe(exchange, peer, store, follower);
         store.Removed += follower.OnInvalidated;
         var followers = new FollowerTable();
-        var localRecord = new OwnRecord(peer, () => catalog.State, () => peer.Switch.ListenAddresses.VisibleFrom(peer.Switch.NetworkScope));
-        var gossip = registry.Get<ActorKeys.Gossip>();
+        var localRecord = new OwnRecord(peer, exchange.Records, () => catalog.State, () => peer.Switch.ListenAddresses.VisibleFrom(peer.Switch.NetworkScope));
         var pricesLog = Logging.GetLogger(system, typeof(PriceQuotes));
         var prices = new PriceQuotes(
             peer.Options.DataDirectory,
@@ -187,10 +197,10 @@ public static class ToolsExtensions
         var publisher =
             peer.Options.Profile != PeerProfile.Full
                 ? null
-                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, followers, gossip, circles)), "capability-publisher");
+                : system.ActorOf(ActorProps.Create(() => new CapabilityPublisherActor(peer, localRecord, followers, exchange)), "capability-publisher");
         var providers = new ProviderSearch(peer, store, fetcher, follower.IsCurrent, traffic, BitConverter.ToUInt32(RandomNumberGenerator.GetBytes(4)));
         var search = new ToolDiscovery(peer, catalog, store, follower, providers, matrix);
-        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices, gossip)), "tool-discovery");
+        var discovery = system.ActorOf(ActorProps.Create(() => new DiscoveryActor(search, peer, follower, prices)), "tool-discovery");
         var projections = new RegistryProjections(catalog, cluster?.Tools.Publish(system, () => ReplicatedTools.ToEntries(catalog.State)), feed, publisher);
         var tools = Supervision.RestartAfterStop(
             system,

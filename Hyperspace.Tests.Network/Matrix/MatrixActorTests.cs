@@ -1,9 +1,11 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -28,7 +30,7 @@ public class MatrixActorTests : VirtualTimeTest
 
     private readonly SwitchableTrafficBudget _traffic = new();
 
-    private InMemoryIndex Index => field ??= new(Network.Time, MatrixRecords.Kind);
+    private InMemoryIndex Index => field ??= new(Network.Time, MatrixRecords.Kind.Types[0]);
 
     [Fact]
     public async Task Vote_changes_the_ranking_locally_and_on_a_peer_that_stores_the_sums()
@@ -130,31 +132,26 @@ public class MatrixActorTests : VirtualTimeTest
         Assert.Equal(new MatrixVoteRecorded(3) { Sharing = Public }, await alice.AskMatrixAsync<object>(PublicVote(Sky.Id, Query, 1)));
     }
 
-    [Theory]
-    [InlineData(true, 0)]
-    [InlineData(false, 2)]
-    public async Task Restart_publishes_older_sums_only_if_no_index_peer_acknowledged_them(bool isAcknowledged, int older)
+    [Fact]
+    public async Task Restart_publishes_the_latest_sums_immediately_and_older_sums_one_by_one()
     {
-        Index.AcknowledgesWrites = isAcknowledged;
         var alice = await StartAsync();
-        List<Capability> tools = [.. Enumerable.Range(0, MatrixExchangeLimits.RepublishedCapabilities + 2).Select(i => Tool($"tool{i}", "Forecasts rain."))];
+        alice.Options = alice.Options with { Learning = alice.Options.Learning with { RefreshInterval = TimeSpan.FromMinutes(1) } };
+        List<Capability> tools = [.. Enumerable.Range(0, ExchangeLimits.RepublishedSubjects + 2).Select(i => Tool($"tool{i}", "Forecasts rain."))];
         alice.TellMatrix(new MatrixMessages.Offered(Provider, tools, DateTimeOffset.MaxValue));
         foreach (var tool in tools)
         {
             await alice.AskMatrixAsync<MatrixVoteRecorded>(PublicVote(tool.Id, Query, 1));
         }
 
-        await Network.UntilAsync(() => Index.Published.Count == tools.Count);
-
-        // The response follows a commit, which includes the acknowledgements.
-        await alice.AskMatrixAsync<MatrixVoteRecorded>(PublicVote(tools[^1].Id, Query, 1));
-        await alice.StopAsync();
-        Index.Published.Clear();
+        await alice.KillAsync();
+        Assert.Empty(Index.Published);
         await alice.StartAsync();
-
-        var expected = tools.TakeLast(MatrixExchangeLimits.RepublishedCapabilities + older).Select(tool => tool.Id).ToHashSet();
-        await Network.UntilAsync(() => Index.Published.Count >= expected.Count);
-        Assert.Equal(expected, Index.Published.Select(record => MatrixRecords.ReadPublic(record)!.Value.Capability).ToHashSet());
+        for (var waiting = 2; waiting >= 0; waiting--)
+        {
+            await Network.PassAsync(TimeSpan.FromSeconds(45));
+            Assert.Equal(tools.Skip(waiting).Select(tool => tool.Id).Order(), Index.Published.Select(r => MatrixRecords.Read(r)!.Value.Capability).Order());
+        }
     }
 
     [Fact]
@@ -208,14 +205,15 @@ public class MatrixActorTests : VirtualTimeTest
     private async Task<(string Capability, OutcomeSums Sums)> WaitForSumsAsync()
     {
         await Network.UntilAsync(() => !Index.Published.IsEmpty);
-        return MatrixRecords.ReadPublic(Index.Published.First())!.Value;
+        return MatrixRecords.Read(Index.Published.First())!.Value;
     }
 
     private void PublishSums(string capability, bool good)
     {
         var sums = Enumerable.Range(0, 4).Aggregate(OutcomeSums.Empty, (sum, _) => sum.With(MatrixTerms.FromText(BothQuery), good));
         var author = GoldenKeys.CreateIdentity(0);
-        Index.Publish(MatrixRecords.SealPublicDelta(author, sums.ToWire(capability), new HybridClock(Network.Time).Next()));
+        var delta = new Contracts.Wire.MatrixDelta { Sums = { sums.ToWire(capability) } };
+        Index.Publish(SignedEnvelope.Seal(author.Keys, EnvelopeTypes.MatrixDelta, delta.ToByteArray(), new HybridClock(Network.Time).Next()));
     }
 
     private static MatrixCommands.Feedback PublicVote(string id, string query, int vote) => new(id, query, vote) { Sharing = Public };

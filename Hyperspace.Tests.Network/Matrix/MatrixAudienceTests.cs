@@ -109,7 +109,7 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
         var state = new MatrixState(store, Self, trust: null);
         state.Learn(id, "rain", good: true, [], new OutcomeSharing(Parse(asked), counts));
         Assert.Equal([OutcomeSource.Create(Self, Parse(words))], state.Model.Authors.Where(author => !state.Model.Find(author, id).Terms.IsEmpty));
-        Assert.Equal(hasPublicSums, state.GetCapabilitiesToRepublish().Contains(id));
+        Assert.Equal(hasPublicSums, state.Model.Find(Self, id).Outcomes > 0);
     }
 
     [Theory]
@@ -118,21 +118,6 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
     [InlineData(ShareMode.Public, "public", true)]
     public void Share_option_selects_the_recipients_of_a_vote_without_a_circle(ShareMode share, string words, bool counts) =>
         Assert.Equal(new OutcomeSharing(Parse(words), counts), MatrixMethods.GetSharing(new Client.Api.MatrixFeedback(1), new FakePeerDirectory(), share));
-
-    [Fact]
-    public void Old_store_retains_its_sums_but_does_not_republish_their_words()
-    {
-        using var store = new MatrixStore(null);
-        var sums = OutcomeSums.Empty.With(MatrixTerms.FromText("rain"), good: true);
-        foreach (var author in new[] { Self, "colleague" })
-        {
-            store.PutSums(author, "p/sky", sums);
-        }
-
-        var state = new MatrixState(store, Self, trust: null);
-        Assert.Empty(state.GetCapabilitiesToRepublish());
-        Assert.Equal((0, 0), (state.Model.Find(OutcomeSource.Private, "p/sky").CompareTo(sums), state.Model.Find("colleague", "p/sky").CompareTo(sums)));
-    }
 
     [Fact]
     public void Counts_without_words_predict_outcomes_so_that_their_author_can_earn_trust()

@@ -27,16 +27,13 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
     /// <summary>Reads report their progress and then wait for this task, to simulate slow replicas beside a fast one.</summary>
     public Task Quorum { get; set; } = Task.CompletedTask;
 
-    /// <summary>Whether publishers are notified that their records were stored.</summary>
-    public bool AcknowledgesWrites { get; set; } = true;
-
     /// <summary>Whether observers receive every new record, as on an index peer. If false, peers have to fetch the records.</summary>
     public bool NotifiesObservers { get; init; } = true;
 
     /// <summary>Whether requests for records never complete. Searches are not affected.</summary>
     public bool StallsReads { get; set; }
 
-    public void Publish(SignedEnvelope record, Action? onWritten = null)
+    public void Publish(SignedEnvelope record)
     {
         var entry = (kinds.FirstOrDefault(kind => kind.EnvelopeType == record.Type) is { } found ? IndexEntry.Create(record, found, time.GetUtcNow()) : null)
             ?? throw new ArgumentException($"The index does not accept this {record.Type} record.", nameof(record));
@@ -46,11 +43,6 @@ internal sealed class InMemoryIndex(TimeProvider time, params IndexKind[] kinds)
             {
                 _subscriptions.FindAll(s => s.Type == record.Type).ForEach(s => s.Handler(record));
             }
-        }
-
-        if (AcknowledgesWrites)
-        {
-            onWritten?.Invoke();
         }
 
         Published.Enqueue(record);

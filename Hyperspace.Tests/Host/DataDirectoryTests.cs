@@ -19,10 +19,6 @@ public sealed class DataDirectoryTests : IDisposable
     {
         Skip.If(OperatingSystem.IsWindows(), UnixFiles.Missing);
         var directory = _parent.CreateSubdirectory("Ann's peer; Mode=ReadOnly");
-
-        // The files of earlier versions are deleted.
-        await File.WriteAllTextAsync(Path.Combine(directory.FullName, "ratings.db"), "");
-        await File.WriteAllTextAsync(Path.Combine(directory.FullName, "settlements.db"), "");
         await using (await PeerProcess.StartAsync(new PeerOptions { DataDirectory = directory.FullName }, 0, default))
         {
             string[] databases = ["journal.db", "learning.db", "ledger.db", "matrix.db", "memory.db", "payments.db", "prices.db", "records.db"];

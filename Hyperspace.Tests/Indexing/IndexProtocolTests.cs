@@ -220,25 +220,6 @@ public class IndexProtocolTests
     }
 
     [Fact]
-    public void Publisher_is_notified_once_after_the_first_accepted_write()
-    {
-        using var network = new IndexNetwork(1, 1);
-        var (server, author, notifications) = (network.Peers[0], network.Peers[1], 0);
-        server.IsSilent = true;
-        author.Publications.Add(network.Create(author, Key), () => notifications++);
-        network.WriteDue(author);
-        Assert.Equal(0, notifications);
-
-        server.IsSilent = false;
-        for (var requests = 2; requests <= 3; requests++)
-        {
-            network.Now = author.Publications.GetNextDue(network.Now)!.Value;
-            network.WriteDue(author);
-            Assert.Equal((requests, 1), (network.Requests.Count, notifications));
-        }
-    }
-
-    [Fact]
     public void Write_that_reached_only_the_farthest_replica_is_retried()
     {
         using var network = new IndexNetwork(16, 2);

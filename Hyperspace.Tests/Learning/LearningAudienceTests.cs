@@ -46,7 +46,7 @@ public class LearningAudienceTests
 
         var published = await peer.Sent<GossipCommands.Publish>();
         Assert.Equal(Topics.Trajectories(publishedType), published.Topic);
-        var envelope = RunAndLessonValidator.Open(published.Topic, published.Data, Runs.Now, out _)!;
+        var envelope = SignedEnvelope.Open(published.Data, Runs.Now, out _)!;
         var expected = new Trajectory
         {
             IsOutline = true,

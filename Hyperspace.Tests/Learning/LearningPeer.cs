@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
@@ -12,7 +11,6 @@ using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Reputation;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
@@ -21,6 +19,7 @@ using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Learning.Trajectories;
+using Hyperspace.Tests.Records;
 using Hyperspace.Tests.Replication;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
@@ -29,17 +28,17 @@ using PeerRecord = Hyperspace.Libp2p.PeerRecord;
 namespace Hyperspace.Tests.Learning;
 
 /// <summary>
-/// A test peer that runs the learning actors on the real engine with a fake gossip actor. Tests can read the commands sent to the gossip actor and deliver
+/// A test peer that runs the learning actors on the real engine with fake gossip. Tests can read what the peer sends and deliver
 /// other authors' messages to subscribers.
 /// </summary>
 internal sealed class LearningPeer : IAsyncDisposable
 {
-    private readonly Channel<object> _gossipCommands = Channel.CreateUnbounded<object>();
-    private readonly ConcurrentDictionary<string, IActorRef> _subscribers = new();
+    private readonly FakePubSub _gossip;
 
     private LearningPeer(int author, LoopbackNetwork network, InMemoryIndex? index)
     {
-        Index = index ?? new InMemoryIndex(Time, [.. TaskTypeRecords.Kinds]);
+        Index = index ?? new InMemoryIndex(Time, [.. TaskTypeRecords.Kind.Types]);
+        _gossip = new FakePubSub(Time, TaskTypeRecords.Kind, Ratings.Kind);
         Identity = new PeerIdentity(Runs.Author(author), new NoWallet(), new IdentityBinding());
         Network = network.Join(Identity.PeerId);
         Directory = new FakePeerDirectory(Identity.PeerId.ToString());
@@ -83,11 +82,7 @@ internal sealed class LearningPeer : IAsyncDisposable
     {
         var peer = new LearningPeer(author, network ?? new LoopbackNetwork(), index);
         peer.Engine = await EngineFixture.StartAsync(
-            builder =>
-            {
-                builder.WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new GossipRecorder(peer)))));
-                (withReputation ? builder.WithReputation() : builder).WithLearning();
-            },
+            builder => (withReputation ? builder.WithReputation() : builder).WithLearning(),
             services =>
                 (withReputation ? services.AddTrust() : services)
                     .AddSingleton(peer.Identity)
@@ -100,7 +95,8 @@ internal sealed class LearningPeer : IAsyncDisposable
                     .AddSingleton<IIndex>(peer.Index)
                     .AddSingleton<ITrafficBudget>(peer.Traffic)
                     .AddSingleton<IRpc>(peer.Network)
-                    .AddSingleton<ISwitch>(peer.Network),
+                    .AddSingleton<ISwitch>(peer.Network)
+                    .AddExchange(peer._gossip),
             own => own with { Learning = options ?? own.Learning, Share = share }
         );
         return peer;
@@ -109,26 +105,14 @@ internal sealed class LearningPeer : IAsyncDisposable
     /// <summary>Sends a request to the learning actor and returns the reply.</summary>
     public Task<T> Ask<T>(object message) => Engine.Get<ActorKeys.Learning>().Ask<T>(message, EngineFixture.Timeout);
 
-    /// <summary>Waits for the next message of the given type that the peer sent to the gossip actor. Skips messages of other types.</summary>
-    public async Task<T> Sent<T>()
-    {
-        using var timeout = new CancellationTokenSource(EngineFixture.Timeout);
-        await foreach (var message in _gossipCommands.Reader.ReadAllAsync(timeout.Token))
-        {
-            if (message is T wanted)
-            {
-                return wanted;
-            }
-        }
-
-        throw new InvalidOperationException("The gossip command channel was closed.");
-    }
+    /// <inheritdoc cref="FakePubSub.NextAsync"/>
+    public Task<T> Sent<T>() => _gossip.NextAsync<T>();
 
     /// <summary>Returns the number of runs that the peer stores.</summary>
     public long CountRuns() => Engine.RunSql(ExperienceFile.FileName, "SELECT count(*) FROM runs", command => (long)command.ExecuteScalar()!);
 
     /// <summary>Delivers a gossip message to the topic's subscriber.</summary>
-    public void Deliver(string topic, ReadOnlyMemory<byte> data) => _subscribers[topic].Tell(new GossipReceived(topic, "some peer", data.ToArray()));
+    public void Deliver(string topic, ReadOnlyMemory<byte> data) => _gossip.Deliver(topic, data);
 
     public ValueTask DisposeAsync() => Engine.DisposeAsync();
 
@@ -147,25 +131,6 @@ internal sealed class LearningPeer : IAsyncDisposable
 
         public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler) =>
             new CancellationTokenSource();
-    }
-
-    private sealed class GossipRecorder : ReceiveActor
-    {
-        public GossipRecorder(LearningPeer peer)
-        {
-            Receive<GossipCommands.Publish>(publish =>
-            {
-                Sender.Tell(new GossipPublished(publish.Topic, [1]));
-                peer._gossipCommands.Writer.TryWrite(publish);
-            });
-            Receive<GossipCommands.Unsubscribe>(unsubscribe => peer._gossipCommands.Writer.TryWrite(unsubscribe));
-            Receive<GossipCommands.Subscribe>(subscribe =>
-            {
-                peer._subscribers[subscribe.Topic] = Sender;
-                Sender.Tell(new GossipSubscribed(subscribe.Topic));
-                peer._gossipCommands.Writer.TryWrite(subscribe);
-            });
-        }
     }
 
     private sealed class NoWallet : IWallet

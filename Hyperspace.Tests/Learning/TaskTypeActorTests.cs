@@ -9,8 +9,10 @@ using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
+using Hyperspace.Tests.Records;
 
 namespace Hyperspace.Tests.Learning;
 
@@ -26,7 +28,7 @@ public class TaskTypeActorTests
 
         var published = await peer.Sent<GossipCommands.Publish>();
         Assert.Equal(Topic, published.Topic);
-        Assert.True(RunAndLessonValidator.Validate(published.Topic, published.Data, Runs.Now, out var reason), reason);
+        Assert.Equal(Validation.Accept, TaskTypeRecords.Kind.Validate(published.Topic, published.Data, Runs.Now));
         var envelope = SignedEnvelope.Open(published.Data, Runs.Now, out _)!;
         Assert.Equal((recorded.TrajectoryId, peer.Identity.PeerId), (envelope.Id, envelope.Author));
 
@@ -82,13 +84,12 @@ public class TaskTypeActorTests
     {
         foreach (var (name, bytes) in BadMessages())
         {
-            Assert.False(RunAndLessonValidator.Validate(Topic, bytes, Runs.Now, out var reason), name);
-            Assert.NotEmpty(reason);
+            Assert.False(TaskTypeRecords.Kind.Validate(Topic, bytes, Runs.Now) == Validation.Accept, name);
         }
 
-        Assert.True(RunAndLessonValidator.Validate(Topic, Runs.Sealed(1, 1).Bytes, Runs.Now, out _));
-        Assert.True(RunAndLessonValidator.Validate(Topic, Runs.Delta(1, "a", 1, 0).Bytes, Runs.Now, out _));
-        Assert.False(RunAndLessonValidator.Validate("hyperspace/other/docs-lookup", Runs.Sealed(1, 1).Bytes, Runs.Now, out _));
+        Assert.Equal(Validation.Accept, TaskTypeRecords.Kind.Validate(Topic, Runs.Sealed(1, 1).Bytes, Runs.Now));
+        Assert.Equal(Validation.Accept, TaskTypeRecords.Kind.Validate(Topic, Runs.Delta(1, "a", 1, 0).Bytes, Runs.Now));
+        Assert.False(TaskTypeRecords.Kind.Validate("hyperspace/other/docs-lookup", Runs.Sealed(1, 1).Bytes, Runs.Now) == Validation.Accept);
     }
 
     [ThoroughFact]
@@ -240,7 +241,6 @@ public class TaskTypeActorTests
         await peer.Sent<GossipCommands.Subscribe>();
 
         peer.Time.Advance(RunExchangeLimits.TopicIdleTimeout);
-        peer.Engine.Get<ActorKeys.Learning>().Tell(new FollowMessages.StartAll());
         Assert.Equal(Topic, (await peer.Sent<GossipCommands.Unsubscribe>()).Topic);
 
         await Context(peer);

@@ -18,12 +18,7 @@ public class AuthorComparisonActorTests : LongTimeoutTestKit
         var (matrix, reputation) = (CreateTestProbe(), CreateTestProbe());
         var registry = ActorRegistry.For(Sys);
         registry.Register<ActorKeys.Reputation>(reputation);
-        var services = new MatrixServices(null!, null!, null!, TimeProvider.System, null!, null!, new Random(1), null, null)
-        {
-            Traffic = null!,
-            Directory = null!,
-            CircleRecords = null!,
-        };
+        var services = new MatrixServices(null!, null!, TimeProvider.System, null!, new Random(1), null, null) { Directory = null! };
         var actor = Sys.ActorOf(Props.Create(() => new AuthorComparisonActor(matrix, registry, services)));
 
         Assert.True(matrix.ExpectMsg<AuthorComparisonActor.GetAgreement>().IncludeOpinions);

@@ -29,16 +29,15 @@ public sealed class MatrixRecordsTests
     {
         var sums = Sums(s => (s.Capability, s.Outcomes, s.Good) = ($"{Other}/".PadRight(MatrixModel.MaxCapabilityIdLength, 'x'), 1 << 30, 1 << 29));
         Fill(sums, OutcomeSums.MaxTerms, count: 1 << 29);
-        Assert.InRange(Delta(sums).Bytes.Length, 1, MatrixRecords.Kind.MaxRecordBytes);
+        Assert.InRange(Delta(sums).Bytes.Length, 1, MatrixRecords.Kind.Types[0].MaxRecordBytes);
     }
 
     [Fact]
-    public void Malformed_legacy_and_combined_records_are_rejected()
+    public void Malformed_and_combined_records_are_rejected()
     {
         Assert.Null(Place(Seal(EnvelopeTypes.MatrixDelta, [0xff, 0xff])));
         Assert.Null(Place(Delta()));
         Assert.Null(Place(Seal(EnvelopeTypes.Trajectory, Delta(Sums()).Payload.ToArray())));
-        Assert.Null(Place(Seal(EnvelopeTypes.MatrixDelta, new MatrixDelta { Sums = { Sums() } }.ToByteArray())));
         Assert.Null(Place(Delta(Sums(), Sums(s => s.Capability = $"{Other}/skill/deploy"))));
     }
 
@@ -59,7 +58,7 @@ public sealed class MatrixRecordsTests
     [InlineData("a term without counts")]
     [InlineData("a term more often good than all")]
     [InlineData("a term more often bad than all")]
-    public void One_invalid_sums_entry_rejects_the_whole_delta(string what)
+    public void Invalid_sums_are_rejected(string what)
     {
         var bad = Sums(s =>
         {
@@ -104,8 +103,6 @@ public sealed class MatrixRecordsTests
                     break;
             }
         });
-        var delta = Delta(Sums(), bad, Sums());
-        Assert.Null(MatrixRecords.ReadDelta(delta));
         Assert.Null(Place(Delta(bad)));
     }
 
@@ -120,7 +117,7 @@ public sealed class MatrixRecordsTests
             _ => null,
         };
 
-    private static IndexPlacement? Place(SignedEnvelope envelope) => MatrixRecords.Kind.Place(envelope, Now);
+    private static IndexPlacement? Place(SignedEnvelope envelope) => MatrixRecords.Kind.Place(envelope, Now)?.Placement;
 
     // Creates sums for five outcomes, three of them successful.
     private static MatrixSums Sums(Action<MatrixSums>? change = null)
@@ -148,8 +145,7 @@ public sealed class MatrixRecordsTests
         sums.BadCounts.AddRange(Enumerable.Repeat(count, terms));
     }
 
-    private static SignedEnvelope Delta(params MatrixSums[] sums) =>
-        Seal(EnvelopeTypes.MatrixDelta, new MatrixDelta { Sums = { sums }, RespectsAudiences = true }.ToByteArray());
+    private static SignedEnvelope Delta(params MatrixSums[] sums) => Seal(EnvelopeTypes.MatrixDelta, new MatrixDelta { Sums = { sums } }.ToByteArray());
 
     private static SignedEnvelope Seal(string type, byte[] payload) =>
         SignedEnvelope.Seal(Author, type, payload, new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 0));

@@ -5,13 +5,14 @@ using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Keys;
+using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Learning;
+using Hyperspace.Tests.Records;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
@@ -93,7 +94,8 @@ public class ReplicaPlacementTests
     public async Task Publisher_sends_only_changed_records_and_renews_all_daily()
     {
         var (index, identity, ring) = (new InMemoryIndex(_time, RingRecords.RingKind, RingRecords.TermsKind), GoldenKeys.CreateIdentity(1), Ring(1, 2));
-        var publisher = new RingPublisher(identity, new HybridClock(_time), index, MemoryPeer.Words);
+        using var exchange = ExchangeFixture.Create(identity.Keys, index, new FakePubSub(_time, RingRecords.Kind));
+        var publisher = new RingPublisher(identity, new HybridClock(_time), exchange, MemoryPeer.Words);
         List<string> notes = [];
         int Publish()
         {
@@ -135,10 +137,8 @@ public class ReplicaPlacementTests
         cache.Add(SignedEnvelope.Seal(author.Keys, EnvelopeTypes.MemoryRing, new byte[] { 10, 2, 0, 9 }, clock.Next()));
         Assert.Equal([Peer(2)], cache.Find(author.PeerId)!.Members);
 
-        SignedEnvelope? Receive(PeerId topic) =>
-            RingRecords.Topic.GetRecord(new GossipReceived(Topics.MemoryFor(topic.ToString()), "", newer.Bytes.ToArray()), MemoryPeer.Now);
-        Assert.NotNull(Receive(author.PeerId));
-        Assert.Null(Receive(Peer(2)));
+        Validation Receive(PeerId topic) => RingRecords.Kind.Validate(Topics.MemoryFor(topic.ToString()), newer.Bytes, MemoryPeer.Now);
+        Assert.Equal((Validation.Accept, Validation.Reject), (Receive(author.PeerId), Receive(Peer(2))));
     }
 
     [Theory]

@@ -5,6 +5,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -95,8 +96,8 @@ public sealed class CircleReputationTests : RealTimeTest
         await Eventually.PollAsync(() => payer.CallAsync("matrix.search", new { query = "tides" }), hits => hits.AsArray().Count > 0);
         var firstRating = new TaskCompletionSource<SignedEnvelope>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var ratings = member
-            .Get<ICircleRecords>()
-            .Subscribe(null, [EnvelopeTypes.Rating], (records, _) => Task.FromResult(firstRating.TrySetResult(records[0])));
+            .Get<RecordExchange>()
+            .Subscribe([EnvelopeTypes.Rating], (records, _) => Task.FromResult(firstRating.TrySetResult(records.Added[0])));
         var session = (string)(await payer.CallAsync("state.begin", new { budget = new { max = 1 } }))["id"]!;
         var result = await payer.CallAsync(
             "tool.invoke",

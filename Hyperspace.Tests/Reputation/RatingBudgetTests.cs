@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
@@ -8,7 +7,7 @@ using Hyperspace.Tests.Identity;
 
 namespace Hyperspace.Tests.Reputation;
 
-/// <summary>Tests the limits on publishing, fetching and following ratings.</summary>
+/// <summary>Tests the limits on publishing ratings.</summary>
 public sealed class RatingBudgetTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.FromUnixTimeMilliseconds(1_800_000_000_000);
@@ -39,8 +38,6 @@ public sealed class RatingBudgetTests
         Assert.True(published.Allows("0-0", RatingScope.Automatic, later));
         Assert.True(published.Allows("new", RatingScope.OfPeer, later));
         Assert.True(published.Allows("new", RatingScope.Automatic, Now + ReputationLimits.IndexLifetime));
-        Assert.Equal(Enumerable.Range(0, 16).Reverse().Select(i => $"3-{i}"), published.GetRecent(later).Select(rating => rating.Ratee));
-        Assert.Empty(published.GetRecent(later + ReputationLimits.IndexLifetime));
     }
 
     [Fact]
@@ -48,63 +45,6 @@ public sealed class RatingBudgetTests
     {
         var published = Enumerable.Range(0, 20).Aggregate(PublishedRatings.Empty, (p, day) => Publish(p, ["p"], RatingScope.OfPeer, Now.AddDays(day)));
         Assert.Equal(Now.AddDays(19), Assert.Single(published.OldestFirst).Entry.RatedAt);
-    }
-
-    [Fact]
-    public void Background_reads_stop_at_the_daily_budget_but_requested_reads_continue()
-    {
-        var cache = new RatingFetchCache();
-        var keys = Enumerable.Range(0, 200).Select(i => new IndexKey((uint)i)).ToList();
-        var first = cache.Begin(keys.Take(1), ReputationLimits.RefreshInterval, isBackground: true, Now);
-        cache.End(first, isComplete: true, backgroundBytes: ReputationLimits.LookupCostBytes, Now);
-        var rest = cache.Begin(keys, ReputationLimits.RefreshInterval, isBackground: true, Now);
-        Assert.Equal(keys.Skip(1).Take((ReputationLimits.MaxFetchBytesPerDay / ReputationLimits.LookupCostBytes) - 5), rest);
-        Assert.Single(cache.Begin([keys[^1]], ReputationLimits.MinFetchInterval, isBackground: false, Now));
-        Assert.Single(cache.Begin([keys[^2]], ReputationLimits.RefreshInterval, isBackground: true, Now.AddDays(1)));
-    }
-
-    [Theory]
-    [InlineData(true, true, 719, false)]
-    [InlineData(true, true, 720, true)]
-    [InlineData(false, true, 0, false)]
-    [InlineData(false, true, 1, true)]
-    [InlineData(false, false, 0, true)]
-    public void Only_a_complete_read_is_cached(bool isComplete, bool isBackground, int minutesLater, bool isRepeated)
-    {
-        var cache = new RatingFetchCache();
-        cache.End([new IndexKey(1)], isComplete, 0, Now);
-        Assert.Equal(isRepeated, cache.Begin([new IndexKey(1)], ReputationLimits.RefreshInterval, isBackground, Now.AddMinutes(minutesLater)).Count == 1);
-    }
-
-    [Fact]
-    public void Only_the_most_recently_called_providers_are_followed()
-    {
-        var subscriptions = new RatingSubscriptions("me");
-        for (var i = 0; i <= ReputationLimits.MaxFollowedProviders; i++)
-        {
-            subscriptions.AddCall($"p{i}", Now.AddSeconds(i));
-        }
-
-        var providers = Enumerable.Range(1, ReputationLimits.MaxFollowedProviders).Select(i => Topics.ReputationFor($"p{i}")).ToList();
-        Assert.Equal(providers.Prepend(Topics.ReputationFor("me")), subscriptions.Update(Now.AddMinutes(1)).Join.Order(StringComparer.Ordinal));
-        Assert.Equal(providers, subscriptions.Update(Now.AddMinutes(1) + ReputationLimits.FollowDuration).Leave.Order(StringComparer.Ordinal));
-    }
-
-    [Fact]
-    public void Topic_is_left_for_the_day_when_its_budget_or_the_total_budget_is_spent()
-    {
-        var subscriptions = new RatingSubscriptions("me");
-        subscriptions.AddCall("popular", Now);
-        subscriptions.AddCall("other", Now);
-        subscriptions.Update(Now);
-        var (popular, own) = (Topics.ReputationFor("popular"), Topics.ReputationFor("me"));
-        Assert.True(subscriptions.AddMessage(popular, ReputationLimits.MaxTopicBytesPerDay));
-        Assert.Equal([popular], subscriptions.Update(Now).Leave);
-        Assert.False(subscriptions.AddMessage(popular, 1));
-
-        subscriptions.AddMessage(own, ReputationLimits.MaxFollowBytesPerDay - ReputationLimits.MaxTopicBytesPerDay);
-        Assert.Equal(2, subscriptions.Update(Now).Leave.Count);
-        Assert.Equal([own], subscriptions.Update(Now.AddDays(1)).Join);
     }
 
     private static PublishedRatings Publish(PublishedRatings published, IEnumerable<string> payees, RatingScope scope, DateTimeOffset now)

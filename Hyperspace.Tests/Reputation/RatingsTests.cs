@@ -27,7 +27,7 @@ public sealed class RatingsTests
         var received = Ratings.Read(rating.Bytes, Now, out _)!;
         Assert.Equal((Payee.PeerId.ToString(), Payer.PeerId.ToString()), (received.Ratee, received.Rater));
         Assert.Equal(("r-1", -0.5, 250_000ul), (received.Entry.ReceiptId, received.Entry.Value, received.Entry.PaidMicroUnits));
-        var validate = Ratings.Topic.CreateValidator(new FakeTimeProvider(Now));
+        var validate = CreateValidator(new FakeTimeProvider(Now));
         Assert.Equal(Validation.Reject, validate(Message("hyperspace/reputation", rating)));
         Assert.Equal(Validation.Accept, validate(Message(Topics.ReputationFor(received.Ratee), rating)));
         Assert.Equal(Validation.Reject, validate(Message(Topics.ReputationFor(received.Rater), rating)));
@@ -206,9 +206,7 @@ public sealed class RatingsTests
         );
         Assert.Equal(
             Validation.Reject,
-            Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(
-                Message(Topics.ReputationFor(Payee.PeerId.ToString()), Ratings.Seal(Payer, receipt, 1, Time(1)))
-            )
+            CreateValidator(new FakeTimeProvider(Now))(Message(Topics.ReputationFor(Payee.PeerId.ToString()), Ratings.Seal(Payer, receipt, 1, Time(1))))
         );
     }
 
@@ -216,18 +214,19 @@ public sealed class RatingsTests
     [InlineData(-300, 0, Validation.Accept)]
     [InlineData(-301, 0, Validation.Ignore)]
     [InlineData(0, 301, Validation.Ignore)]
-    [InlineData(90 * 86_400, 0, Validation.Accept)]
+    [InlineData(0, -90 * 86_400, Validation.Accept)]
+    [InlineData(1, -90 * 86_400, Validation.Ignore)]
     [InlineData((90 * 86_400) + 1, 0, Validation.Ignore)]
     public void Stale_or_future_rating_is_ignored_without_penalizing_the_forwarder(int secondsLater, int receiptAhead, Validation expected)
     {
         var rating = Ratings.Seal(Payer, ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
         var (time, message) = (new FakeTimeProvider(Now.AddSeconds(secondsLater)), Message(Topics.ReputationFor(Payee.PeerId.ToString()), rating));
-        Assert.Equal(expected, Ratings.Topic.CreateValidator(time)(message));
+        Assert.Equal(expected, CreateValidator(time)(message));
         Assert.Equal(expected == Validation.Accept, Ratings.Read(rating.Bytes, time.GetUtcNow(), out _) is not null);
 
         // A forged rating is rejected regardless of its timestamp.
         var forged = Ratings.Seal(GoldenKeys.CreateIdentity(3), ReceiptOf(Payee, Payer, "r", Now.AddSeconds(receiptAhead)), -1, Time(0));
-        Assert.Equal(Validation.Reject, Ratings.Topic.CreateValidator(time)(Message(Topics.ReputationFor(Payee.PeerId.ToString()), forged)));
+        Assert.Equal(Validation.Reject, CreateValidator(time)(Message(Topics.ReputationFor(Payee.PeerId.ToString()), forged)));
     }
 
     [Theory]
@@ -240,10 +239,7 @@ public sealed class RatingsTests
         var held = Ratings.ReadReceipt(receipt.Bytes, out _);
         Assert.Equal(wallMs == 253_402_300_799_999, held is not null);
         var rating = Ratings.Seal(Payer, held ?? Receipt(), 1, new HybridTime(wallMs, uint.MaxValue));
-        Assert.NotEqual(
-            Validation.Accept,
-            Ratings.Topic.CreateValidator(new FakeTimeProvider(Now))(Message(Topics.ReputationFor(Payee.PeerId.ToString()), rating))
-        );
+        Assert.NotEqual(Validation.Accept, CreateValidator(new FakeTimeProvider(Now))(Message(Topics.ReputationFor(Payee.PeerId.ToString()), rating)));
         Assert.Null(
             ReputationState
                 .Empty(Payer.PeerId.ToString(), 2)
@@ -282,4 +278,6 @@ public sealed class RatingsTests
 
     private static RatingBook Book(IEnumerable<(string Rater, RatingEntry Entry)> ratings) =>
         ratings.Aggregate(RatingBook.Empty, (book, r) => book.With(r.Rater, r.Entry, "me", _ => false));
+
+    private static TopicValidator CreateValidator(TimeProvider time) => message => Ratings.Kind.Validate(message, time.GetUtcNow());
 }

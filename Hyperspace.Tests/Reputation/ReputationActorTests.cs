@@ -1,10 +1,10 @@
-using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -14,7 +14,7 @@ using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
-using Hyperspace.Tests.Learning;
+using Hyperspace.Tests.Records;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
@@ -27,12 +27,11 @@ public sealed class ReputationActorTests
     private static readonly PeerIdentity Shop = GoldenKeys.CreateIdentity(2);
     private static readonly string ShopId = Shop.PeerId.ToString();
     private readonly FakeTimeProvider _time = new(Now);
-    private readonly Channel<object> _gossip = Channel.CreateUnbounded<object>();
+    private readonly FakePubSub _gossip;
     private readonly FakePeerDirectory _directory = new(others: PeerRelation.Stranger);
-    private readonly LearningPeer.CircleRecorder _circles = new();
     private InMemoryIndex _index;
 
-    public ReputationActorTests() => _index = new InMemoryIndex(_time, Ratings.IndexKind);
+    public ReputationActorTests() => (_index, _gossip) = (new(_time, Ratings.Kind.Types[0]), new(_time, Ratings.Kind));
 
     [Fact]
     public async Task Reputation_is_exposed_through_ITrust_and_survives_a_restart()
@@ -111,7 +110,7 @@ public sealed class ReputationActorTests
         Assert.Equal((ShopId, 1), (rated.Peers.Single(), rated.Gossiped));
         foreach (var expected in new[] { ("r-1", -1.0), ("r-2", 0.5) })
         {
-            var gossiped = await NextGossipAsync<GossipCommands.Publish>();
+            var gossiped = await _gossip.NextAsync<GossipCommands.Publish>();
             var entry = Ratings.Read(gossiped.Data, out _)!.Entry;
             Assert.Equal((Topics.ReputationFor(ShopId), expected), (gossiped.Topic, (entry.ReceiptId, entry.Value)));
         }
@@ -120,8 +119,9 @@ public sealed class ReputationActorTests
         var published = _index.Published.Select(record => record.Id).Order(StringComparer.Ordinal).ToList();
         Assert.Equal(4, published.Count);
 
-        _index = new InMemoryIndex(_time, Ratings.IndexKind);
+        _index = new InMemoryIndex(_time, Ratings.Kind.Types[0]);
         await engine.RestartAsync();
+        await Eventually.TrueAsync(() => _index.Published.Count == published.Count);
         Assert.Equal(published, _index.Published.Select(record => record.Id).Order(StringComparer.Ordinal));
         Assert.Equal(
             1,
@@ -135,6 +135,8 @@ public sealed class ReputationActorTests
         var member = GoldenKeys.CreateIdentity(5);
         var (memberId, circle) = (member.PeerId.ToString(), _directory.AddCircle("team", member.PeerId.ToString()));
         await using var engine = await StartAsync();
+        var stored = new List<SignedEnvelope>();
+        engine.Services.GetRequiredService<RecordExchange>().Published += stored.Add;
         foreach (var payee in new[] { member, Shop })
         {
             var paid = RatingsTests.Paid(RatingsTests.ReceiptOf(payee, Me, "r", Now));
@@ -143,11 +145,11 @@ public sealed class ReputationActorTests
 
         engine.Services.GetRequiredService<ITrust>().PrefetchRatings([memberId]);
         await Get(engine, memberId);
-        Assert.Equal([(circle.Audience, memberId), (circle.Audience, ShopId)], _circles.Published.Select(r => (r.Audience, GetRatee(r))));
+        Assert.Equal([(circle.Audience, memberId), (circle.Audience, ShopId)], stored.Where(r => !r.Audience.IsPublic).Select(r => (r.Audience, GetRatee(r))));
         Assert.Equal([ShopId, ShopId], _index.Published.Select(GetRatee));
-        Assert.Equal([Ratings.GetPayeeKey(ShopId)], _index.Queries.SelectMany(query => query.Keys));
+        Assert.Equal([Ratings.GetKey(ShopId)], _index.Queries.SelectMany(query => query.Keys));
 
-        static string GetRatee(SignedEnvelope record) => Ratings.ReadVerified(record, Now)!.Ratee;
+        static string GetRatee(SignedEnvelope record) => Ratings.ReadVerified(record)!.Ratee;
     }
 
     [Fact]
@@ -169,8 +171,8 @@ public sealed class ReputationActorTests
         _index.Publish(Rated(friend, 1, "r-10"));
         _index.Publish(Rated(friend, 1, "r-11"));
         trust.PrefetchRatings([ShopId]);
-        Assert.Contains((await Get(engine, ShopId)).Reasons, r => r is { Kind: "ratings", For: > 0.24 });
-        Assert.Equal([.. ((string[])[ShopId, "b", "c", "d"]).Select(Ratings.GetPayeeKey)], Assert.Single(_index.Queries).Keys);
+        await Eventually.PollAsync(() => Get(engine, ShopId), view => view.Reasons.Any(r => r is { Kind: "ratings", For: > 0.24 }));
+        Assert.Equal([.. ((string[])[ShopId, "b", "c", "d"]).Select(Ratings.GetKey)], Assert.Single(_index.Queries).Keys);
     }
 
     [Fact]
@@ -198,7 +200,7 @@ public sealed class ReputationActorTests
             _index.Publish(Rated(GoldenKeys.CreateIdentity((byte)(100 + i)), 1));
         }
 
-        Assert.DoesNotContain(honest.Id, (await _index.GetAsync(new IndexQuery([Ratings.GetPayeeKey(ShopId)], 1 << 20), default)).Items.Select(r => r.Id));
+        Assert.DoesNotContain(honest.Id, (await _index.GetAsync(new IndexQuery([Ratings.GetKey(ShopId)], 1 << 20), default)).Items.Select(r => r.Id));
         await using var engine = await StartAsync();
         engine
             .Get<ActorKeys.Reputation>()
@@ -211,16 +213,19 @@ public sealed class ReputationActorTests
     {
         var topic = Topics.ReputationFor(ShopId);
         await using var engine = await StartAsync();
-        Assert.Equal(Topics.ReputationFor(Me.PeerId.ToString()), (await NextGossipAsync<GossipCommands.Subscribe>()).Topic);
+        Assert.Equal(Topics.ReputationFor(Me.PeerId.ToString()), (await _gossip.NextAsync<GossipCommands.Subscribe>()).Topic);
         var actor = engine.Get<ActorKeys.Reputation>();
         actor.Tell(new ReputationCommands.CallCompleted(ShopId, true));
-        Assert.Equal(topic, (await NextGossipAsync<GossipCommands.Subscribe>()).Topic);
+        Assert.Equal(topic, (await _gossip.NextAsync<GossipCommands.Subscribe>()).Topic);
 
-        actor.Tell(new GossipReceived(topic, "", Rated(GoldenKeys.CreateIdentity(3), -1).Bytes.ToArray()));
-        actor.Tell(new GossipReceived(topic, "", new byte[ReputationLimits.MaxTopicBytesPerDay]));
-        actor.Tell(new GossipReceived(topic, "", Rated(GoldenKeys.CreateIdentity(4), 1).Bytes.ToArray()));
-        Assert.Equal(topic, (await NextGossipAsync<GossipCommands.Unsubscribe>()).Topic);
-        Assert.Contains((await Get(engine, ShopId)).Reasons, r => r is { Kind: "ratings", For: 0, Against: 0.25 });
+        var rating = Rated(GoldenKeys.CreateIdentity(3), -1).Bytes;
+        for (var bytes = 0; bytes < ReputationLimits.MaxTopicBytesPerDay; bytes += rating.Length)
+        {
+            _gossip.Deliver(topic, rating);
+        }
+
+        Assert.Equal(topic, (await _gossip.NextAsync<GossipCommands.Unsubscribe>()).Topic);
+        await Eventually.PollAsync(() => Get(engine, ShopId), view => view.Reasons.Any(r => r is { Kind: "ratings", For: 0, Against: 0.25 }));
     }
 
     [Theory]
@@ -252,7 +257,7 @@ public sealed class ReputationActorTests
 
         foreach (var order in new[] { published, Enumerable.Reverse(published) })
         {
-            _index = new InMemoryIndex(_time, Ratings.IndexKind);
+            _index = new InMemoryIndex(_time, Ratings.Kind.Types[0]);
             await using var listener = await StartAsync(GoldenKeys.CreateIdentity(4));
             var actor = listener.Get<ActorKeys.Reputation>();
             actor.Tell(new ReputationCommands.Replayed(ReplaySources.Predictions(ReplaySources.Matrix), [new Replay(Me.PeerId.ToString(), 60, 10)]));
@@ -268,40 +273,26 @@ public sealed class ReputationActorTests
             Assert.Equivalent(elsewhere, await Get(listener, shop));
         }
 
-        async Task<SignedEnvelope> PublishedAsync() => SignedEnvelope.OpenAsSigned((await NextGossipAsync<GossipCommands.Publish>()).Data, out _)!;
+        async Task<SignedEnvelope> PublishedAsync() => SignedEnvelope.OpenAsSigned((await _gossip.NextAsync<GossipCommands.Publish>()).Data, out _)!;
     }
 
     private SignedEnvelope Rated(PeerIdentity rater, double value, string requestId = "r-9") =>
         Ratings.Seal(rater, RatingsTests.ReceiptOf(Shop, rater, requestId, Now), value, new HybridTime((ulong)_time.GetUtcNow().ToUnixTimeMilliseconds(), 1));
-
-    private async Task<T> NextGossipAsync<T>()
-    {
-        using var timeout = new CancellationTokenSource(EngineFixture.Timeout);
-        return await _gossip.Reader.ReadAllAsync(timeout.Token).OfType<T>().FirstAsync(timeout.Token);
-    }
 
     private static Task<ReputationView> Get(EngineFixture engine, string peerId) =>
         engine.Get<ActorKeys.Reputation>().Ask<ReputationView>(new ReputationCommands.Get(peerId), EngineFixture.Timeout);
 
     private Task<EngineFixture> StartAsync(PeerIdentity? identity = null) =>
         EngineFixture.StartAsync(
-            builder =>
-                builder
-                    .WithActors((system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Recorder(_gossip)))))
-                    .WithReputation(),
+            builder => builder.WithReputation(),
             services =>
                 services
                     .AddSingleton(identity ?? Me)
                     .AddSingleton(new HybridClock(_time))
                     .AddSingleton<TimeProvider>(_time)
                     .AddSingleton<IPeerDirectory>(_directory)
-                    .AddSingleton<ICircleRecords>(_circles)
                     .AddSingleton<IIndex>(_index)
+                    .AddExchange(_gossip)
                     .AddTrust()
         );
-
-    private sealed class Recorder : ReceiveActor
-    {
-        public Recorder(Channel<object> commands) => ReceiveAny(command => commands.Writer.TryWrite(command));
-    }
 }

@@ -164,7 +164,7 @@ public class AnnouncedAgentTests
                 DiscoveryLimits.RecordLifetime
             );
             Assert.True(envelope.Bytes.Length <= CapabilityRecords.MaxBytes);
-            return CapabilityRecords.Open(envelope.Bytes, Now, out _)!;
+            return CapabilityRecords.Read(envelope, out _)!;
         }
         finally
         {

@@ -70,7 +70,7 @@ public class DescribedCapabilityTests
             new HybridTime((ulong)Now.ToUnixTimeMilliseconds(), 0),
             DiscoveryLimits.RecordLifetime
         );
-        var opened = CapabilityRecords.Open(envelope.Bytes, Now, out _);
+        var opened = CapabilityRecords.Read(envelope, out _);
         Assert.Equal("skill/negotiate", Assert.Single(opened!.Described).Path);
     }
 

@@ -320,7 +320,8 @@ public class DiscoveryTests
             )
             .Bytes.ToArray();
 
-    private static PeerCapabilities Of(KeyPair keys, ulong sequence) => CapabilityRecords.Open(Sealed(keys, sequence), Now, out _)!;
+    private static PeerCapabilities Of(KeyPair keys, ulong sequence) =>
+        CapabilityRecords.Read(SignedEnvelope.Open(Sealed(keys, sequence), Now, out _)!, out _)!;
 
     private static IReadOnlyList<DiscoveredTool> Rank(string? query, string[] capabilities, params ToolDefinition[] tools) =>
         new DiscoveredToolRanker(query, capabilities).Rank([.. tools.Select(t => new DiscoveredTool(new(t.Name), t, "p", 0.5, 0, DiscoveryTiers.Registry))]);

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Discovery;
@@ -20,6 +21,7 @@ using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
+using Hyperspace.Tests.Records;
 using Hyperspace.Tests.Reputation;
 using Microsoft.Extensions.Time.Testing;
 using static Hyperspace.Tests.Tools.ToolRegistryStateTests;
@@ -49,7 +51,7 @@ public sealed class ProviderDiscoveryTests
         var peer = new PeerServices(identity, options, _network, _network, _index, new HybridClock(_time), _time, new FixedTrust(_ => 1), _directory);
         _store = new CapabilityStore(_time, _directory);
         _fetcher = new CapabilityFetcher(peer, _store);
-        _follower = new CapabilityFollower(peer, _store, _fetcher, _network);
+        _follower = new CapabilityFollower(peer, _store, _fetcher, _network, CreateExchange(peer));
         _providers = new ProviderSearch(peer, _store, _fetcher, _follower.IsCurrent, _network, salt: 0);
         _discovery = new ToolDiscovery(peer, CreateCatalog(identity.PeerId), _store, _follower, _providers, matrix: null);
     }
@@ -242,7 +244,7 @@ public sealed class ProviderDiscoveryTests
         var (provider, other) = (Publish(Weather), Publish(Weather));
         var old = provider.Own.Current();
         _time.Advance(DiscoveryLimits.DigestLifetime);
-        var forged = CapabilityDigests.Seal(other.Identity.Keys, old.Envelope, old.Sequence, new HybridClock(_time).Next());
+        var forged = other.Own.SealDigest(old);
         Assert.Equal(_time.GetUtcNow(), Assert.Single(ProviderIndex.Resolve([old.Envelope, forged], [])).LiveUntil);
 
         provider.Offer(Tool("other"));
@@ -268,8 +270,11 @@ public sealed class ProviderDiscoveryTests
         _time.Advance(DiscoveryLimits.DigestLifetime + TimeSpan.FromSeconds(1));
         Assert.Equal(Validation.Reject, Read(digest));
 
-        Validation Read(ReadOnlyMemory<byte> data) => CapabilityDigests.ReadGossip(topic, data, _time.GetUtcNow(), out _);
+        Validation Read(ReadOnlyMemory<byte> data) => ProviderIndex.Kind.Validate(topic, data, _time.GetUtcNow());
     }
+
+    private static PublicExchange CreateExchange(ProviderServices peer) =>
+        ExchangeFixture.Create(peer.Identity.Keys, new InMemoryIndex(peer.Time), new FakePubSub(peer.Time, ProviderIndex.Kind), peer.Directory);
 
     private static ToolCatalog CreateCatalog(PeerId id) => new(id, new ToolRunners([]), new SchemaCache()) { State = ToolRegistryState.Empty };
 
@@ -305,7 +310,7 @@ public sealed class ProviderDiscoveryTests
         public Provider(ProviderServices services)
         {
             (Identity, _catalog) = (services.Identity, CreateCatalog(services.Identity.PeerId));
-            Own = new OwnRecord(services, () => _catalog.State, () => []);
+            Own = new OwnRecord(services, CreateExchange(services).Records, () => _catalog.State, () => []);
             Server = new CapabilityServer(services, _catalog, Own, Followers);
         }
 

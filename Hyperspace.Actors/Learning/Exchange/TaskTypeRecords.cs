@@ -4,26 +4,14 @@ using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Exchange;
 
-/// <summary>A valid public record of a task type, and its place in the index.</summary>
-/// <param name="Envelope">The record.</param>
-/// <param name="TaskType">The task type.</param>
-/// <param name="Placement">The key, slot and priority. The priority is the signing time in days, plus a bonus for the content.</param>
-internal sealed record PlacedRecord(SignedEnvelope Envelope, string TaskType, IndexPlacement Placement)
-{
-    /// <summary>Whether the record retracts a run or a lesson.</summary>
-    public bool IsRetraction { get; init; }
-
-    /// <summary>Whether the record proposes a lesson. Such a record is published even if the index has enough records from other authors.</summary>
-    public bool IsLesson { get; init; }
-}
-
-/// <summary>The rules that index peers use to store the public runs, lessons and exemplar credits of task types.</summary>
+/// <summary>The rules for the public runs, lessons and exemplar credits of task types.</summary>
 internal static class TaskTypeRecords
 {
     // The bonuses are in days: a run with reward 1 ranks like a run with reward 0 that is a week newer.
@@ -32,13 +20,28 @@ internal static class TaskTypeRecords
     private const double LessonBonus = 7;
     private const double RetractionBonus = 14;
 
-    /// <summary>The index kinds, one for each envelope type.</summary>
-    public static IReadOnlyList<IndexKind> Kinds { get; } =
-    [
-        CreateKind(EnvelopeTypes.Trajectory, TrajectoryRules.MaxSharedEnvelopeBytes),
-        CreateKind(EnvelopeTypes.PlaybookDelta, PlaybookRules.MaxEnvelopeBytes),
-        CreateKind(EnvelopeTypes.ExemplarCredits, ExemplarCreditRecord.MaxEnvelopeBytes),
-    ];
+    /// <summary>The rules for all these records. A subject is a task type.</summary>
+    public static RecordKind Kind { get; } =
+        new(
+            CreateType(EnvelopeTypes.Trajectory, TrajectoryRules.MaxSharedEnvelopeBytes, PlaceRun),
+            CreateType(EnvelopeTypes.ExemplarCredits, ExemplarCreditRecord.MaxEnvelopeBytes, PlaceCredits),
+            CreateType(EnvelopeTypes.PlaybookDelta, PlaybookRules.MaxEnvelopeBytes, PlaceLesson)
+        )
+        {
+            TopicPrefix = Topics.TrajectoriesPrefix,
+            Reads = new(taskType => [GetRunsKey(taskType), GetLessonsKey(taskType)], RunExchangeLimits.MaxPullBytes, RunExchangeLimits.PullBytesPerDay)
+            {
+                MaxKnownIds = RunExchangeLimits.MaxKnownIds,
+                LimitsRequests = true,
+            },
+            Follows = new(
+                Topics.Trajectories,
+                ExchangeLimits.MaxSubjects,
+                RunExchangeLimits.TopicIdleTimeout,
+                RunExchangeLimits.TopicBytesPerDay,
+                RunExchangeLimits.AllTopicsBytesPerDay
+            ),
+        };
 
     /// <summary>Returns the key of a task type's runs, outlines and run retractions.</summary>
     public static IndexKey GetRunsKey(string taskType) => IndexKey.For("runs", taskType);
@@ -65,50 +68,45 @@ internal static class TaskTypeRecords
         }
     }
 
-    /// <summary>Returns the place of a signed record in the index, or null if its content is invalid or not public.</summary>
-    public static PlacedRecord? Place(SignedEnvelope record)
+    // A retraction has the slot of its run, so index peers stop serving the run.
+    private static IndexPlacement? PlaceRun(SignedEnvelope record) =>
+        FindTaskType(record) is not { } taskType || StoredTrajectory.ReadRemote(record, taskType, out _) is not { } run ? null
+        : run.Retracts is { } id ? Place(record, taskType, GetRunsKey(taskType), id, RetractionBonus, Urgency.Immediate)
+        : Place(record, taskType, GetRunsKey(taskType), run.Id, (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0), Urgency.Optional);
+
+    private static IndexPlacement? PlaceCredits(SignedEnvelope record) =>
+        FindTaskType(record) is { } taskType && ExemplarCreditRecord.Read(record, taskType, out _) is [var credit, ..]
+            ? Place(record, taskType, GetLessonsKey(taskType), credit.TrajectoryId, 0, Urgency.Optional)
+            : null;
+
+    private static IndexPlacement? PlaceLesson(SignedEnvelope record)
     {
-        if (!record.Audience.IsPublic || FindTaskType(record) is not { } taskType)
+        if (FindTaskType(record) is not { } taskType || PlaybookRecords.Read(record, taskType, out _) is null)
         {
             return null;
         }
 
-        if (record.Type == EnvelopeTypes.Trajectory)
-        {
-            // A retraction has the slot of its run, so index peers stop serving the run.
-            return StoredTrajectory.ReadRemote(record, taskType, out _) switch
-            {
-                null => null,
-                { Retracts: { } id } => Create(GetRunsKey(taskType), id, RetractionBonus) with { IsRetraction = true },
-                var run => Create(GetRunsKey(taskType), run.Id, (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0)),
-            };
-        }
-
-        var key = GetLessonsKey(taskType);
-        if (record.Type == EnvelopeTypes.ExemplarCredits)
-        {
-            return ExemplarCreditRecord.Read(record, taskType, out _) is [var credit, ..] ? Create(key, credit.TrajectoryId, 0) : null;
-        }
-
-        if (PlaybookRecords.Read(record, taskType, out _) is null)
-        {
-            return null;
-        }
-
-        var delta = PlaybookDelta.Parser.ParseFrom(record.Payload.Span);
+        var (key, delta) = (GetLessonsKey(taskType), PlaybookDelta.Parser.ParseFrom(record.Payload.Span));
         return delta.Bullets.FirstOrDefault() switch
         {
-            null => Create(key, "pruned/" + delta.Tombstones[0].BulletId, 0),
-            { RetractedId.Length: > 0 } bullet => Create(key, bullet.RetractedId, RetractionBonus) with { IsRetraction = true },
-            var bullet => Create(key, PlaybookRules.GetBulletId(taskType, bullet), bullet.IsVote ? 0 : LessonBonus) with { IsLesson = !bullet.IsVote },
+            null => Place(record, taskType, key, "pruned/" + delta.Tombstones[0].BulletId, 0, Urgency.Optional),
+            { RetractedId.Length: > 0 } bullet => Place(record, taskType, key, bullet.RetractedId, RetractionBonus, Urgency.Immediate),
+            { IsVote: true } vote => Place(record, taskType, key, PlaybookRules.GetBulletId(taskType, vote), 0, Urgency.Optional),
+            var lesson => Place(record, taskType, key, PlaybookRules.GetBulletId(taskType, lesson), LessonBonus, Urgency.Normal),
         };
-
-        PlacedRecord Create(IndexKey at, string slot, double bonus) =>
-            new(record, taskType, new IndexPlacement(at, slot) { Priority = ((double)record.Time.WallMs / TimeSpan.MillisecondsPerDay) + bonus });
     }
 
-    private static IndexKind CreateKind(string envelopeType, int maxRecordBytes) =>
-        new(envelopeType, (record, _) => Place(record)?.Placement)
+    private static IndexPlacement Place(SignedEnvelope record, string taskType, IndexKey key, string slot, double bonus, Urgency urgency) =>
+        new(key, slot)
+        {
+            Subject = taskType,
+            Topic = Topics.Trajectories(taskType),
+            Priority = ((double)record.Time.WallMs / TimeSpan.MillisecondsPerDay) + bonus,
+            Urgency = urgency,
+        };
+
+    private static IndexKind CreateType(string envelopeType, int maxRecordBytes, Func<SignedEnvelope, IndexPlacement?> place) =>
+        new(envelopeType, (record, _) => place(record))
         {
             MaxAge = ExchangeLimits.MaxRecordAge,
             MaxRecordBytes = maxRecordBytes,

@@ -111,10 +111,10 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         Receive<TrajectoryMessages.RunsStored>(stored => OnRunsStored(stored.Runs));
         Receive<RunWritten>(OnRunWritten);
         Receive<RankDue>(_ => RankNewRuns());
-        Receive<TrajectoryMessages.Rank>(_ =>
+        Receive<TrajectoryMessages.Rank>(rank =>
         {
             RankNewRuns();
-            Context.Parent.Tell(new TrajectoryMessages.Ranked());
+            Context.Parent.Forward(rank.Request);
         });
         Receive<TrajectoryMessages.BuildCatalogEntries>(build =>
         {

@@ -6,20 +6,11 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>In-process messages between the actors of a task type.</summary>
 internal static class TrajectoryMessages
 {
-    /// <summary>A message that delivers a verified run to <c>TrajectoryExchangeActor</c>.</summary>
-    public sealed record Ingest(SignedEnvelope Envelope);
-
     /// <summary>
     /// A message that asks <c>TrajectoryExchangeActor</c> to buffer signed records until the task type's data is loaded into memory again. The buffer has a
     /// size limit.
     /// </summary>
     public sealed record Defer(ReceivedEnvelopes Received);
-
-    /// <summary>A message that asks for a task type's best records to be read from the index and stored. The reply is <see cref="CaughtUp"/>.</summary>
-    public sealed record Pull;
-
-    /// <summary>A message that asks for this peer's recent public runs of a task type to be published again, together with its other public records.</summary>
-    public sealed record Republish(IReadOnlyList<SignedEnvelope> Envelopes);
 
     /// <summary>A message that lists the signed records that a child actor holds in memory. Runs are not included.</summary>
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
@@ -87,16 +78,8 @@ internal static class TrajectoryMessages
     /// <summary>Confirms that envelopes were ingested.</summary>
     public sealed record Ingested;
 
-    /// <summary>
-    /// A message that requests a ranking of a task type's newly arrived runs. The actor that holds the runs first reports any change to the set of best runs,
-    /// and then replies with <see cref="Ranked"/>.
-    /// </summary>
-    public sealed record Rank;
-
-    /// <summary>
-    /// A reply that confirms that all runs received so far have been ranked. Any resulting change to the set of best runs has already been reported.
-    /// </summary>
-    public sealed record Ranked;
+    /// <summary>Ranks the new runs immediately, and then returns a request to the parent.</summary>
+    public sealed record Rank(object Request);
 
     /// <summary>
     /// Requests the catalog entries from the playbook actor. The request passes through <c>TrajectoryActor</c>, which first ranks any new runs.
@@ -117,9 +100,4 @@ internal static class TrajectoryMessages
     /// it cannot overtake the runs that <c>ContextActor</c> forwards.
     /// </summary>
     public sealed record StopRuns;
-
-    /// <summary>
-    /// A message that notifies the task type's actor that a read of the index has ended and that its records have been forwarded.
-    /// </summary>
-    public sealed record CaughtUp;
 }

@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Records;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
@@ -16,7 +16,7 @@ internal sealed record TrajectoryServices(
     PeerIdentity Identity,
     HybridClock Clock,
     TimeProvider Time,
-    RunExchange Exchange,
+    PublicExchange Exchange,
     ITrajectoryStore Store,
     RunBodyService Bodies,
     LearningAccess Access

@@ -1,6 +1,6 @@
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Memory.Placement;
@@ -8,9 +8,9 @@ namespace Hyperspace.Actors.Memory.Placement;
 /// <summary>Publishes this peer's ring record and term lists when they change, and renews them daily. This type is thread-safe.</summary>
 /// <param name="identity">This peer's identity.</param>
 /// <param name="clock">The clock for envelope timestamps.</param>
-/// <param name="index">The index.</param>
+/// <param name="exchange">The exchange that announces the records.</param>
 /// <param name="tokenizer">Splits notes into search terms.</param>
-internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, IIndex index, SearchTokenizer tokenizer)
+internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, PublicExchange exchange, SearchTokenizer tokenizer)
 {
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromDays(1);
 
@@ -19,25 +19,24 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, II
     private IReadOnlyList<uint> _terms = [];
     private DateTimeOffset _nextRenewal;
 
-    /// <summary>Publishes the records that have changed. Returns the ring record if it was published, or otherwise null.</summary>
+    /// <summary>Publishes the records that have changed.</summary>
     /// <param name="ring">This peer's ring.</param>
     /// <param name="notes">The texts of this peer's public notes, newest first. A peer that has never had public notes publishes nothing.</param>
     /// <param name="now">The current time.</param>
-    public SignedEnvelope? Publish(PlacementRing ring, IReadOnlyList<string> notes, DateTimeOffset now)
+    public void Publish(PlacementRing ring, IReadOnlyList<string> notes, DateTimeOffset now)
     {
         lock (_gate)
         {
             if (notes.Count == 0 && _ring is null)
             {
-                return null;
+                return;
             }
 
             var isRenewal = now.HasReached(_nextRenewal, RenewalInterval);
             _nextRenewal = isRenewal ? now + RenewalInterval : _nextRenewal;
-            var record = isRenewal || ring != _ring ? RingRecords.SealRing(identity, ring.Members, clock.Next()) : null;
-            if (record is not null)
+            if (isRenewal || ring != _ring)
             {
-                index.Publish(record);
+                exchange.Announce(RingRecords.SealRing(identity, ring.Members, clock.Next()));
             }
 
             var ranked = notes.SelectMany(note => tokenizer.CountWords(note).Terms.Keys).CountBy(term => term).OrderByDescending(term => term.Value);
@@ -46,12 +45,11 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, II
             {
                 if (isRenewal || !GetList(terms, slot).SequenceEqual(GetList(_terms, slot)))
                 {
-                    index.Publish(RingRecords.SealTerms(identity, slot, GetList(terms, slot), clock.Next()));
+                    exchange.Announce(RingRecords.SealTerms(identity, slot, GetList(terms, slot), clock.Next()));
                 }
             }
 
             (_ring, _terms) = (ring, terms);
-            return record;
         }
     }
 

@@ -2,11 +2,10 @@ using System.Globalization;
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Memory.Placement;
 
@@ -19,10 +18,11 @@ internal static class RingRecords
     public const int TermsPerList = 16;
 
     private const int MaxBytes = 1024;
+    private const int TopicBytesPerDay = 64 * MaxBytes;
 
     /// <summary>The index rules for ring records.</summary>
     public static IndexKind RingKind { get; } =
-        new(EnvelopeTypes.MemoryRing, (envelope, _) => ReadMembers(envelope) is null ? null : new IndexPlacement(GetKey(envelope.Author)))
+        new(EnvelopeTypes.MemoryRing, (envelope, _) => PlaceRing(envelope))
         {
             MaxAge = MemoryLimits.RingRecordLifetime,
             MaxRecordBytes = MaxBytes,
@@ -38,8 +38,17 @@ internal static class RingRecords
             MaxRecordsPerKey = 64,
         };
 
-    /// <summary>The parser and validator for the topics under <see cref="Topics.Memory"/>.</summary>
-    public static RecordTopic<SignedEnvelope> Topic { get; } = new(Read);
+    /// <summary>
+    /// The rules for both records. A subject is an author's ID. Readers find the records by a search, and replicas follow the author's topic. That discloses no
+    /// circle, because the public ring record already names the replicas.
+    /// </summary>
+    public static RecordKind Kind { get; } =
+        new(RingKind, TermsKind)
+        {
+            TopicPrefix = Topics.Memory,
+            DeliversAllSubjects = true,
+            Follows = new(Topics.MemoryFor, MemoryLimits.MaxRingTopics, TimeSpan.FromDays(1), TopicBytesPerDay, MemoryLimits.MaxRingTopics * TopicBytesPerDay),
+        };
 
     /// <summary>Returns the index key of an author's ring record.</summary>
     public static IndexKey GetKey(PeerId author) => IndexKey.For("memory-ring", author.ToString());
@@ -85,30 +94,11 @@ internal static class RingRecords
         }
     }
 
-    private static IndexPlacement? PlaceTerms(SignedEnvelope envelope)
-    {
-        try
-        {
-            return
-                MemoryTerms.Parser.ParseFrom(envelope.Payload.Span) is { Slot: < MemoryLimits.MaxIndexedTerms / TermsPerList, Keys.Count: <= TermsPerList } list
-                ? new IndexPlacement(GetKey(envelope.Author), list.Slot.ToString(CultureInfo.InvariantCulture))
-                {
-                    Terms = [.. list.Keys.Distinct().Select(key => new IndexKey(key))],
-                }
-                : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
-    }
+    private static IndexPlacement? PlaceRing(SignedEnvelope envelope) =>
+        ReadMembers(envelope) is null ? null : new(GetKey(envelope.Author)) { Topic = Topics.MemoryFor(envelope.Author.ToString()) };
 
-    private static Validation Read(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out SignedEnvelope? record)
-    {
-        var envelope = data.Length <= MaxBytes ? SignedEnvelope.Open(data, now, out _) : null;
-        record = envelope is not null && topic == Topics.MemoryFor(envelope.Author.ToString()) && ReadMembers(envelope) is not null ? envelope : null;
-        return record is not null ? Validation.Accept
-            : topic == Topics.Memory && SignedEnvelope.Open(data, now, out _) is not null ? Validation.Ignore // Earlier versions announce themselves here.
-            : Validation.Reject;
-    }
+    private static IndexPlacement? PlaceTerms(SignedEnvelope envelope) =>
+        envelope.TryParse(MemoryTerms.Parser) is { Slot: < MemoryLimits.MaxIndexedTerms / TermsPerList, Keys.Count: <= TermsPerList } list
+            ? new(GetKey(envelope.Author), list.Slot.ToString(CultureInfo.InvariantCulture)) { Terms = [.. list.Keys.Distinct().Select(GetTermKey)] }
+            : null;
 }

@@ -5,7 +5,6 @@ using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Memory;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Memory.Shards;
@@ -53,15 +52,6 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
                 granted.Failure is null ? Akka.Done.Instance : new Refusal(ErrorCodes.JournalFailed, "Failed to persist the quota grant: " + granted.Failure)
             );
         });
-        Receive<GossipReceived>(message =>
-        {
-            if (RingRecords.Topic.GetRecord(message, _services.Time.GetUtcNow()) is { } record)
-            {
-                _services.Rings.Add(record);
-            }
-        });
-        Receive<GossipSubscribed>(_ => { });
-        Receive<Refusal>(refusal => _log.Info("Failed to subscribe to the changes of a ring: {0}", refusal.Message));
         Receive<ShardMessages.AuthorSeen>(seen => _lastChecked[seen.Author] = _services.Time.GetUtcNow());
         Receive<CheckDue>(_ => Check());
         Receive<Checked>(OnChecked);
@@ -79,7 +69,11 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
         }
 
         // The members of a ring are usually the index peers of its record.
-        _observation = _services.Index.Observe(EnvelopeTypes.MemoryRing, _services.Rings.Add);
+        _observation = _services.Exchange.Subscribe([EnvelopeTypes.MemoryRing], (rings, _) =>
+        {
+            rings.ToList().ForEach(_services.Rings.Add);
+            return Task.CompletedTask;
+        });
         ScheduleCheck();
     }
 
@@ -110,7 +104,7 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
     {
         if (_subscribed.Count < MemoryLimits.MaxRingTopics && author != _services.LocalPeerId.ToString() && _subscribed.Add(author))
         {
-            _services.Gossip.Tell(new GossipCommands.Subscribe(Topics.MemoryFor(author)));
+            _services.Exchange.Follow(RingRecords.Kind, author);
         }
     }
 
@@ -118,12 +112,7 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
     {
         var (now, self) = (_services.Time.GetUtcNow(), _services.LocalPeerId);
         var authors = _services.LocalReplicas.GetVnodes().SelectMany(vnode => vnode.Records.GetPublishers()).Except([self.ToString()]).ToList();
-        foreach (var author in _subscribed.Except(authors).ToList())
-        {
-            _subscribed.Remove(author);
-            _services.Gossip.Tell(new GossipCommands.Unsubscribe(Topics.MemoryFor(author)));
-        }
-
+        _subscribed.Clear();
         authors.ForEach(Subscribe);
         _lastChecked = authors.ToDictionary(author => author, author => _lastChecked.GetValueOrDefault(author), StringComparer.Ordinal);
         var due = _lastChecked

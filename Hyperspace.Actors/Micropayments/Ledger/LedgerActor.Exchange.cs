@@ -1,13 +1,9 @@
 using Akka.Actor;
-using Akka.Event;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -15,21 +11,28 @@ using Hyperspace.Libp2p.Rpc;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// The part of the actor that exchanges settlements. It sends this peer's settlements to counterparties and ledger peers, and fetches and stores other
+/// The part of the actor that exchanges settlements. It sends this peer's settlements to their counterparties, and fetches and stores other
 /// peers' settlements.
 /// </summary>
 internal sealed partial class LedgerActor
 {
     private readonly SettlementOutbox _outbox = new();
     private readonly AuthorRateLimiter _missingFetches = new(perWindow: 1, TimeSpan.FromMinutes(1), SettlementLimits.MaxFetchedPerMinute);
-    private IDisposable? _circleSettlements;
+    private readonly Dictionary<string, ReceivedSettlement> _fromCircles = [];
+    private RecordFeed? _circleSettlements;
+    private IDisposable? _publicSettlements;
     private IDisposable? _connections;
-    private int _runningFetches;
 
     private void RegisterExchangeHandlers()
     {
         Command<LedgerCommands.GetSettlements>(query => WhenCaughtUp(ledger => FetchSettlements(ledger, query)));
-        Command<SettlementsFetched>(OnSettlementsFetched);
+        Command<SettlementsFetched>(fetched => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Settlements, fetched.Query, _fromCircles.Values)));
+        Command<RecordChanges>(changes =>
+        {
+            changes.Removed.ToList().ForEach(id => _fromCircles.Remove(id));
+            ReadOthers(changes.Added).ForEach(settlement => _fromCircles[settlement.Envelope.Id] = settlement);
+            Sender.Tell(Akka.Done.Instance);
+        });
         Command<StoreSettlements>(OnStoreSettlements);
         Command<PeerConnected>(connected =>
         {
@@ -48,21 +51,15 @@ internal sealed partial class LedgerActor
         // Acknowledgments are not persisted. A restart repeats recent deliveries, but only to counterparties that connect anyway.
         foreach (var record in ReadOwn(_state.Recent))
         {
-            _services.Index.Publish(record.Envelope);
             _outbox.Add(record);
         }
 
         var self = Self;
         _connections = _services.Network.Observe(new ConnectionObserver(self));
-        _circleSettlements = _services.CircleRecords?.Subscribe("ledger", [EnvelopeTypes.Settlement], async (records, cancellationToken) =>
-        {
-            if (
-                await self.AskAsync<object>(new StoreSettlements(records), ChannelLimits.AskTimeout, cancellationToken).ConfigureAwait(false) is Refusal refusal
-            )
-            {
-                throw new IOException(refusal.Message);
-            }
-        });
+        _circleSettlements = _services.Exchange.Records.Subscribe([EnvelopeTypes.Settlement], self.DeliverAsync);
+        _publicSettlements = _services.Exchange.Subscribe([EnvelopeTypes.Settlement], (records, token) =>
+            self.DeliverAsync(new StoreSettlements(records), token)
+        );
     }
 
     // Skips the rounds that other peers would reject as too old.
@@ -73,7 +70,6 @@ internal sealed partial class LedgerActor
     {
         foreach (var record in ReadOwn(envelopes))
         {
-            _services.Index.Publish(record.Envelope);
             foreach (var counterparty in _outbox.Add(record))
             {
                 _outbox.Schedule(counterparty);
@@ -108,30 +104,9 @@ internal sealed partial class LedgerActor
     /// </summary>
     private object? FetchSettlements(LedgerStore ledger, LedgerCommands.GetSettlements query)
     {
-        var known = LedgerQueryHandlers.Handle(ledger.Settlements, query);
-        if (known is Refusal || _runningFetches >= SettlementLimits.MaxConcurrentRequests)
-        {
-            return known;
-        }
-
-        // The settlements of circle members arrive as circle records, and reading their keys would disclose the circle.
-        var keys = (query.PeerId is { } peer ? [peer] : GetMissingAuthors(ledger, query.Round))
-            .Where(author => author != _services.Identity.PeerId.ToString() && _services.Directory?.GetRelation(author) != PeerRelation.Member)
-            .Select(SettlementRecords.GetKey)
-            .ToList();
-        if (keys.Count == 0)
-        {
-            return known;
-        }
-
-        _runningFetches++;
-        ReadAsync(keys)
-            .PipeTo(
-                Self,
-                _replyTo,
-                success: result => new SettlementsFetched(query, result.Items, Failure: null),
-                failure: e => new SettlementsFetched(query, [], e.Message)
-            );
+        List<string> authors = query.PeerId is { } peer ? [peer] : [.. GetMissingAuthors(ledger, query.Round)];
+        var read = _services.Exchange.FetchAsync(SettlementRecords.Kind, authors, TimeSpan.Zero, SettlementLimits.RequestTimeout);
+        Task.WhenAll(read, _circleSettlements!.WaitAsync()).PipeTo(Self, _replyTo, () => new SettlementsFetched(query));
         return null;
     }
 
@@ -144,27 +119,6 @@ internal sealed partial class LedgerActor
             .Where(author => _missingFetches.TryAcquire(author, _services.Time.GetUtcNow()))
             .Take(SettlementLimits.MaxFetchedPerMinute);
 
-    private async Task<IndexResult<SignedEnvelope>> ReadAsync(List<IndexKey> keys)
-    {
-        using var deadline = new CancellationTokenSource(SettlementLimits.RequestTimeout, _services.Time);
-        return await _services.Index.GetAsync(new IndexQuery(keys, SettlementRecords.MaxBytes), deadline.Token).ConfigureAwait(false);
-    }
-
-    private void OnSettlementsFetched(SettlementsFetched fetched)
-    {
-        _runningFetches--;
-        if (fetched.Failure is not null)
-        {
-            Log.Info("Failed to fetch settlements from ledger peers: {0}", fetched.Failure);
-        }
-
-        WhenCaughtUp(ledger =>
-        {
-            Store(ledger, fetched.Records);
-            return LedgerQueryHandlers.Handle(ledger.Settlements, fetched.Query);
-        });
-    }
-
     private void OnStoreSettlements(StoreSettlements command)
     {
         // Other peers can fill only half of the queue, so that they cannot crowd out local queries.
@@ -176,7 +130,7 @@ internal sealed partial class LedgerActor
 
         WhenCaughtUp(ledger =>
         {
-            Store(ledger, command.Records);
+            ledger.Settlements.Store(ReadOthers(command.Records), author => _services.Directory?.IsTrusted(author) == true);
 
             // Acknowledge only after saving, because the sender treats acknowledged settlements as stored.
             ledger.SaveAsync().PipeTo(_replyTo, success: () => Akka.Done.Instance, failure: ToStorageRefusal);
@@ -184,19 +138,18 @@ internal sealed partial class LedgerActor
         });
     }
 
-    private void Store(LedgerStore ledger, IEnumerable<SignedEnvelope> records) =>
-        ledger.Settlements.Store(
-            records
+    private List<ReceivedSettlement> ReadOthers(IEnumerable<SignedEnvelope> records) =>
+        [
+            .. records
                 .Where(record => record.Author != _services.Identity.PeerId)
                 .Select(record => SettlementRecords.Read(record, _services.Time.GetUtcNow(), out _))
                 .OfType<ReceivedSettlement>(),
-            author => _services.Directory?.IsTrusted(author) == true
-        );
+        ];
 
     /// <summary>Stores settlements whose envelopes have been verified. The reply is <see cref="Akka.Done"/> or a <see cref="Refusal"/>.</summary>
     public sealed record StoreSettlements(IReadOnlyList<SignedEnvelope> Records);
 
-    private sealed record SettlementsFetched(LedgerCommands.GetSettlements Query, IReadOnlyList<SignedEnvelope> Records, string? Failure);
+    private sealed record SettlementsFetched(LedgerCommands.GetSettlements Query);
 
     private sealed record PeerConnected(PeerId Peer);
 

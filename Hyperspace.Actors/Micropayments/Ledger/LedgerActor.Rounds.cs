@@ -2,10 +2,9 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Transport;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
@@ -76,24 +75,18 @@ internal sealed partial class LedgerActor
 
         _publishing = true;
         var parts = SettlementRecords.Seal(_services.Identity, round, _services.Clock, _services.Directory);
-        foreach (var part in parts.Where(part => !part.Audience.IsPublic))
-        {
-            _ = _services.CircleRecords?.PublishAsync(part);
-        }
-
-        var records = ReadOwn(parts.Where(part => part.Audience.IsPublic).Select(part => part.Bytes.ToArray())).Select(r => r.Envelope.Bytes.ToArray());
-        var published = new LedgerEvents.RoundPublished(round.StartMs) { Records = [.. records] };
-        var topic = Topics.SettlementsFor(RoundState.FormatName(round.StartMs));
-        PublishAsync(published.Records.Select(record => new GossipCommands.Publish(topic, record)))
+        var forPublic = ReadOwn(parts.Where(part => part.Audience.IsPublic).Select(part => part.Bytes.ToArray())).Select(r => r.Envelope).ToList();
+        var published = new LedgerEvents.RoundPublished(round.StartMs) { Records = [.. forPublic.Select(record => record.Bytes.ToArray())] };
+        PublishAsync([.. forPublic, .. parts.Where(part => !part.Audience.IsPublic)])
             .PipeTo(Self, success: failure => new PublishEnded(published, failure), failure: e => new PublishEnded(published, e.Message));
     }
 
-    /// <summary>Gossips the messages to their topic's subscribers. Returns null on success, or the error message of the first failure.</summary>
-    private async Task<string?> PublishAsync(IEnumerable<GossipCommands.Publish> messages)
+    /// <summary>Returns null on success, or the message of a failure that a retry can fix. A part that its circle does not accept goes nowhere.</summary>
+    private async Task<string?> PublishAsync(List<SignedEnvelope> parts)
     {
-        foreach (var message in messages)
+        foreach (var audience in parts.GroupBy(part => part.Audience))
         {
-            if (await _registry.Get<ActorKeys.Gossip>().AskAsync<object>(message, ChannelLimits.AskTimeout, _stopping.Token) is Refusal refusal)
+            if ((await _services.Exchange.Records.PublishAsync([.. audience]).ConfigureAwait(false)).Refusal is { Code: ErrorCodes.JournalFailed } refusal)
             {
                 return refusal.Message;
             }

@@ -7,8 +7,8 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p;
@@ -23,8 +23,7 @@ internal sealed record LedgerServices(
     HybridClock Clock,
     TimeProvider Time,
     IPeerDirectory? Directory,
-    ICircleRecords? CircleRecords,
-    IIndex Index,
+    PublicExchange Exchange,
     ISwitch Network,
     IRpc Rpc
 );
@@ -98,6 +97,7 @@ internal sealed partial class LedgerActor : JournaledActor
     {
         _timer?.Dispose();
         _circleSettlements?.Dispose();
+        _publicSettlements?.Dispose();
         _connections?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();

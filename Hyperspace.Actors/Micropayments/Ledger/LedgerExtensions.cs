@@ -6,9 +6,8 @@ using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Persistence.Journal;
-using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Libp2p;
@@ -21,8 +20,7 @@ public static class LedgerExtensions
 {
     /// <summary>
     /// Registers <see cref="ActorKeys.Ledger"/>. Call this method after registering the engine and the payment channels. Requires the
-    /// services in <see cref="LedgerServices"/>, and <see cref="ActorKeys.Gossip"/>. Also register <see cref="SettlementRecords.IndexKind"/>, and
-    /// <see cref="SettlementRecords.Topic"/> as the validator for the topic prefix <see cref="Topics.Settlements"/>.
+    /// services in <see cref="LedgerServices"/>.
     /// </summary>
     public static AkkaConfigurationBuilder WithLedger(this AkkaConfigurationBuilder builder) =>
         builder
@@ -42,9 +40,6 @@ public static class LedgerExtensions
                     var (ledger, services) = (registry.Get<ActorKeys.Ledger>(), CreateServices(resolver));
                     services.Rpc.Handle(RpcMethods.SettlementPut, new SettlementReceiver(services, ledger).ServeAsync);
                     system.ActorOf(ActorProps.Create(() => new LedgerTimer(ledger)), "ledger-waker");
-
-                    // Earlier versions stored all gossiped settlements in this file.
-                    SqliteFile.Delete(Path.Combine(services.Options.DataDirectory, "settlements.db"));
                 }
             );
 
@@ -55,8 +50,7 @@ public static class LedgerExtensions
             resolver.GetService<HybridClock>(),
             resolver.GetService<TimeProvider>(),
             resolver.GetService<IPeerDirectory>(),
-            resolver.GetService<ICircleRecords>(),
-            resolver.GetService<IIndex>(),
+            resolver.GetService<PublicExchange>(),
             resolver.GetService<ISwitch>(),
             resolver.GetService<IRpc>()
         );

@@ -26,9 +26,9 @@ internal static class LedgerQueryHandlers
 
     public static object Handle(IncomeTable income, LedgerCommands.GetIncome m) => ValidateLimit(m.Limit) ?? (object)income.Sum(m.By, m.Since, m.Limit);
 
-    public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m) =>
-        m.Round is null ? settlements.Read(null, m.PeerId)
-        : RoundState.Parse(m.Round) is { } start ? settlements.Read(start, m.PeerId)
+    public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m, params IEnumerable<ReceivedSettlement> fromCircles) =>
+        m.Round is null ? settlements.Read(null, m.PeerId, fromCircles)
+        : RoundState.Parse(m.Round) is { } start ? settlements.Read(start, m.PeerId, fromCircles)
         : new Refusal(ErrorCodes.InvalidParams, $"Invalid round '{m.Round}': expected the round's start time in UTC, such as 20261123T075000Z.");
 
     private static Refusal? ValidateLimit(int limit) =>

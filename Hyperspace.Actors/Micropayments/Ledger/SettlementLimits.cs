@@ -3,7 +3,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// <summary>The limits on publishing, delivering and fetching settlements.</summary>
 internal static class SettlementLimits
 {
-    /// <summary>The number of this peer's latest public settlement records that are published and delivered again after a restart.</summary>
+    /// <summary>The number of this peer's latest public settlement records that are delivered again after a restart.</summary>
     public const int MaxRecentRecords = 16;
 
     /// <summary>
@@ -18,7 +18,7 @@ internal static class SettlementLimits
     /// <summary>The maximum number of undelivered settlements for one counterparty. The oldest is dropped first.</summary>
     public const int MaxPendingPerCounterparty = 16;
 
-    /// <summary>The maximum number of concurrent deliveries, and of concurrent reads from ledger peers.</summary>
+    /// <summary>The maximum number of concurrent deliveries.</summary>
     public const int MaxConcurrentRequests = 8;
 
     /// <summary>The maximum number of settlements that are accepted from one stranger in a minute.</summary>

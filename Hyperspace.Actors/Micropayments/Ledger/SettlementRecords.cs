@@ -2,13 +2,12 @@ using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
@@ -42,25 +41,21 @@ public static class SettlementRecords
     // The maximum age of a round when it is first received.
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(7);
 
-    /// <summary>The rules for settlements in the index.</summary>
-    internal static IndexKind IndexKind { get; } =
-        new(EnvelopeTypes.Settlement, Place)
+    /// <summary>The rules for public settlements. A subject is an author's ID, and each round has its own topic.</summary>
+    internal static RecordKind Kind { get; } =
+        new(
+            new IndexKind(EnvelopeTypes.Settlement, Place)
+            {
+                MaxAge = MaxAge,
+                MaxRecordBytes = MaxBytes,
+                MaxRecordsPerKey = MaxParts,
+            }
+        )
         {
-            MaxAge = MaxAge,
-            MaxRecordBytes = MaxBytes,
-            MaxRecordsPerKey = MaxParts,
+            TopicPrefix = Topics.Settlements,
+            GetPeer = author => author,
+            Reads = new(author => [GetKey(author)], MaxBytes),
         };
-
-    /// <summary>The validator for topics with the prefix <see cref="Topics.Settlements"/>. A record is valid only on the topic of its round.</summary>
-    internal static RecordTopic<ReceivedSettlement> Topic { get; } = new(Validate);
-
-    private static Validation Validate(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ReceivedSettlement? received)
-    {
-        received = Read(data, now, out _);
-        return received is not null && topic == Topics.SettlementsFor(RoundState.FormatName((long)received.Content.RoundMs))
-            ? Validation.Accept
-            : Validation.Reject;
-    }
 
     /// <summary>
     /// Creates the signed envelopes that publish a settlement round. Counterparties without a peer ID are omitted, which keeps their wallet addresses
@@ -105,7 +100,7 @@ public static class SettlementRecords
                         }.ToByteArray(),
                         clock.Next(),
                         audience: part.Audience,
-                        slot: part.Audience.IsPublic ? "" : $"settlement/{round.StartMs / 1000 % CircleSlots}/{i}"
+                        slot: $"settlement/{round.StartMs / 1000 % (part.Audience.IsPublic ? SettlementLimits.IndexSlots : CircleSlots)}/{i}"
                     )
             ),
         ];
@@ -149,30 +144,24 @@ public static class SettlementRecords
         Read(envelope, now, out _) is { Content: { Excerpt: false } content } received
             ? new IndexPlacement(GetKey(received.Author), $"{content.RoundMs / 1000 % SettlementLimits.IndexSlots}/{content.Part}")
             {
+                Subject = received.Author,
+                Topic = Topics.SettlementsFor(RoundState.FormatName((long)content.RoundMs)),
                 Priority = content.RoundMs,
+                Urgency = Urgency.Immediate,
             }
             : null;
 
     /// <summary>Parses a verified envelope. Returns null and a reason if the settlement is invalid or too old.</summary>
     internal static ReceivedSettlement? Read(SignedEnvelope envelope, DateTimeOffset now, out string reason)
     {
-        if (envelope.Type != EnvelopeTypes.Settlement)
+        if (envelope.Type != EnvelopeTypes.Settlement || envelope.TryParse(Settlement.Parser) is not { } settlement)
         {
             reason = "the envelope is not a settlement";
             return null;
         }
 
-        Settlement settlement;
-        try
-        {
-            settlement = Settlement.Parser.ParseFrom(envelope.Payload.Span);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            reason = "the payload is not a valid settlement: " + e.Message;
-            return null;
-        }
-
+        // A circle's records are judged by their author's clock.
+        now = envelope.Audience.IsPublic ? now : DateTimeOffset.FromUnixTimeMilliseconds((long)envelope.Time.WallMs);
         var author = envelope.Author.ToString();
         reason = ValidateContent(author, settlement, now) ?? "";
         return reason.Length == 0 ? new ReceivedSettlement(author, envelope.Time, settlement, envelope) : null;
@@ -183,6 +172,7 @@ public static class SettlementRecords
         var nowMs = (ulong)now.ToUnixTimeMilliseconds();
         if (
             settlement.RoundMs % 1000 != 0
+            || settlement.RoundMs > (ulong)DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
             || settlement.RoundMs > nowMs + (ulong)SignedEnvelope.MaxClockSkew.TotalMilliseconds
             || settlement.RoundMs + (ulong)MaxAge.TotalMilliseconds < nowMs
         )

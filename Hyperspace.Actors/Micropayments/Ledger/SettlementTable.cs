@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Micropayments.Ledger;
 
 /// <summary>
-/// Stores this peer's settlement rounds and the settlement records received from other peers. The table retains the newest
+/// Stores this peer's settlement rounds and the public settlement records received from other peers. The table retains the newest
 /// <see cref="MaxPartsPerTrustedPeer"/> records of each trusted peer. The records of all strangers share <see cref="MaxStrangerBytes"/>, and strangers with
 /// an account in this ledger have priority. Received records never change an account balance.
 /// </summary>
@@ -74,10 +74,21 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     /// </summary>
     /// <param name="startMs">The start of the round, or null for the latest rounds.</param>
     /// <param name="peerId">The peer to filter received settlements by, as author or counterparty, or null for all peers.</param>
-    public LedgerSettlements Read(long? startMs, string? peerId = null)
+    /// <param name="fromCircles">The members' settlements, which are not stored in this table.</param>
+    public LedgerSettlements Read(long? startMs, string? peerId = null, params IEnumerable<ReceivedSettlement> fromCircles)
     {
         var local = ReadLocal(startMs);
-        var received = ReadReceived(startMs, peerId);
+        var members =
+            from record in fromCircles
+            where startMs is null || (long)record.Content.RoundMs == startMs
+            where peerId is null || record.Author == peerId || record.Content.Lines.Any(line => line.Counterparty == peerId)
+            orderby record.Content.RoundMs descending, record.Envelope.Author, record.Content.Part
+            select ToView(record.Author, record.Content);
+        var others = ReadReceived(startMs, peerId);
+        List<SettlementView> received =
+        [
+            .. members.Take(Math.Max(MaxReceivedParts / 2, MaxReceivedParts - others.Count)).Concat(others).Take(MaxReceivedParts),
+        ];
         return new LedgerSettlements(local, received, Compare([.. local, .. received]));
     }
 
@@ -213,7 +224,7 @@ internal sealed class SettlementTable(LedgerFile file, string self)
     {
         using var command = file.CreateCommand(
             """
-            SELECT author, start_ms, settlement FROM heard
+            SELECT author, settlement FROM heard
             WHERE ($start < 0 OR start_ms = $start) AND ($peer = '' OR author = $peer OR instr(settlement, CAST($peer AS BLOB)) > 0)
             ORDER BY known DESC, start_ms DESC, author, part LIMIT $limit
             """,
@@ -225,22 +236,22 @@ internal sealed class SettlementTable(LedgerFile file, string self)
         var received = new List<SettlementView>();
         while (reader.Read())
         {
-            var settlement = Settlement.Parser.ParseFrom(reader.GetFieldValue<byte[]>(2));
-            received.Add(
-                new SettlementView(
-                    reader.GetString(0),
-                    RoundState.FormatName(reader.GetInt64(1)),
-                    [.. settlement.Lines.Select(l => ToLineView(l.Counterparty, l.Currency, l.NetMicro, l.PositionMicro))],
-                    Published: true
-                )
-                {
-                    IsExcerpt = settlement.Excerpt,
-                }
-            );
+            received.Add(ToView(reader.GetString(0), Settlement.Parser.ParseFrom(reader.GetFieldValue<byte[]>(1))));
         }
 
         return received;
     }
+
+    private static SettlementView ToView(string author, Settlement settlement) =>
+        new(
+            author,
+            RoundState.FormatName((long)settlement.RoundMs),
+            [.. settlement.Lines.Select(l => ToLineView(l.Counterparty, l.Currency, l.NetMicro, l.PositionMicro))],
+            Published: true
+        )
+        {
+            IsExcerpt = settlement.Excerpt,
+        };
 
     private static SettlementLineView ToLineView(string counterparty, string currency, long netMicro, long positionMicro) =>
         new(

@@ -1,12 +1,10 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.Keys;
-using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Tools.Discovery;
 
@@ -33,46 +31,19 @@ internal static class CapabilityDigests
 
     private const string CircleSlot = "capabilities-digest";
 
-    /// <summary>The gossip topics <c>hyperspace/capabilities/{peerId}</c>. Each topic carries only the digests of the peer that it names.</summary>
-    public static RecordTopic<ProviderDigest> Topic { get; } = new(ReadGossip);
-
     /// <summary>Signs a digest of one of this peer's records. The digest has the same audience as the record.</summary>
-    public static SignedEnvelope Seal(KeyPair author, SignedEnvelope record, ulong sequence, HybridTime time) =>
-        SignedEnvelope.Seal(
-            author,
+    public static SignedEnvelope Sign(RecordExchange records, SignedEnvelope record, ulong sequence) =>
+        records.Sign(
             EnvelopeTypes.CapabilityDigest,
             new CapabilityDigest { Sequence = sequence, RecordId = ByteString.CopyFrom(Convert.FromHexString(record.Id)) }.ToByteArray(),
-            time,
-            DiscoveryLimits.DigestLifetime,
-            record.Audience.IsPublic ? null : record.Audience,
-            record.Audience.IsPublic ? "" : CircleSlot
+            record.Audience,
+            record.Audience.IsPublic ? "" : CircleSlot,
+            record.Audience.IsPublic ? DiscoveryLimits.DigestLifetime : DiscoveryLimits.RecordLifetime
         );
 
-    /// <summary>Verifies and parses an untrusted public digest. Returns null if it is invalid.</summary>
-    public static ProviderDigest? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now) =>
-        bytes.Length <= MaxBytes && SignedEnvelope.Open(bytes, now, out _) is { } envelope ? Read(envelope) : null;
-
     /// <summary>Parses a verified envelope. Returns null if it is not a valid digest.</summary>
-    public static ProviderDigest? Read(SignedEnvelope envelope)
-    {
-        try
-        {
-            return
-                envelope.Type == EnvelopeTypes.CapabilityDigest
-                && CapabilityDigest.Parser.ParseFrom(envelope.Payload.Span) is { RecordId.Length: SHA256.HashSizeInBytes } digest
-                ? new(envelope.Author, digest.Sequence, Convert.ToHexStringLower(digest.RecordId.Span), CapabilityRecords.GetLiveUntil(envelope))
-                : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
-    }
-
-    /// <summary>Accepts a gossip message only if it is a valid digest on the topic of its author.</summary>
-    public static Validation ReadGossip(string topic, ReadOnlyMemory<byte> data, DateTimeOffset now, out ProviderDigest? received)
-    {
-        received = Open(data, now) is { } digest && topic == Topics.CapabilitiesFor(digest.Peer.ToString()) ? digest : null;
-        return received is null ? Validation.Reject : Validation.Accept;
-    }
+    public static ProviderDigest? Read(SignedEnvelope envelope) =>
+        envelope.Type == EnvelopeTypes.CapabilityDigest && envelope.TryParse(CapabilityDigest.Parser) is { RecordId.Length: SHA256.HashSizeInBytes } digest
+            ? new(envelope.Author, digest.Sequence, Convert.ToHexStringLower(digest.RecordId.Span), CapabilityRecords.GetLiveUntil(envelope))
+            : null;
 }

@@ -42,8 +42,14 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
             var now = peer.Time.GetUtcNow();
             var record =
                 response.IsEmpty ? known
-                : response.Length <= CapabilityRecords.MaxBytes ? CapabilityRecords.Open(response, now, out _)
+                : CapabilityRecords.OpenFrom(provider, response, peer) is { } envelope ? CapabilityRecords.Read(envelope, out _)
                 : null;
+            if (record?.Sequence < known?.Sequence)
+            {
+                // The provider's clock was set back, and its own response is authoritative.
+                store.RemoveOlder(provider, known!.Sequence + 1);
+            }
+
             return (record?.Peer == provider ? Store(record with { LiveUntil = now + DiscoveryLimits.DigestLifetime }) : null, response.Length);
         }
         catch (RpcException)

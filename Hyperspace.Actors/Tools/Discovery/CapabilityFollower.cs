@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -12,7 +13,8 @@ namespace Hyperspace.Actors.Tools.Discovery;
 /// Keeps the cached records of neighbors and recently used providers up to date. A <see cref="FollowList"/> selects the peers to follow. This type is
 /// thread-safe.
 /// </summary>
-internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore store, CapabilityFetcher fetcher, ITrafficBudget traffic) : ISwitchObserver
+internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore store, CapabilityFetcher fetcher, ITrafficBudget traffic, PublicExchange exchange)
+    : ISwitchObserver
 {
     private readonly Lock _gate = new();
     private readonly FollowList _list = new(other =>
@@ -79,6 +81,7 @@ internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore stor
         // The switch may have forgotten the addresses since the record was cached.
         peer.Switch.AddAddresses(record.Peer, record.Addresses);
         SendDue();
+        exchange.Follow(ProviderIndex.Kind, record.Peer.ToString());
         RecentProvidersChanged?.Invoke();
     }
 
@@ -116,11 +119,17 @@ internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore stor
     /// <summary>Serves <c>capabilities.changed</c>. Responds only after the caller's new record has been fetched.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeChangedAsync(RpcCall call)
     {
-        OnDigest(
-            CapabilityDigests.Open(call.Payload, peer.Time.GetUtcNow()) is { } digest && digest.Peer == call.Caller
-                ? digest
-                : throw new RpcException(RpcStatus.InvalidArgument, "The payload is not a valid capability digest of the caller.")
-        );
+        if (CapabilityRecords.OpenFrom(call.Caller, call.Payload, peer) is not { } envelope || CapabilityDigests.Read(envelope) is not { } digest)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, "The payload is not a valid capability digest of the caller.");
+        }
+
+        OnDigest(digest);
+        if (!_inFlight.Values.Contains(call.Caller) && store.Find(call.Caller)?.Record.Sequence != digest.Sequence)
+        {
+            // A direct digest is not a replay, so a lower number means that the provider's clock was set back.
+            OnInvalidated(call.Caller);
+        }
 
         // A fetch that was already in flight can return the previous record, and then starts a second one.
         for (var i = 0; i < 2; i++)

@@ -1,12 +1,10 @@
 using Akka.Actor;
-using Akka.Event;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
@@ -37,9 +35,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     private readonly PeerServices _peer;
     private readonly OwnRecord _own;
     private readonly FollowerTable _followers;
-    private readonly IActorRef _gossip;
-    private readonly ICircleRecords _circles;
-    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly PublicExchange _exchange;
     private readonly List<PublisherCommands.ReplyWhenDelivered> _waiters = [];
     private readonly List<Task> _deliveries = [];
     private IDisposable? _observation;
@@ -47,9 +43,9 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     private bool _hasOffered;
 
     /// <summary>Creates the publisher. A peer has a publisher only if it runs with <c>--profile full</c>.</summary>
-    public CapabilityPublisherActor(PeerServices peer, OwnRecord own, FollowerTable followers, IActorRef gossip, ICircleRecords circles)
+    public CapabilityPublisherActor(PeerServices peer, OwnRecord own, FollowerTable followers, PublicExchange exchange)
     {
-        (_peer, _own, _followers, _gossip, _circles) = (peer, own, followers, gossip, circles);
+        (_peer, _own, _followers, _exchange) = (peer, own, followers, exchange);
         Receive<PublisherCommands.Publish>(_ => Schedule());
         Receive<PublisherCommands.ReplyWhenDelivered>(waiter =>
         {
@@ -63,8 +59,6 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
             Schedule();
         });
         Receive<Due>(_ => Publish());
-        Receive<GossipPublished>(_ => { });
-        Receive<Refusal>(refusal => _log.Warning("Could not announce the changed capabilities: {0}", refusal.Message));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -93,7 +87,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     {
         _deliveries.RemoveAll(delivery => delivery.IsCompleted);
         Announce(_own.Current());
-        _deliveries.AddRange(_own.TakeCircleUpdates().Select(update => _circles.PublishAsync(update)));
+        _deliveries.AddRange(_own.TakeCircleUpdates().Select(PublishToCircleAsync));
         foreach (var waiter in _waiters)
         {
             _ = Task.WhenAll(_deliveries)
@@ -104,9 +98,21 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         _waiters.Clear();
         if (!Timers.IsTimerActive(nameof(DiscoveryLimits.MinIndexInterval)) && _own.TakeIndexUpdates() is { Count: > 0 } updates)
         {
-            updates.ToList().ForEach(record => _peer.Index.Publish(record));
+            updates.ToList().ForEach(record => _exchange.Announce(record, toTopic: false));
             Timers.StartSingleTimer(nameof(DiscoveryLimits.MinIndexInterval), Due.Instance, DiscoveryLimits.MinIndexInterval);
         }
+    }
+
+    private async Task PublishToCircleAsync(SignedEnvelope update)
+    {
+        var reply = await _exchange.Records.PublishAsync(update).ConfigureAwait(false);
+        if (reply.IsRefused)
+        {
+            _own.OnRefused(update.Audience);
+            return;
+        }
+
+        await reply.Value.Confirmations.ConfigureAwait(false);
     }
 
     private void Announce(SignedCapabilities record)
@@ -122,7 +128,7 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
         if (_own.IsBroadcast && _announced?.Sequence != record.Sequence)
         {
             _announced = record;
-            _gossip.Tell(new GossipCommands.Publish(Topics.CapabilitiesFor(_peer.Identity.PeerId.ToString()), digest.Value.Bytes.ToArray()));
+            _exchange.Announce(digest.Value, toIndex: false);
         }
 
         var connected = _peer.Switch.ConnectedPeers.Concat(_peer.Switch.LimitedPeers).ToHashSet();

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
@@ -6,7 +7,6 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
@@ -56,7 +56,6 @@ internal static class CapabilityRecords
 
     private const int EnvelopeOverhead = 512;
     private const int MaxAddresses = 32;
-    private const string CircleSlot = "capabilities";
 
     // The start of the year 9999. A circle record can have any timestamp, and a later one could overflow.
     private const long MaxSignedAtMs = 253_370_764_800_000;
@@ -144,21 +143,25 @@ internal static class CapabilityRecords
     /// <summary>Returns this peer's payment terms.</summary>
     public static PaymentTerms GetPaymentTerms(PeerIdentity identity, PeerOptions options) => AcceptedPaymentTerms.GetTerms(identity, options);
 
-    /// <summary>Creates a signed envelope for a record. The record is public unless a circle is specified.</summary>
-    public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time, Audience? circle = null) =>
-        SignedEnvelope.Seal(
-            identity.Keys,
-            EnvelopeTypes.Capabilities,
-            record.ToByteArray(),
-            time,
-            DiscoveryLimits.RecordLifetime,
-            circle,
-            circle is null ? "" : CircleSlot
-        );
+    /// <summary>Signs a public record.</summary>
+    public static SignedEnvelope Seal(PeerIdentity identity, CapabilityRecord record, HybridTime time) =>
+        SignedEnvelope.Seal(identity.Keys, EnvelopeTypes.Capabilities, record.ToByteArray(), time, DiscoveryLimits.RecordLifetime);
 
-    /// <summary>Verifies and parses an untrusted record. Returns null and sets the reason if the record is invalid.</summary>
-    public static PeerCapabilities? Open(ReadOnlyMemory<byte> bytes, DateTimeOffset now, out string reason) =>
-        SignedEnvelope.Open(bytes, now, out reason) is { } envelope ? Read(envelope, out reason) : null;
+    /// <summary>
+    /// Verifies a public record or digest that a provider sent itself. Returns null if it is invalid. A trusted provider's clock may be wrong.
+    /// </summary>
+    public static SignedEnvelope? OpenFrom(PeerId provider, ReadOnlyMemory<byte> bytes, ProviderServices peer)
+    {
+        var (now, skew) = (peer.Time.GetUtcNow(), peer.Directory.IsTrusted(provider.ToString()) ? DiscoveryLimits.MaxMemberClockSkew : TimeSpan.Zero);
+        return
+            bytes.Length <= MaxBytes
+            && SignedEnvelope.OpenAsSigned(bytes, out _) is { } envelope
+            && envelope.Author == provider
+            && !envelope.Time.IsInFuture(now + skew)
+            && (envelope.ExpiresMs == 0 || envelope.ExpiresMs >= (ulong)(now - skew).ToUnixTimeMilliseconds())
+            ? envelope
+            : null;
+    }
 
     /// <summary>
     /// Parses a capability record from a signed message that has already been verified. Returns null and sets the reason if the record is invalid.

@@ -82,21 +82,26 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     /// <summary>Stores a verified digest of a circle record. The digest may arrive before its record.</summary>
     public void AddCircleDigest(ProviderDigest digest, Audience circle) => UpdateCircle(digest.Peer, circle, entry => entry with { Digest = digest });
 
-    /// <summary>Reports the circle capabilities that are visible after a membership change, and removes expired circle records.</summary>
+    /// <summary>Removes the circle records that have some IDs, with their digests.</summary>
+    public void RemoveCircleRecords(IReadOnlySet<string> ids)
+    {
+        lock (_gate)
+        {
+            foreach (var entry in _circles.Values.SelectMany(entries => entries).Where(entry => entry.Record is { } record && ids.Contains(record.Id)))
+            {
+                var peer = entry.Record!.Peer;
+                _circles = _circles[peer].Remove(entry) is { IsEmpty: false } remaining ? _circles.SetItem(peer, remaining) : _circles.Remove(peer);
+                ReportChange(entry.Record);
+            }
+        }
+    }
+
+    /// <summary>Reports the circle capabilities that are visible after a membership change.</summary>
     public void OnDirectoryChanged()
     {
         lock (_gate)
         {
-            foreach (var (peer, entries) in _circles)
-            {
-                if (entries.Select(entry => entry.Record).FirstOrDefault(record => record is not null) is { } any)
-                {
-                    ReportChange(any);
-                }
-
-                var remaining = entries.RemoveAll(entry => time.GetUtcNow() - entry.LiveUntil > DiscoveryLimits.RecordLifetime);
-                _circles = remaining.IsEmpty ? _circles.Remove(peer) : _circles.SetItem(peer, remaining);
-            }
+            _circles.Values.SelectMany(entries => entries.Select(entry => entry.Record).OfType<PeerCapabilities>().Take(1)).ToList().ForEach(ReportChange);
         }
     }
 
@@ -181,8 +186,5 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         _nextChange = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    private sealed record CircleEntry(Audience Circle, PeerCapabilities? Record, ProviderDigest? Digest)
-    {
-        public DateTimeOffset LiveUntil => Record?.LiveUntil ?? Digest!.LiveUntil;
-    }
+    private sealed record CircleEntry(Audience Circle, PeerCapabilities? Record, ProviderDigest? Digest);
 }

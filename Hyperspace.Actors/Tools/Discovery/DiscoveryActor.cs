@@ -1,13 +1,10 @@
 using Akka.Actor;
-using Akka.Event;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Discovery;
@@ -26,18 +23,16 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
     private readonly PeerServices _peer;
     private readonly CapabilityFollower _follower;
     private readonly IPriceQuotes _prices;
-    private readonly IActorRef _gossip;
     private readonly CancellationTokenSource _stopping = new();
     private IReadOnlyList<PeerId> _protected = [];
-    private IReadOnlyList<string> _topics = [];
     private IDisposable? _observation;
     private Action? _requestTick;
     private int _running;
 
     /// <summary>Creates the actor.</summary>
-    public DiscoveryActor(ToolDiscovery discovery, PeerServices peer, CapabilityFollower follower, IPriceQuotes prices, IActorRef gossip)
+    public DiscoveryActor(ToolDiscovery discovery, PeerServices peer, CapabilityFollower follower, IPriceQuotes prices)
     {
-        (_discovery, _peer, _follower, _prices, _gossip) = (discovery, peer, follower, prices, gossip);
+        (_discovery, _peer, _follower, _prices) = (discovery, peer, follower, prices);
         Receive<ToolCommands.Discover>(Discover);
         Receive<ToolCommands.LoadProviders>(command => discovery.LoadAsync(command, _stopping.Token).PipeTo(Sender));
         Receive<Finished>(finished =>
@@ -50,9 +45,6 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
             follower.OnTick();
             SetRecentProviders(follower.RecentProviders);
         });
-        Receive<GossipReceived>(OnGossip);
-        Receive<GossipSubscribed>(_ => { });
-        Receive<Refusal>(refusal => Context.GetLogger().Warning("Could not subscribe to a provider's capability topic: {0}", refusal.Message));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -113,21 +105,9 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
 
     private void SetRecentProviders(IReadOnlyList<PeerId> providers)
     {
-        // Every neighbor learns a subscription, so it must not name a circle member or a trusted peer.
-        List<string> topics = [.. providers.Select(id => id.ToString()).Where(id => !_peer.Directory.IsTrusted(id)).Select(Topics.CapabilitiesFor)];
         _protected.Except(providers).ToList().ForEach(provider => _peer.Switch.Protect(provider, ProtectionTag, false));
         providers.Except(_protected).ToList().ForEach(provider => _peer.Switch.Protect(provider, ProtectionTag, true));
-        _topics.Except(topics).ToList().ForEach(topic => _gossip.Tell(new GossipCommands.Unsubscribe(topic)));
-        topics.Except(_topics).ToList().ForEach(topic => _gossip.Tell(new GossipCommands.Subscribe(topic)));
-        (_protected, _topics) = (providers, topics);
-    }
-
-    private void OnGossip(GossipReceived message)
-    {
-        if (CapabilityDigests.Topic.GetRecord(message, _peer.Time.GetUtcNow()) is { } digest)
-        {
-            _follower.OnDigest(digest);
-        }
+        _protected = providers;
     }
 
     private sealed record Finished(IActorRef ReplyTo, object Response);

@@ -15,6 +15,12 @@ internal static class DiscoveryLimits
     /// </summary>
     public static readonly TimeSpan DigestLifetime = TimeSpan.FromMinutes(150);
 
+    /// <summary>The clock difference up to which a disconnected circle member's digest counts as new, and a trusted peer's public record is accepted.</summary>
+    public static readonly TimeSpan MaxMemberClockSkew = TimeSpan.FromHours(3);
+
+    /// <summary>The daily budget for the digests on one provider's gossip topic, in bytes.</summary>
+    public const int TopicBytesPerDay = 100_000;
+
     /// <summary>The lifetime of a term list.</summary>
     public static readonly TimeSpan TermListLifetime = TimeSpan.FromHours(48);
 

@@ -1,9 +1,12 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
@@ -26,16 +29,19 @@ internal sealed record SignedCapabilities(CapabilityRecord Content, ulong Sequen
 /// <summary>
 /// Signs the records that advertise this peer's capabilities, and decides when they are published: one public record, and one for each circle that has
 /// capabilities. A record is signed again only when its content changes, and before it expires. Its sequence number is the signing time in milliseconds, so the
-/// number keeps increasing across restarts and failovers. This type is thread-safe and does no I/O.
+/// number keeps increasing across restarts and failovers. This type is thread-safe.
 /// </summary>
 /// <param name="peer">The peer's services.</param>
+/// <param name="records">The exchange that signs the records.</param>
 /// <param name="getTools">Returns the registry's current state.</param>
 /// <param name="getAddresses">Returns the addresses to advertise.</param>
-internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> getTools, Func<IEnumerable<Multiaddr>> getAddresses)
+internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, Func<ToolRegistryState> getTools, Func<IEnumerable<Multiaddr>> getAddresses)
 {
+    private const string CircleSlot = "capabilities";
+
     private readonly Lock _gate = new();
     private readonly Dictionary<Audience, Entry> _records = [];
-    private readonly Dictionary<Audience, (SignedCapabilities Record, DateTimeOffset RenewedAt)> _published = [];
+    private readonly Dictionary<Audience, (ulong Sequence, DateTimeOffset RenewedAt)> _published = [];
     private (IReadOnlyList<IndexKey> Keys, DateTimeOffset SignedAt) _terms = ([], default);
     private ulong _sequence;
     private ulong _abandonedSequence;
@@ -56,8 +62,7 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
     }
 
     /// <summary>Signs a digest of one of this peer's records.</summary>
-    public SignedEnvelope SealDigest(SignedCapabilities record) =>
-        CapabilityDigests.Seal(peer.Identity.Keys, record.Envelope, record.Sequence, peer.Clock.Next());
+    public SignedEnvelope SealDigest(SignedCapabilities record) => CapabilityDigests.Sign(records, record.Envelope, record.Sequence);
 
     /// <summary>
     /// Returns the envelopes that are due for publication to the index. A changed record is returned in full, and an unchanged record is renewed with an
@@ -94,7 +99,7 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
     {
         lock (_gate)
         {
-            var circles = peer.Directory.Circles.Select(circle => circle.Audience).ToList();
+            var circles = peer.Directory.Circles.Select(circle => circle.Audience).Where(records.CanWrite).ToList();
             foreach (var left in _records.Keys.Except(circles.Append(Audience.Public)).ToList())
             {
                 _records.Remove(left);
@@ -102,6 +107,15 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
             }
 
             return [.. circles.Select(TakeUpdate).OfType<SignedEnvelope>()];
+        }
+    }
+
+    /// <summary>Makes a circle's record due again, because its last update could not be stored.</summary>
+    public void OnRefused(Audience circle)
+    {
+        lock (_gate)
+        {
+            _published[circle] = default;
         }
     }
 
@@ -116,13 +130,13 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
             return _published.Remove(audience) ? record.Envelope : null;
         }
 
-        var isChanged = !_published.TryGetValue(audience, out var last) || last.Record.Sequence != record.Sequence;
+        var isChanged = !_published.TryGetValue(audience, out var last) || last.Sequence != record.Sequence;
         if (!isChanged && (now - last.RenewedAt).Duration() < DiscoveryLimits.DigestInterval)
         {
             return null;
         }
 
-        _published[audience] = (record, now);
+        _published[audience] = (record.Sequence, now);
         return isChanged ? record.Envelope : SealDigest(record);
     }
 
@@ -177,7 +191,10 @@ internal sealed class OwnRecord(ProviderServices peer, Func<ToolRegistryState> g
     {
         var (time, record) = (peer.Clock.Next(), content.Clone());
         record.Sequence = _sequence = Math.Max(_sequence + 1, time.WallMs);
-        return new(content, record.Sequence, CapabilityRecords.Seal(peer.Identity, record, time, audience.IsPublic ? null : audience), now);
+        var envelope = audience.IsPublic
+            ? CapabilityRecords.Seal(peer.Identity, record, time)
+            : records.Sign(EnvelopeTypes.Capabilities, record.ToByteArray(), audience, CircleSlot, DiscoveryLimits.RecordLifetime);
+        return new(content, record.Sequence, envelope, now);
     }
 
     private sealed record Entry(SignedCapabilities Record, ToolRegistryState Tools, string Addresses);

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -27,7 +28,7 @@ internal static class ProviderIndex
 
     /// <summary>The index rules for digests, which are returned before records.</summary>
     public static IndexKind Digests { get; } =
-        new(EnvelopeTypes.CapabilityDigest, (envelope, _) => CapabilityDigests.Read(envelope) is null ? null : new(GetKey(envelope.Author)) { Priority = 1 })
+        new(EnvelopeTypes.CapabilityDigest, (envelope, _) => PlaceDigest(envelope))
         {
             MaxAge = DiscoveryLimits.DigestLifetime,
             MaxRecordBytes = CapabilityDigests.MaxBytes,
@@ -42,6 +43,21 @@ internal static class ProviderIndex
             MaxRecordBytes = MaxTermListBytes,
             MaxRecordsPerKey = DiscoveryLimits.MaxProvidersPerTerm,
             MaxStoreBytes = 16 << 20,
+        };
+
+    /// <summary>The rules for all three records. A subject is a provider's ID, and its topic carries only that provider's digests.</summary>
+    public static RecordKind Kind { get; } =
+        new(Records, Digests, TermLists)
+        {
+            TopicPrefix = Topics.CapabilitiesPrefix,
+            GetPeer = provider => provider,
+            Follows = new(
+                Topics.CapabilitiesFor,
+                DiscoveryLimits.MaxProtectedProviders,
+                DiscoveryLimits.InUseDuration,
+                DiscoveryLimits.TopicBytesPerDay,
+                DiscoveryLimits.MaxProtectedProviders * DiscoveryLimits.TopicBytesPerDay
+            ),
         };
 
     /// <summary>Returns the key of a provider's record and digest.</summary>
@@ -83,17 +99,18 @@ internal static class ProviderIndex
         ];
     }
 
-    private static IndexPlacement? PlaceTerms(SignedEnvelope envelope)
-    {
-        try
-        {
-            return CapabilityTerms.Parser.ParseFrom(envelope.Payload.Span).Terms is { Count: > 0 and <= DiscoveryLimits.MaxProviderTerms } terms
-                ? new(GetKey(envelope.Author)) { Terms = [.. terms.Distinct().Select(term => new IndexKey(term))] }
-                : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
-    }
+    private static IndexPlacement? PlaceDigest(SignedEnvelope envelope) =>
+        CapabilityDigests.Read(envelope)?.Peer.ToString() is { } provider
+            ? new(GetKey(envelope.Author))
+            {
+                Subject = provider,
+                Topic = Topics.CapabilitiesFor(provider),
+                Priority = 1,
+            }
+            : null;
+
+    private static IndexPlacement? PlaceTerms(SignedEnvelope envelope) =>
+        envelope.TryParse(CapabilityTerms.Parser)?.Terms is { Count: > 0 and <= DiscoveryLimits.MaxProviderTerms } terms
+            ? new(GetKey(envelope.Author)) { Terms = [.. terms.Distinct().Select(term => new IndexKey(term))] }
+            : null;
 }

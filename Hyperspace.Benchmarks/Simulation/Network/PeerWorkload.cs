@@ -2,6 +2,7 @@ using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Micropayments.Ledger;
+using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts.Money;
@@ -71,8 +72,8 @@ internal sealed class PeerWorkload(SimulatedInternet internet, IndexDriver index
 
     /// <summary>Returns the ratings and sums that a seller has after some weeks, when its keys are full. Each block stands for several small records.</summary>
     public IEnumerable<IndexEntry> CreateHistory(SimulatedPeer seller) =>
-        CreateBlocks(Ratings.IndexKind, GetRatingsKey(seller), WireSizes.Rating)
-            .Concat(seller.Tools.SelectMany(tool => CreateBlocks(MatrixRecords.Kind, GetSumsKey(seller, tool), WireSizes.Sums)));
+        CreateBlocks(Ratings.Kind.Types[0], GetRatingsKey(seller), WireSizes.Rating)
+            .Concat(seller.Tools.SelectMany(tool => CreateBlocks(MatrixRecords.Kind.Types[0], GetSumsKey(seller, tool), WireSizes.Sums)));
 
     /// <summary>Renews a seller's digest and term list on the product's schedule.</summary>
     public void StartRenewals(SimulatedPeer seller, bool isNew)
@@ -130,13 +131,13 @@ internal sealed class PeerWorkload(SimulatedInternet internet, IndexDriver index
 
             if (TryStart(peer, GetRatingsKey(seller), 'p', ReputationLimits.AutomaticRatingInterval))
             {
-                Publish(peer, Ratings.IndexKind, new(GetRatingsKey(seller)), WireSizes.Rating, Purpose.Calls);
-                Publish(peer, Ratings.IndexKind, new(IndexKey.For("rater", $"{peer.Self}"), $"{seller.Number}"), WireSizes.Rating, Purpose.Calls);
+                Publish(peer, Ratings.Kind.Types[0], new(GetRatingsKey(seller)), WireSizes.Rating, Purpose.Calls);
+                Publish(peer, Ratings.Kind.Types[0], new(IndexKey.For("rater", $"{peer.Self}"), $"{seller.Number}"), WireSizes.Rating, Purpose.Calls);
                 SimulatedInternet.Gossip(peer, p => p == seller || IsRecent(p, GetRatingsKey(seller), 's'), Purpose.Calls, WireSizes.Rating);
             }
 
             TryStart(peer, GetRatingsKey(seller), 's', ReputationLimits.FollowDuration);
-            Publish(peer, MatrixRecords.Kind, new(GetSumsKey(seller, tool)), WireSizes.Sums, Purpose.Calls);
+            Publish(peer, MatrixRecords.Kind.Types[0], new(GetSumsKey(seller, tool)), WireSizes.Sums, Purpose.Calls);
             Settle(peer, seller);
             Settle(seller, peer);
         });
@@ -151,9 +152,9 @@ internal sealed class PeerWorkload(SimulatedInternet internet, IndexDriver index
         SimulatedInternet.Gossip(peer, other => IsRecent(other, key, 's'), Purpose.Runs, WireSizes.Outline);
         index.Run(peer, read, Purpose.Runs, () =>
         {
-            if (read.Entries.DistinctBy(entry => entry.Envelope.Author).Count() < RunExchangeLimits.SaturationAuthors)
+            if (read.Entries.DistinctBy(entry => entry.Envelope.Author).Count() < ExchangeLimits.SaturationAuthors)
             {
-                Publish(peer, TaskTypeRecords.Kinds[0], new(key, $"{internet.Time.Now}"), WireSizes.Outline, Purpose.Runs);
+                Publish(peer, TaskTypeRecords.Kind.Types[0], new(key, $"{internet.Time.Now}"), WireSizes.Outline, Purpose.Runs);
             }
         });
     }
@@ -202,7 +203,7 @@ internal sealed class PeerWorkload(SimulatedInternet internet, IndexDriver index
             internet.Time.Schedule((long)round.TotalMilliseconds, () =>
             {
                 var slot = internet.Time.Now / (long)round.TotalMilliseconds % SettlementLimits.IndexSlots;
-                Publish(peer, SettlementRecords.IndexKind, new(key, $"{slot}"), WireSizes.Settlement, Purpose.Calls);
+                Publish(peer, SettlementRecords.Kind.Types[0], new(key, $"{slot}"), WireSizes.Settlement, Purpose.Calls);
                 internet.Call(peer, counterparty, Purpose.Calls, WireSizes.Settlement, 0);
             });
         }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Akka.Actor;
 using Akka.Hosting;
@@ -9,10 +8,10 @@ using Hyperspace.Actors.Micropayments;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Engine;
@@ -20,6 +19,7 @@ using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
 using Hyperspace.Tests.Libp2p;
 using Hyperspace.Tests.Micropayments.Channels;
+using Hyperspace.Tests.Records;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 
@@ -29,32 +29,27 @@ namespace Hyperspace.Tests.Micropayments.Ledger;
 public sealed class LedgerActorTests : IAsyncLifetime
 {
     private readonly LoopbackNetwork _network = new();
-    private readonly ConcurrentQueue<GossipCommands.Publish> _published = new();
     private readonly FakeTimeProvider _time = new(DateTimeOffset.UtcNow);
     private readonly InMemoryNetwork _switches = new();
-    private volatile bool _meshWorks = true;
     private EngineFixture _engine = null!;
     private InMemoryIndex _index = null!;
+
+    private FakePubSub Gossip => field ??= new(_time, SettlementRecords.Kind);
 
     private IActorRef Ledger => _engine.Get<ActorKeys.Ledger>();
 
     public async Task InitializeAsync() =>
         _engine = await EngineFixture.StartAsync(
-            builder =>
-                builder
-                    .WithMicropayments()
-                    .WithActors(
-                        (system, registry) => registry.Register<ActorKeys.Gossip>(system.ActorOf(Props.Create(() => new Mesh(_published, () => _meshWorks))))
-                    )
-                    .WithLedger(),
+            builder => builder.WithMicropayments().WithLedger(),
             services =>
             {
                 services.AddSingleton(ChannelPair.Payee);
                 services.AddSingleton<TimeProvider>(_time);
                 services.AddSingleton(new HybridClock(_time));
-                services.AddSingleton<IIndex>(_index = new InMemoryIndex(_time, SettlementRecords.IndexKind));
+                services.AddSingleton<IIndex>(_index = new InMemoryIndex(_time, SettlementRecords.Kind.Types[0]));
                 services.AddSingleton<ISwitch>(_switches.Add(ChannelPair.Payee.PeerId));
                 services.AddSingleton<IRpc>(_ => _network.Join(ChannelPair.Payee.PeerId));
+                services.AddExchange(Gossip);
             },
             options => options with { MaxCreditMicro = 5_000_000, SettlementPeriod = PeriodAround(DateTimeOffset.UtcNow) }
         );
@@ -123,8 +118,8 @@ public sealed class LedgerActorTests : IAsyncLifetime
         await TakeAsync(2);
         Assert.Equal(ErrorCodes.Conflict, (await AskAsync<Refusal>(new LedgerCommands.CloseRound())).Code);
         await UntilAsync(s => s.Local.Count == 1 && s.Local[0].Published);
-        Assert.Equal(Topics.SettlementsFor(first.Round), Assert.Single(_published).Topic);
-        Assert.Equal(_published.Single().Data, Assert.Single(_index.Published).Bytes.ToArray());
+        Assert.Equal(Topics.SettlementsFor(first.Round), Assert.Single(Gossip.Published).Topic);
+        Assert.Equal(Gossip.Published.Single().Data, Assert.Single(_index.Published).Bytes.ToArray());
 
         // The second payment arrived after this period's round was closed, so it belongs to the next round, which the timer closes.
         _time.Advance(_engine.Options.SettlementPeriod * 2);
@@ -146,24 +141,23 @@ public sealed class LedgerActorTests : IAsyncLifetime
         Assert.Single(replies.OfType<SettlementView>());
         Assert.All(replies.OfType<Refusal>(), refusal => Assert.Equal(ErrorCodes.Conflict, refusal.Code));
         await UntilAsync(s => s.Local.Single().Published);
-        Assert.Single(_published);
+        Assert.Single(Gossip.Published);
         Assert.True((await AskAsync<LedgerAudit>(new LedgerCommands.Audit(null))).Ok);
     }
 
     [ThoroughFact]
     public async Task Round_that_failed_to_publish_is_published_after_a_restart()
     {
-        _meshWorks = false;
+        _engine.Services.GetRequiredService<RecordStore>().Dispose();
         await TakeAsync(1);
         var round = await AskAsync<SettlementView>(new LedgerCommands.CloseRound());
         Assert.False((await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null))).Local.Single().Published);
         await _engine.RestartAsync();
-        _meshWorks = true;
         await UntilAsync(s => s.Local.Single().Published);
-        Assert.All(_published, p =>
+        Assert.All(Gossip.Published, p =>
             Assert.Equal(round.Round, RoundState.FormatName((long)SettlementRecords.Read(p.Data, _time.GetUtcNow(), out _)!.Content.RoundMs))
         );
-        Assert.Single(_published);
+        Assert.Single(Gossip.Published);
     }
 
     [Theory]
@@ -187,6 +181,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
         {
             await _engine.RestartAsync();
             await AskAsync<LedgerSettlements>(new LedgerCommands.GetSettlements(null));
+            await Eventually.TrueAsync(() => !_index.Published.IsEmpty);
             Assert.Equal(published, Assert.Single(_index.Published).Id);
         }
 
@@ -300,24 +295,4 @@ public sealed class LedgerActorTests : IAsyncLifetime
             },
             holds
         );
-
-    private sealed class Mesh : ReceiveActor
-    {
-        public Mesh(ConcurrentQueue<GossipCommands.Publish> published, Func<bool> works)
-        {
-            Receive<GossipCommands.Subscribe>(m => Sender.Tell(new GossipSubscribed(m.Topic)));
-            Receive<GossipCommands.Publish>(m =>
-            {
-                if (works())
-                {
-                    published.Enqueue(m);
-                    Sender.Tell(new GossipPublished(m.Topic, [1]));
-                }
-                else
-                {
-                    Sender.Tell(new Refusal(ErrorCodes.Internal, "No mesh."));
-                }
-            });
-        }
-    }
 }

@@ -9,6 +9,7 @@ using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Micropayments.Channels;
+using Hyperspace.Tests.Records;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Micropayments.Ledger;
@@ -90,7 +91,7 @@ public class SettlementRecordsTests
         Rejected(s => s.Lines[0].Counterparty = "nobody");
         Rejected(s => s.Lines[0].Currency = "usdc");
         Rejected(s => s.Lines[0].NetMicro = long.MinValue);
-        Assert.Equal(Validation.Reject, Validate(topic, Sealed(_ => { }, EnvelopeTypes.Trajectory)));
+        Assert.Equal(Validation.Ignore, Validate(topic, Sealed(_ => { }, EnvelopeTypes.Trajectory)));
         Assert.Equal(Validation.Reject, Validate(topic, new byte[SettlementRecords.MaxBytes + 1]));
         var forged = Sealed(_ => { });
         forged[^1] ^= 1;
@@ -128,7 +129,7 @@ public class SettlementRecordsTests
         var full = SettlementRecords.Read(SettlementRecords.Seal(ChannelPair.Payer, round, new HybridClock(Time)).Single(), Now, out _)!;
         var excerpt = SettlementRecords.Read(SettlementRecords.SealExcerpt(ChannelPair.Payer, full, B), Now, out _)!;
         Assert.Equal(B, excerpt.Content.Lines.Single().Counterparty);
-        Assert.Null(SettlementRecords.IndexKind.Place(excerpt.Envelope, Now));
+        Assert.Null(SettlementRecords.Kind.Place(excerpt.Envelope, Now));
 
         using var journal = new JournalFile();
         using var ledger = LedgerStore.Open(journal.Options, B, out _);
@@ -280,8 +281,7 @@ public class SettlementRecordsTests
         Assert.Equal(4, LedgerJournal.Format.Manifests.Count);
     }
 
-    private static Validation Validate(string topic, byte[] data) =>
-        SettlementRecords.Topic.CreateValidator(Time)(new PubSubMessage(topic, ChannelPair.Payer.PeerId, ChannelPair.Payer.PeerId, 1, data, new byte[4]));
+    private static Validation Validate(string topic, byte[] data) => SettlementRecords.Kind.Validate(topic, data, Time.GetUtcNow());
 
     private static byte[] Sealed(Action<Settlement> change, string type = EnvelopeTypes.Settlement)
     {

@@ -1,0 +1,161 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>Reads the wanted subjects of one kind from the index, within a daily budget and with a backoff after failures. This type is thread-safe.</summary>
+internal sealed class IndexReader(
+    RecordKind kind,
+    PublicNetwork network,
+    IndexWriter writer,
+    Func<IReadOnlyList<SignedEnvelope>, Task> deliverAsync,
+    CancellationToken stopping
+) : IDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly ReadRules _rules = kind.Reads!;
+    private readonly Dictionary<string, Subject> _subjects = [];
+    private readonly ExchangeBudget _budget = new(kind.Reads!.BytesPerDay * network.Options.TrafficBudgetFactor);
+    private readonly SemaphoreSlim _background = new(ExchangeLimits.MaxBackgroundReads);
+    private readonly SemaphoreSlim _requested = new(ExchangeLimits.MaxRequestedReads);
+
+    /// <summary>Returns whether a subject has been wanted.</summary>
+    public bool Contains(string name)
+    {
+        lock (_gate)
+        {
+            return _subjects.ContainsKey(name);
+        }
+    }
+
+    /// <summary>Makes a subject due and forgets which of its records arrived. Null selects all subjects.</summary>
+    public void Invalidate(string? name)
+    {
+        lock (_gate)
+        {
+            _subjects.Values.Where(subject => name is null || subject.Name == name).ToList().ForEach(subject => (subject.ReadAt, subject.Ids) = (default, []));
+        }
+    }
+
+    /// <summary>Reads the subjects that are due, and returns the records once the subscribers have them. The task never fails.</summary>
+    /// <param name="names">The subjects.</param>
+    /// <param name="maxAge">The age of the last read that a waiting request accepts, or null for a background read.</param>
+    public async Task<IReadOnlyList<SignedEnvelope>> ReadAsync(IEnumerable<string> names, TimeSpan? maxAge)
+    {
+        List<string> allowed = maxAge is null && network.Traffic.IsExhausted ? [] : [.. names.Distinct().Where(MayDisclose)];
+        List<Subject[]> batches;
+        List<Task<List<SignedEnvelope>>> reads;
+        lock (_gate)
+        {
+            var due = allowed.Select(GetSubject).Where(subject => subject is not null && IsDue(subject, maxAge)).OfType<Subject>().ToList();
+            batches = [.. due.Where(subject => subject.Read is null).Chunk(ExchangeLimits.MaxSubjectsPerRead)];
+            reads = due.ConvertAll(subject => (subject.Read ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task);
+        }
+
+        batches.ForEach(batch => _ = network.TryAsync("read", kind, () => RunAsync(batch, isBackground: maxAge is null)));
+        return [.. (await Task.WhenAll(reads).ConfigureAwait(false)).SelectMany(records => records)];
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _background.Dispose();
+        _requested.Dispose();
+    }
+
+    // Index peers see who reads a key. The records of a circle's peers arrive through the circle.
+    private bool MayDisclose(string name) =>
+        kind.GetPeer(name) is not { } peer
+        || (
+            peer != network.Switch.LocalPeer.ToString()
+            && network.Directory.GetRelation(peer) is PeerRelation.Stranger or PeerRelation.Trusted or PeerRelation.Blocked
+        );
+
+    // Returns null if all remembered subjects are waiting for a read.
+    private Subject? GetSubject(string name) =>
+        _subjects.TryGetValue(name, out var known) ? known
+        : _subjects.Count < ExchangeLimits.MaxSubjects || _subjects.Remove(_subjects.Values.Where(s => s.Read is null).MinBy(s => s.ReadAt)?.Name ?? name)
+            ? _subjects[name] = new Subject(name)
+        : null;
+
+    private bool IsDue(Subject subject, TimeSpan? maxAge)
+    {
+        var (age, interval) = ((network.Now - subject.ReadAt).Duration(), _rules.Interval ?? network.Options.RefreshInterval);
+        return maxAge is null
+            ? age >= (subject.Failures == 0 ? interval : ExchangeBudget.GetBackoff(subject.Failures - 1, interval))
+            : age >= maxAge || (subject.Failures > 0 && !_rules.LimitsRequests);
+    }
+
+    private async Task RunAsync(Subject[] batch, bool isBackground)
+    {
+        var (slots, budget) = (isBackground ? _background : _requested, isBackground || _rules.LimitsRequests ? _budget : null);
+        var (admitted, found, isComplete) = (new List<Subject>(), new List<IndexEntry>(), false);
+        try
+        {
+            await slots.WaitAsync(stopping).ConfigureAwait(false);
+            using var slot = new Releaser(() => slots.Release());
+            if ((admitted = Admit(batch, budget)).Count == 0)
+            {
+                return;
+            }
+
+            var query = new IndexQuery([.. admitted.SelectMany(subject => _rules.GetKeys(subject.Name))], admitted.Count * _rules.MaxBytes);
+            var read = await network.Index.GetAsync(query with { KnownIds = [.. admitted.SelectMany(subject => subject.Ids)] }, stopping).ConfigureAwait(false);
+            List<IndexEntry> entries = [.. read.Items.Select(record => kind.Place(record, network.Now)).OfType<IndexEntry>()];
+            entries.RemoveAll(entry => !admitted.Exists(subject => subject.Name == entry.Placement.Subject));
+            (read.IsComplete ? admitted : []).ForEach(subject => writer.OnRead(subject.Name, entries));
+            await deliverAsync(entries.ConvertAll(entry => entry.Envelope)).ConfigureAwait(false);
+            (found, isComplete) = (entries, read.IsComplete);
+            lock (_gate)
+            {
+                budget?.Spend(ExchangeLimits.FetchedCopies * (read.Items.Sum(record => (long)record.Bytes.Length) - query.MaxBytes), network.Now);
+            }
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                admitted.ForEach(s => (s.ReadAt, s.Failures, s.HasSucceeded) = (network.Now, isComplete ? 0 : s.Failures + 1, s.HasSucceeded || isComplete));
+                foreach (var subject in batch)
+                {
+                    var records = found.FindAll(entry => entry.Placement.Subject == subject.Name).ConvertAll(entry => entry.Envelope);
+                    subject.Read!.SetResult(records);
+                    (subject.Read, subject.Ids) = (null, [.. subject.Ids.Union(records.Select(record => record.Id)).TakeLast(_rules.MaxKnownIds)]);
+                }
+            }
+        }
+    }
+
+    // The largest possible response is reserved until the read ends.
+    private List<Subject> Admit(Subject[] batch, ExchangeBudget? budget)
+    {
+        var (admitted, bytes) = (new List<Subject>(), ExchangeBudget.GetRequestBytes(network.Switch) + (ExchangeLimits.FetchedCopies * _rules.MaxBytes));
+        lock (_gate)
+        {
+            foreach (var subject in batch.Where(subject => budget?.Allows(subject.HasSucceeded, network.Now) != false))
+            {
+                budget?.Spend(bytes, network.Now);
+                admitted.Add(subject);
+            }
+        }
+
+        return admitted;
+    }
+
+    private sealed class Subject(string name)
+    {
+        public string Name => name;
+
+        public TaskCompletionSource<List<SignedEnvelope>>? Read { get; set; }
+
+        public DateTimeOffset ReadAt { get; set; }
+
+        public bool HasSucceeded { get; set; }
+
+        public int Failures { get; set; }
+
+        public IReadOnlyList<string> Ids { get; set; } = [];
+    }
+}

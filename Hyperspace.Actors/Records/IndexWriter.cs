@@ -1,0 +1,217 @@
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Actors.Replication;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>
+/// Writes this peer's records of one kind to the index, within a daily budget. A subject's first publications are immediate, and later ones are batched with
+/// a growing backoff. This type is thread-safe.
+/// </summary>
+internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, CancellationToken stopping) : IDisposable
+{
+    private static readonly TimeSpan BudgetRetryInterval = TimeSpan.FromMinutes(5);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Subject> _subjects = [];
+    private readonly ExchangeBudget _budget = new(ExchangeLimits.PublishBytesPerDay * network.Options.TrafficBudgetFactor);
+    private ITimer? _timer;
+
+    private TimeSpan MaxBackoff => network.Options.RefreshInterval;
+
+    /// <summary>Publishes a new record. It replaces a waiting record that has the same slot.</summary>
+    public void Add(IndexEntry entry)
+    {
+        lock (_gate)
+        {
+            var subject = GetSubject(entry.Placement.Subject);
+            if (entry.Placement.Urgency == Urgency.Immediate)
+            {
+                subject.Pending.RemoveAll(other => other.Identity == entry.Identity);
+                network.Index.Publish(entry.Envelope);
+                return;
+            }
+
+            subject.Hold = subject.Pending.Count == 0 || subject.Hold.IsBacklog ? (network.Now, kind.PublishDelay, false) : subject.Hold;
+            subject.Queue(entry, ExchangeLimits.MaxPendingRecords);
+        }
+
+        Flush();
+    }
+
+    /// <summary>Publishes stored records again after a restart, starting with the most recently used subjects.</summary>
+    public void AddBacklog(IEnumerable<IndexEntry> entries)
+    {
+        lock (_gate)
+        {
+            foreach (var (rank, group) in entries.OrderByDescending(entry => entry.Envelope.Time).GroupBy(entry => entry.Placement.Subject).Index())
+            {
+                var (subject, delay) = (GetSubject(group.Key), MaxBackoff * Math.Max(0, rank + 1 - ExchangeLimits.RepublishedSubjects));
+                subject.Hold = subject.Pending.Count == 0 ? (network.Now, delay, true) : subject.Hold;
+                group.ToList().ForEach(entry => subject.Queue(entry, ExchangeLimits.MaxBatchRecords));
+            }
+        }
+
+        Flush();
+    }
+
+    /// <summary>Notes the records that a complete read returned for a subject. They can make this peer's optional records redundant.</summary>
+    public void OnRead(string name, IEnumerable<IndexEntry> entries)
+    {
+        var rivals = entries.Where(e =>
+            e.Placement.Subject == name && e.Placement.Urgency != Urgency.Immediate && e.Envelope.Author != network.Switch.LocalPeer
+        );
+        lock (_gate)
+        {
+            GetSubject(name).AddRivals(rivals, network.Now);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _timer?.Dispose();
+
+    private Subject GetSubject(string name)
+    {
+        if (!_subjects.ContainsKey(name) && _subjects.Count >= ExchangeLimits.MaxSubjects)
+        {
+            _subjects.Remove(_subjects.MinBy(pair => (pair.Value.Pending.Count > 0, pair.Value.Hold.Since)).Key);
+        }
+
+        return _subjects.TryGetValue(name, out var subject) ? subject : _subjects[name] = new Subject(name);
+    }
+
+    private void Flush()
+    {
+        var (requestBytes, probes) = (ExchangeBudget.GetRequestBytes(network.Switch), new List<Subject>());
+        lock (_gate)
+        {
+            var (now, waiting) = (network.Now, _subjects.Values.Where(subject => subject.Pending.Count > 0 && !subject.IsProbing));
+            while (!stopping.IsCancellationRequested && waiting.Where(s => GetWait(s, now) <= TimeSpan.Zero).MinBy(s => (s.Hold.IsBacklog, s.Last)) is { } due)
+            {
+                (due.Count, due.Last) = (IsRepeat(due, now) ? due.Count + 1 : 1, now);
+                _budget.Spend(requestBytes, now);
+                due.IsProbing = due.Pending.Exists(IsOptional) && (now - due.ReadAt).Duration() > ExchangeLimits.SaturationInterval;
+                if (due.IsProbing)
+                {
+                    probes.Add(due);
+                }
+                else
+                {
+                    WriteBatch(due);
+                }
+            }
+
+            _timer?.Dispose();
+            if (!stopping.IsCancellationRequested && waiting.Min(subject => (TimeSpan?)GetWait(subject, now)) is { } wait)
+            {
+                // A timer rounds down to milliseconds, and would otherwise fire before the wait has ended.
+                var rounded = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min(wait.TotalMilliseconds, TimeSpan.MillisecondsPerDay)));
+                _timer = network.Time.CreateTimer(_ => Flush(), null, rounded, Timeout.InfiniteTimeSpan);
+            }
+        }
+
+        probes.ForEach(subject => _ = ProbeAsync(subject));
+    }
+
+    // The read shows whether the subject is saturated. The publication then reuses its connections.
+    private async Task ProbeAsync(Subject subject)
+    {
+        var bytes = 0;
+        await network.TryAsync("read", kind, ReadAsync).ConfigureAwait(false);
+        lock (_gate)
+        {
+            _budget.Spend(ExchangeLimits.FetchedCopies * bytes, network.Now);
+            subject.IsProbing = false;
+            WriteBatch(subject);
+        }
+
+        Flush();
+
+        async Task ReadAsync()
+        {
+            var read = await network.Index.GetAsync(new(kind.Reads!.GetKeys(subject.Name), ExchangeLimits.MaxProbeBytes), stopping).ConfigureAwait(false);
+            bytes = read.Items.Sum(record => record.Bytes.Length);
+            if (read.IsComplete)
+            {
+                OnRead(subject.Name, read.Items.Select(record => kind.Place(record, network.Now)).OfType<IndexEntry>());
+            }
+        }
+    }
+
+    private void WriteBatch(Subject subject)
+    {
+        var best = subject.Pending.OrderByDescending(entry => entry.Placement.Priority).GroupBy(entry => entry.Placement.Key);
+        foreach (var entry in best.SelectMany(ofKey => ofKey.Take(ExchangeLimits.MaxBatchRecords)).ToList())
+        {
+            subject.Pending.Remove(entry);
+            if (!stopping.IsCancellationRequested && kind.Place(entry.Envelope, network.Now) is not null)
+            {
+                _budget.Spend(ExchangeLimits.PublishedCopies * entry.Envelope.Bytes.Length, network.Now);
+                _ = network.TryAsync("publish", kind, () =>
+                {
+                    network.Index.Publish(entry.Envelope);
+                    return Task.CompletedTask;
+                });
+            }
+        }
+    }
+
+    // A long pause resets the backoff.
+    private bool IsRepeat(Subject subject, DateTimeOffset now) => subject.Count > 0 && (now - subject.Last).Duration() / 2 <= MaxBackoff;
+
+    private TimeSpan GetWait(Subject subject, DateTimeOffset now)
+    {
+        var doublings = subject.Count - ExchangeLimits.UndelayedPublications;
+        var backoff = doublings < 0 ? TimeSpan.Zero : ExchangeBudget.GetBackoff(doublings, MaxBackoff) - (now - subject.Last).Duration();
+        var hold = subject.Hold.Delay - (now - subject.Hold.Since).Duration();
+        return _budget.Allows(subject.Hold.IsBacklog || IsRepeat(subject, now), now) ? (hold > backoff ? hold : backoff) : BudgetRetryInterval;
+    }
+
+    private static bool IsOptional(IndexEntry entry) => entry.Placement.Urgency == Urgency.Optional;
+
+    private sealed class Subject(string name)
+    {
+        private List<(IndexKey Key, PeerId Author, double Priority)> _rivals = [];
+
+        public string Name => name;
+
+        public List<IndexEntry> Pending { get; } = [];
+
+        public (DateTimeOffset Since, TimeSpan Delay, bool IsBacklog) Hold { get; set; }
+
+        public int Count { get; set; }
+
+        public DateTimeOffset Last { get; set; }
+
+        public DateTimeOffset ReadAt { get; private set; }
+
+        public bool IsProbing { get; set; }
+
+        public void Queue(IndexEntry entry, int maxOptional)
+        {
+            Pending.RemoveAll(other => other.Identity == entry.Identity && other.Envelope.Time.CompareTo(entry.Envelope.Time) < 0);
+            Pending.AddRange(IsSaturated(entry) || Pending.Exists(other => other.Identity == entry.Identity) ? [] : [entry]);
+            var alike = Pending.FindAll(other => other.Placement.Key == entry.Placement.Key && IsOptional(other) == IsOptional(entry));
+            if (alike.Count > (IsOptional(entry) ? maxOptional : entry.Kind.MaxRecordsPerKey))
+            {
+                Pending.Remove(alike.MinBy(other => other.Placement.Priority)!);
+            }
+        }
+
+        // Each author counts once, so a single identity cannot suppress this peer's records.
+        public void AddRivals(IEnumerable<IndexEntry> entries, DateTimeOffset now)
+        {
+            var all = _rivals.Concat(entries.Select(entry => (entry.Placement.Key, entry.Envelope.Author, entry.Placement.Priority)));
+            var best = all.OrderByDescending(rival => rival.Priority).DistinctBy(rival => (rival.Key, rival.Author)).GroupBy(rival => rival.Key);
+            (_rivals, ReadAt) = ([.. best.SelectMany(ofKey => ofKey.Take(ExchangeLimits.SaturationAuthors))], now);
+            Pending.RemoveAll(IsSaturated);
+        }
+
+        private bool IsSaturated(IndexEntry entry)
+        {
+            var asGood = entry.Placement.Priority - ExchangeLimits.SaturationInterval.TotalDays;
+            return IsOptional(entry)
+                && _rivals.Count(rival => rival.Key == entry.Placement.Key && rival.Priority >= asGood) >= ExchangeLimits.SaturationAuthors;
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Indexing;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.PubSub;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>The services through which public records travel.</summary>
+internal sealed record PublicNetwork(
+    IIndex Index,
+    IPubSub PubSub,
+    ISwitch Switch,
+    IPeerDirectory Directory,
+    ITrafficBudget Traffic,
+    LearningOptions Options,
+    TimeProvider Time,
+    ILogger<PublicExchange> Logger
+)
+{
+    /// <summary>The current time.</summary>
+    public DateTimeOffset Now => Time.GetUtcNow();
+
+    /// <summary>Runs a step of the exchange, and returns whether it succeeded. A failure is logged, because no caller could handle it.</summary>
+    public async Task<bool> TryAsync(string action, RecordKind kind, Func<Task> step)
+    {
+        try
+        {
+            await step().ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e)
+        {
+            var isStopping = e is OperationCanceledException or ObjectDisposedException;
+            ExchangeLog.Failed(Logger, isStopping ? LogLevel.Debug : LogLevel.Warning, action, kind.Types[0].EnvelopeType, e.Message);
+            return false;
+        }
+    }
+}
+
+internal static partial class ExchangeLog
+{
+    [LoggerMessage(EventId = 3120, Message = "Failed to {Action} public records of type {Type}: {Error}")]
+    public static partial void Failed(ILogger logger, LogLevel level, string action, string type, string error);
+}

@@ -1,0 +1,102 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Replication;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Libp2p.PubSub;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>Subscribes to the gossip topics of one kind while their subjects are in use and their budgets last. This type is thread-safe.</summary>
+internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Action<SignedEnvelope> deliver, CancellationToken stopping)
+{
+    private readonly Lock _gate = new();
+    private readonly FollowRules _rules = kind.Follows!;
+    private readonly Dictionary<string, Topic> _topics = [];
+    private readonly ExchangeBudget _budget = new(kind.Follows!.BytesPerDay * network.Options.TrafficBudgetFactor);
+    private readonly AuthorRateLimiter _authors = new(network.Options.MaxRecordsPerAuthorPerMinute, TimeSpan.FromMinutes(1), ExchangeLimits.MaxGossipAuthors);
+
+    /// <summary>Returns whether a subject has been followed.</summary>
+    public bool Contains(string subject)
+    {
+        lock (_gate)
+        {
+            return _topics.ContainsKey(subject);
+        }
+    }
+
+    /// <inheritdoc cref="PublicExchange.Follow"/>
+    public void Follow(string subject)
+    {
+        if (!MayDisclose(subject))
+        {
+            return;
+        }
+
+        var isExhausted = network.Traffic.IsExhausted;
+        lock (_gate)
+        {
+            var topic = _topics.GetValueOrDefault(subject) ?? new Topic(new(_rules.BytesPerTopic * network.Options.TrafficBudgetFactor));
+            if (!_topics.ContainsKey(subject) && _topics.Count >= _rules.MaxTopics && _topics.Remove(_topics.MinBy(t => t.Value.UsedAt).Key, out var oldest))
+            {
+                oldest.Leave();
+            }
+
+            // Half of the topic's budget must have refilled, so that the peer does not join and leave for every message.
+            (_topics[subject], topic.UsedAt) = (topic, network.Now);
+            if (!isExhausted && HasBudget(topic, needsHalf: true))
+            {
+                topic.Subscription ??= network.PubSub.Subscribe(_rules.GetTopic(subject), message => OnMessage(topic, message));
+            }
+        }
+    }
+
+    /// <summary>Leaves the topics that are no longer in use, and those whose peers the user now trusts.</summary>
+    public void Prune()
+    {
+        lock (_gate)
+        {
+            var unused = _topics.Where(t => (network.Now - t.Value.UsedAt).Duration() >= _rules.Duration || !MayDisclose(t.Key));
+            unused.ToList().ForEach(pair => pair.Value.Leave());
+        }
+    }
+
+    // Every neighbor learns a subscription, so it must not name a circle member or a trusted peer.
+    private bool MayDisclose(string subject) =>
+        kind.GetPeer(subject) is not { } peer || network.Directory.GetRelation(peer) is PeerRelation.Stranger or PeerRelation.Self;
+
+    private bool HasBudget(Topic topic, bool needsHalf) =>
+        !stopping.IsCancellationRequested && topic.Budget.Allows(needsHalf, network.Now) && _budget.Allows(isRepeat: false, network.Now);
+
+    private void OnMessage(Topic topic, PubSubMessage message)
+    {
+        var isExhausted = network.Traffic.IsExhausted;
+        lock (_gate)
+        {
+            topic.Budget.Spend(message.Data.Length, network.Now);
+            _budget.Spend(message.Data.Length, network.Now);
+            if (isExhausted || !HasBudget(topic, needsHalf: false))
+            {
+                topic.Leave();
+            }
+
+            if (message.ValidatorData is SignedEnvelope record && _authors.TryAcquire($"{record.Author} {message.Topic}", network.Now))
+            {
+                deliver(record);
+            }
+        }
+    }
+
+    private sealed class Topic(ExchangeBudget budget)
+    {
+        public ExchangeBudget Budget => budget;
+
+        public DateTimeOffset UsedAt { get; set; }
+
+        public IDisposable? Subscription { get; set; }
+
+        public void Leave()
+        {
+            Subscription?.Dispose();
+            Subscription = null;
+        }
+    }
+}
