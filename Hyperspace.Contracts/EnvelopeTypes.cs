@@ -18,6 +18,12 @@ public static class EnvelopeTypes
     /// <summary>The type name of a signed message (envelope) that contains an <c>ExemplarCredits</c> record.</summary>
     public const string ExemplarCredits = "hyperspace.exemplar-credits";
 
+    /// <summary>The mark of a local run whose outcome has not been processed yet. Always private.</summary>
+    public const string PendingRun = "hyperspace.pending-run";
+
+    /// <summary>The full content of a large local run. Always private.</summary>
+    public const string RunBody = "hyperspace.run-body";
+
     /// <summary>The envelope type for a <c>PlaybookDelta</c> payload.</summary>
     public const string PlaybookDelta = "hyperspace.playbook-delta";
 

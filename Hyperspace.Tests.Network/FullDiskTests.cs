@@ -25,20 +25,6 @@ public sealed class FullDiskTests : VirtualTimeTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Acknowledged_note_reaches_the_circle_after_the_disk_recovers(bool crashes)
-    {
-        _alice.Disk.Fail(file: RecordStore.FileName);
-        await _alice.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Deploy on Mondays."), Shared: true));
-        Assert.Empty(await _bob.CallAsync(new MemoryRecall("deploy")));
-
-        await RecoverAsync(crashes);
-
-        await Network.PollAsync(() => _bob.CallAsync(new MemoryRecall("deploy")), notes => notes.Count == 1);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
     public async Task Acknowledged_deletion_of_a_lesson_reaches_the_circle_after_the_disk_recovers(bool crashes)
     {
         var lesson = await _alice.CallAsync(new LessonsAdd("Deploy on Mondays."));
@@ -78,23 +64,6 @@ public sealed class FullDiskTests : VirtualTimeTest
         await RecoverAsync(crashes);
 
         await Network.PollAsync(() => _bob.CallAsync(new StateGet(session.Id)), now => now.Budget.Remaining == 1m, TimeSpan.FromMinutes(5));
-    }
-
-    [Fact]
-    public async Task Note_that_is_forgotten_before_it_could_be_shared_is_never_sent()
-    {
-        _alice.Disk.Fail(file: RecordStore.FileName);
-        var note = await _alice.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Deploy on Mondays."), Shared: true));
-        await Network.PassAsync(TimeSpan.FromSeconds(10));
-        await _alice.CallAsync(new MemoryForget(note.Id));
-
-        _alice.Disk.Repair();
-
-        for (var second = 0; second < 90; second++)
-        {
-            await Network.PassAsync(TimeSpan.FromSeconds(1));
-            Assert.Empty(await _bob.CallAsync(new MemoryRecall("deploy")));
-        }
     }
 
     [Fact]

@@ -78,7 +78,7 @@ public sealed record ExperienceLimits
     /// </summary>
     public int MaxRecords { get; init; } = 1_000_000;
 
-    /// <summary>The maximum number of runs per task type. The limit applies separately to local runs and to the runs of all other peers combined.</summary>
+    /// <summary>The maximum number of runs per task type, for local runs and for other peers' runs separately. Circle runs do not count.</summary>
     public int MaxRecordsPerTaskType { get; init; } = 65_536;
 
     /// <summary>The maximum number of runs per author and task type.</summary>

@@ -12,7 +12,7 @@ using Hyperspace.Contracts;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>Reads the catalog's sources: the playbook journals, the run store and the task type entities. All of these belong to the leader process.</summary>
-internal sealed class CatalogSources(PeerOptions options, ITrajectoryStore store, IPeerDirectory directory, IReadOnlyActorRegistry registry) : ICatalogSources
+internal sealed class CatalogSources(PeerOptions options, TrajectoryStore store, IPeerDirectory directory, IReadOnlyActorRegistry registry) : ICatalogSources
 {
     private const string IdPrefix = "learning-";
     private const string IdSuffix = "-playbook";
@@ -27,7 +27,17 @@ internal sealed class CatalogSources(PeerOptions options, ITrajectoryStore store
             .ToDictionary(playbook => playbook.Key[IdPrefix.Length..^IdSuffix.Length], playbook => playbook.Value, StringComparer.Ordinal);
     }
 
-    public Task<IReadOnlyDictionary<string, long>> GetRunChecksumsAsync(string? taskType) => store.GetChecksumsAsync(taskType, directory.IsTrusted);
+    public async Task<IReadOnlyDictionary<string, long>> GetRunChecksumsAsync(string? taskType)
+    {
+        var checksums = new Dictionary<string, long>();
+        foreach (var name in taskType is null ? await store.GetTaskTypesAsync().ConfigureAwait(false) : [taskType])
+        {
+            var runs = await store.LoadAsync(name, TrajectoryLimits.Default).ConfigureAwait(false);
+            checksums[name] = runs.Where(run => directory.IsTrusted(run.Author.ToString())).Sum(run => Convert.ToInt64(run.Id[..8], 16));
+        }
+
+        return checksums;
+    }
 
     public async Task<TaskTypeEntries> ReadAsync(string taskType, CancellationToken cancellationToken)
     {

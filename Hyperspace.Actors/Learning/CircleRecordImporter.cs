@@ -11,15 +11,15 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// Delivers the runs, lessons and exemplar credits of circle members to the actors of their task types. Importing does not subscribe this peer to a task
+/// Delivers the lessons of circle members to the actors of their task types. Importing does not subscribe this peer to a task
 /// type.
 /// </summary>
-internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, IActorRef taskTypes, IActorRef followed)
+internal sealed class CircleRecordImporter(PeerId self, IActorRef taskTypes, IActorRef followed)
 {
     private static readonly TimeSpan IngestTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The envelope types to import.</summary>
-    public static IReadOnlyList<string> Types { get; } = [EnvelopeTypes.Trajectory, EnvelopeTypes.PlaybookDelta, EnvelopeTypes.ExemplarCredits];
+    public static IReadOnlyList<string> Types { get; } = [EnvelopeTypes.PlaybookDelta];
 
     /// <summary>Stores a batch of circle records. Invalid records are skipped.</summary>
     /// <exception cref="IOException">A record could not be stored, so the batch must be delivered again.</exception>
@@ -36,11 +36,9 @@ internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, 
 
             followed.Tell(new FollowMessages.AddPrivate(taskType));
             var isStored =
-                group.Key.Type == EnvelopeTypes.Trajectory
-                    ? await StoreRunsAsync(taskType, group).ConfigureAwait(false)
-                    : await taskTypes
-                        .AskAsync<object>(new TaskTypeMessages.CircleRecordsReceived(taskType, [.. group]), IngestTimeout, cancellationToken)
-                        .ConfigureAwait(false) is TrajectoryMessages.Ingested;
+                await taskTypes
+                    .AskAsync<object>(new TaskTypeMessages.CircleRecordsReceived(taskType, [.. group]), IngestTimeout, cancellationToken)
+                    .ConfigureAwait(false) is TrajectoryMessages.Ingested;
             if (!isStored)
             {
                 throw new IOException($"Failed to store circle records of task type {taskType}.");
@@ -55,15 +53,4 @@ internal sealed class CircleRecordImporter(PeerId self, ITrajectoryStore store, 
             EnvelopeTypes.Trajectory => !Trajectory.Parser.ParseFrom(own.Payload.Span).Retracts.IsEmpty,
             _ => false,
         };
-
-    private async Task<bool> StoreRunsAsync(string taskType, IEnumerable<SignedEnvelope> envelopes)
-    {
-        var runs = envelopes
-            .Select(envelope => (Envelope: envelope, Run: StoredTrajectory.Read(envelope, taskType, out _)))
-            .Where(r => r.Run is not null)
-            .ToList();
-        var results = await Task.WhenAll(runs.Select(run => store.AddAsync(taskType, run.Envelope, run.Run!))).ConfigureAwait(false);
-        taskTypes.Tell(new TaskTypeMessages.CircleRunsStored(taskType, [.. runs.Where((_, i) => results[i] == RunWriteResult.Stored).Select(run => run.Run!)]));
-        return results.All(result => result is RunWriteResult.Stored or RunWriteResult.AlreadyExists);
-    }
 }

@@ -26,20 +26,21 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
 
     private readonly IActorRef _followed;
     private readonly PublicExchange _exchange;
-    private readonly ITrajectoryStore _store;
+    private readonly TrajectoryStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LearningAccess _access;
     private readonly CircleRecordImporter _importer;
     private IDisposable? _publicSubscription;
     private IDisposable? _circleSubscription;
+    private IDisposable? _runSubscription;
 
-    public LearningActor(IActorRef taskTypes, IActorRef followed, PeerId self, PublicExchange exchange, ITrajectoryStore store, LearningAccess access)
+    public LearningActor(IActorRef taskTypes, IActorRef followed, PeerId self, PublicExchange exchange, TrajectoryStore store, LearningAccess access)
     {
         _followed = followed;
         _exchange = exchange;
         _store = store;
         _access = access;
-        _importer = new CircleRecordImporter(self, store, taskTypes, followed);
+        _importer = new CircleRecordImporter(self, taskTypes, followed);
         Receive<ITaskTypeMessage>(message =>
         {
             if (!TrajectoryRules.IsTaskType(message.TaskType))
@@ -104,6 +105,8 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         Timers.StartSingleTimer(nameof(FindUnfinishedTaskTypes), FindUnfinishedTaskTypes.Instance, StartDelay);
 
         _publicSubscription = _exchange.Subscribe(CircleRecordImporter.Types, _importer.ImportAsync);
+        _runSubscription = _exchange.Subscribe([EnvelopeTypes.Trajectory, EnvelopeTypes.ExemplarCredits], (records, _) => _store.CacheAsync(records));
+        _store.Changed += OnRunsChanged;
         _circleSubscription = _access.Circles.Subscribe("learning", CircleRecordImporter.Types, _importer.ImportAsync);
     }
 
@@ -111,6 +114,16 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     {
         _publicSubscription?.Dispose();
         _circleSubscription?.Dispose();
+        _runSubscription?.Dispose();
+        _store.Changed -= OnRunsChanged;
+    }
+
+    private void OnRunsChanged(RunChanges changes)
+    {
+        if (changes.Added.Exists(run => run.Audience.CircleId is not null))
+        {
+            _followed.Tell(new FollowMessages.AddPrivate(changes.TaskType), ActorRefs.NoSender);
+        }
     }
 
     // The run can belong to another task type, so its audience is looked up here.

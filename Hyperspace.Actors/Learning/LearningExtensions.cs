@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.DependencyInjection;
-using Akka.Event;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
@@ -50,14 +49,11 @@ public static class LearningExtensions
                     store = new TrajectoryStore(
                         options.DataDirectory,
                         identity.PeerId.ToString(),
+                        resolver.GetService<RecordExchange>(),
                         options.Learning.Experience,
-                        resolver.GetService<ILoggerFactory>().CreateLogger("learning"),
-                        access.Directory.IsTrusted,
-                        ExperienceFile.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(TrajectoryStore))),
-                        // Until the directory is loaded, it reports trusted peers as strangers.
-                        author => access.Directory.Version > 0 && !access.Directory.IsTrusted(author)
+                        access.Directory
                     );
-                    system.CloseAfterTermination(() => store.DisposeAsync().AsTask().GetAwaiter().GetResult());
+                    system.CloseAfterTermination(store.Dispose);
                     var rpc = resolver.GetService<IRpc>();
                     var network = resolver.GetService<ISwitch>();
                     var time = resolver.GetService<TimeProvider>();
@@ -68,6 +64,13 @@ public static class LearningExtensions
                     {
                         InvalidateCatalog = StartCatalogUpdater(system, registry, resolver, store).Invalidate,
                         SharedList = resolver.GetService<ISharedListEraser>(),
+                    };
+                    store.Changed += changes =>
+                    {
+                        if (changes.Removed.Count > 0 || changes.Added.Exists(access.IsTrusted))
+                        {
+                            trajectories.InvalidateCatalog(changes.TaskType);
+                        }
                     };
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var ranker = new BulletRanker();
@@ -111,7 +114,7 @@ public static class LearningExtensions
             );
     }
 
-    private static CatalogUpdater StartCatalogUpdater(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver, ITrajectoryStore store)
+    private static CatalogUpdater StartCatalogUpdater(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver, TrajectoryStore store)
     {
         var (options, directory) = (resolver.GetService<PeerOptions>(), resolver.GetService<IPeerDirectory>());
         var updater = new CatalogUpdater(
@@ -138,7 +141,10 @@ public static class LearningExtensions
             resolver.GetService<ICircleRecords>(),
             resolver.GetService<PublicTools>(),
             resolver.GetService<PeerOptions>().Share
-        );
+        )
+        {
+            CanWrite = resolver.GetService<RecordExchange>().CanWrite,
+        };
 
     private static ChatReflector? CreateRunReflector(LearningOptions options, TimeProvider time, ActorSystem system, Func<IInference> getInference)
     {

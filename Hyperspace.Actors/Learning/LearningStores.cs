@@ -11,7 +11,7 @@ public static class LearningStores
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest =>
         new(
-            new DataFile(ExperienceFile.FileName, DataFileUses.Backup, DataFileKind.Database) { SharedTables = () => ExperienceFile.Shared },
+            new DataFile(ExperienceFile.FileName, DataFileUses.None, DataFileKind.Database),
             new DataFile(CatalogCache.FileName, DataFileUses.None, DataFileKind.Database)
         )
         {

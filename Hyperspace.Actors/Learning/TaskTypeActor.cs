@@ -12,8 +12,8 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning;
 
 /// <summary>
-/// The entity for one task type. It routes messages to its child actors, but stores no data itself. One child,
-/// the <see cref="TrajectoryExchangeActor"/>, always runs. The other children (<see cref="TaskTypeChildren"/>) use a lot of memory. They are therefore started
+/// The entity for one task type. It routes messages to its child actors, but stores no data itself. The
+/// children (<see cref="TaskTypeChildren"/>) use a lot of memory. They are therefore started
 /// only when a request arrives, and are stopped when other task types need the memory (ADR-0026).
 /// </summary>
 internal sealed class TaskTypeActor : HandlerActor, IWithStash
@@ -34,13 +34,9 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
     private readonly LearningServices _services;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly IActorRef _exchange;
     private TaskTypeChildren? _children;
     private bool _isStopping;
-    private bool _shouldReactivate;
-    private bool _deferredDelivered;
     private IReadOnlyList<SignedEnvelope>? _playbookEnvelopes;
-    private IReadOnlyList<SignedEnvelope>? _contextEnvelopes;
     private long _footprint;
     private long _sharedBytes;
     private long _reportedBytes;
@@ -50,7 +46,6 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         _taskType = taskType;
         _services = services;
         _registry = registry;
-        _exchange = Context.Watch(Context.ActorOf(ActorProps.Create(() => new TrajectoryExchangeActor(taskType, services.Trajectories)), "exchange"));
         WhenPassivated();
     }
 
@@ -102,7 +97,8 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         Receive<TaskTypeMessages.CaughtUp>(caughtUp => ForwardTo(_children!.Runs, new TrajectoryMessages.Rank(caughtUp.Request)));
         Receive<TrajectoryCommands.Retract>(retract => ForwardTo(TrajectoryRules.IsTrajectoryId(retract.Id) ? _children!.Runs : _children!.Playbook, retract));
         Receive<TaskTypeMessages.GetCatalogEntries>(_ => _children!.Runs.Forward(new TrajectoryMessages.BuildCatalogEntries()));
-        Receive<TaskTypeMessages.CircleRecordsReceived>(received => Ingest(new TrajectoryMessages.ReceivedEnvelopes(received.Envelopes, Sender)));
+        Receive<TaskTypeMessages.CircleRecordsReceived>(received => _children!.Playbook.Tell(new TaskTypeMessages.Ingest(received.Envelopes, Sender)));
+        Receive<TrajectoryCommands.Get>(get => ForwardTo(_children!.Runs, get));
     }
 
     /// <summary>
@@ -124,8 +120,6 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
                     ?? refusal!
             )
         );
-        Receive<TaskTypeMessages.CircleRunsStored>(stored => _exchange.Tell(new TrajectoryMessages.RunsStored(stored.Runs)));
-        Receive<TrajectoryCommands.Get>(_exchange.Forward);
         Receive<TrajectoryMessages.WorkingSetChanged>(OnExperienceChanged);
         Receive<TrajectoryMessages.LocalRunRecorded>(kept => _children?.Contexts.Tell(kept));
         Receive<TrajectoryMessages.LocalRunReflected>(reflected =>
@@ -135,29 +129,7 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         });
         Receive<TaskTypeMessages.ResumeRuns>(_ => Activate());
         Receive<TrajectoryMessages.SharedEnvelopesChanged>(OnSharedEnvelopesChanged);
-        Receive<TrajectoryMessages.RunsStored>(stored =>
-        {
-            if (_children is { IsStopping: false })
-            {
-                _children.Runs.Tell(stored);
-            }
-            else if (stored.Runs.Any(_services.Trajectories.Access.IsTrusted))
-            {
-                _services.Trajectories.InvalidateCatalog(_taskType);
-            }
-        });
         Receive<TrajectoryMessages.BuildCatalogEntries>(build => _children!.Playbook.Forward(build));
-        Receive<TrajectoryMessages.ReceivedEnvelopes>(Ingest);
-        Receive<TrajectoryMessages.ActivationRequested>(_ =>
-        {
-            _shouldReactivate = _children is { IsStopping: true };
-            Activate();
-        });
-        Receive<TrajectoryMessages.DeferredDelivered>(_ =>
-        {
-            _deferredDelivered = true;
-            BecomeActiveWhenReady();
-        });
         Receive<TrajectoryMessages.Publish>(publish =>
             _ =
                 publish.Envelope.Audience.IsPublic ? _services.Trajectories.Exchange.Records.PublishAsync(publish.Envelope)
@@ -194,7 +166,7 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
 
     private void BecomeActiveWhenReady()
     {
-        if (_deferredDelivered && _footprint > 0 && !_children!.IsStopping)
+        if (_footprint > 0 && !_children!.IsStopping)
         {
             // Report usage first, so that the task type is not evicted before it answers the request that activated it.
             ReportMemory(used: true);
@@ -205,35 +177,9 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
 
     private void OnSharedEnvelopesChanged(TrajectoryMessages.SharedEnvelopesChanged changed)
     {
-        (_playbookEnvelopes, _contextEnvelopes) = Sender.Equals(_children!.Playbook)
-            ? (changed.Envelopes, _contextEnvelopes)
-            : (_playbookEnvelopes, changed.Envelopes);
-        if (_playbookEnvelopes is not null && _contextEnvelopes is not null)
-        {
-            IReadOnlyList<SignedEnvelope> all = [.. _playbookEnvelopes, .. _contextEnvelopes];
-            _sharedBytes = EnvelopeMemoryFactor * all.Sum(envelope => (long)envelope.Bytes.Length);
-            ReportMemory(used: false);
-        }
-    }
-
-    /// <summary>
-    /// Passes signed records from other peers, except runs, to the child actor that persists them. If that child is stopped, the records go to the exchange
-    /// actor, which buffers them.
-    /// </summary>
-    private void Ingest(TrajectoryMessages.ReceivedEnvelopes received)
-    {
-        if (_children is { IsStopping: false })
-        {
-            _children.GetRecipient(received.Envelopes[0].Type).Tell(new TaskTypeMessages.Ingest(received.Envelopes, received.ReplyTo));
-        }
-        else
-        {
-            _exchange.Tell(new TrajectoryMessages.Defer(received));
-            if (received.Envelopes.Any(envelope => envelope.Type == EnvelopeTypes.PlaybookDelta && _services.Trajectories.Access.IsTrusted(envelope)))
-            {
-                _services.Trajectories.InvalidateCatalog(_taskType);
-            }
-        }
+        _playbookEnvelopes = changed.Envelopes;
+        _sharedBytes = EnvelopeMemoryFactor * changed.Envelopes.Sum(envelope => (long)envelope.Bytes.Length);
+        ReportMemory(used: false);
     }
 
     private void Activate()
@@ -241,8 +187,6 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         if (_children is null && !_isStopping)
         {
             _children = new TaskTypeChildren(Context, _taskType, _services, _registry);
-            _deferredDelivered = false;
-            _exchange.Tell(new TrajectoryMessages.DeliverDeferred());
             Become(InTransition);
         }
     }
@@ -287,7 +231,7 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         });
         Receive<Terminated>(terminated =>
         {
-            if (_children is not { IsStopping: true } || terminated.ActorRef.Equals(_exchange))
+            if (_children is not { IsStopping: true })
             {
                 Context.System.EventStream.Publish(new StoppedByJournal(Self, ChildFailed));
                 Context.Stop(Self);
@@ -307,7 +251,7 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
             _services.Trajectories.Exchange.Invalidate(TaskTypeRecords.Kind, _taskType);
         }
 
-        (_children, _playbookEnvelopes, _contextEnvelopes) = (null, null, null);
+        (_children, _playbookEnvelopes) = (null, null);
         (_footprint, _sharedBytes, _reportedBytes) = (0, 0, 0);
         if (_isStopping)
         {
@@ -324,11 +268,6 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         _services.MemoryBudget.Tell(new MemoryBudgetActor.MemoryFreed());
         Become(WhenPassivated);
         Stash.UnstashAll();
-        if (_shouldReactivate)
-        {
-            _shouldReactivate = false;
-            Activate();
-        }
     }
 
     /// <summary>

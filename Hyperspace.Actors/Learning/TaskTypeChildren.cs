@@ -41,9 +41,6 @@ internal sealed class TaskTypeChildren
     /// <summary>Whether the child actors are stopping.</summary>
     public bool IsStopping { get; private set; }
 
-    /// <summary>Returns the actor that persists records of the given envelope type. Do not call this method for runs.</summary>
-    public IActorRef GetRecipient(string envelopeType) => envelopeType == Contracts.EnvelopeTypes.ExemplarCredits ? Contexts : Playbook;
-
     /// <summary>Stops the child actors in sequence, so that each can finish its work and pass the results to the next.</summary>
     public void Stop()
     {

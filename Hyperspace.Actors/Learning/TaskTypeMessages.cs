@@ -14,9 +14,6 @@ internal static class TaskTypeMessages
     /// <summary>A message that tells a task type's actor to finish processing the runs that were recorded before a crash.</summary>
     public sealed record ResumeRuns(string TaskType) : ITaskTypeMessage;
 
-    /// <summary>Reports that runs from a circle were written to the store.</summary>
-    public sealed record CircleRunsStored(string TaskType, IReadOnlyList<StoredTrajectory> Runs) : ITaskTypeMessage;
-
     /// <summary>Delivers a circle's records of one type other than runs. The reply is <see cref="TrajectoryMessages.Ingested"/> or a refusal.</summary>
     public sealed record CircleRecordsReceived(string TaskType, IReadOnlyList<SignedEnvelope> Envelopes) : ITaskTypeMessage;
 

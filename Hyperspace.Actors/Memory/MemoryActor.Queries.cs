@@ -22,8 +22,14 @@ internal sealed partial class MemoryActor
         Receive<RecallFailed>(OnRecallFailed);
         Receive<MemoryCommands.List>(list =>
         {
-            var notes = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow());
-            var after = list.Before is null ? notes : notes.SkipWhile(note => GetNoteId(note) != list.Before).Skip(1);
+            var before = _notes.FindCursor(NoteId.GetEnvelopeId(list.Before));
+            if (list.Before is not null && before is null)
+            {
+                Sender.Tell(new Refusal(ErrorCodes.NotFound, "Invalid value for 'before': the note is unknown. List again without 'before'."));
+                return;
+            }
+
+            var after = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow(), before);
             Sender.Tell(new MemoriesFound([.. after.Take(list.Limit).Select(note => ReadLocal(note.Id)).OfType<MemoryNote>()]));
         });
         Receive<MemoryCommands.Get>(OnGet);
@@ -32,7 +38,15 @@ internal sealed partial class MemoryActor
         Receive<MemoryCommands.GetStatus>(_ =>
         {
             var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
-            Sender.Tell(new MemoryStatus(_notes.Count, held.Sum(), held.Count, _services.Ring.Refresh().Ring.Members.Count, _notes.UnreadableCount));
+            Sender.Tell(
+                new MemoryStatus(
+                    _notes.Mine.Count(),
+                    held.Sum(),
+                    held.Count,
+                    _services.Ring.Refresh().Ring.Members.Count,
+                    _notes.All.Count(note => !note.IsReadable)
+                )
+            );
         });
     }
 
@@ -87,14 +101,8 @@ internal sealed partial class MemoryActor
             .QueryAsync(query.Terms, query.Filter, limit, SearchLocal, _stopping.Token)
             .PipeTo(_self, Sender, success: result => new Recalled(query, result), failure: e => new RecallFailed(e));
 
-        (RecallResult Private, RecallResult Shared) SearchLocal()
-        {
-            var now = _services.Time.GetUtcNow();
-            var own = _notes.Search(query.Terms, query.Filter, now, limit);
-            return recall.Source is MemoryScopes.Circles or MemoryScopes.Network
-                ? (RecallResult.Merge([own.Private, _circleNotes.Search(query.Terms, query.Filter, now, limit)], query.Terms.Count), own.Shared)
-                : own;
-        }
+        (RecallResult Private, RecallResult Shared) SearchLocal() =>
+            _notes.Search(query.Terms, query.Filter, _services.Time.GetUtcNow(), limit, recall.Source is MemoryScopes.Circles or MemoryScopes.Network);
     }
 
     private void OnFindCandidates(MemoryCommands.FindCandidates find)
@@ -103,8 +111,8 @@ internal sealed partial class MemoryActor
         var (scores, frequencies) = (new Dictionary<string, double>(StringComparer.Ordinal), new Dictionary<uint, long>());
         foreach (var terms in find.Windows.Select(window => window.Terms))
         {
-            var own = _notes.Search(terms, filter, now, find.Limit);
-            var merged = RecallResult.Merge([own.Private, own.Shared, _circleNotes.Search(terms, filter, now, find.Limit)], terms.Length);
+            var own = _notes.Search(terms, filter, now, find.Limit, includesMembers: true);
+            var merged = RecallResult.Merge([own.Private, own.Shared], terms.Length);
             count = merged.Items.Count;
             foreach (var (term, frequency) in terms.Zip(merged.Items.DocumentFrequencies))
             {
@@ -117,7 +125,7 @@ internal sealed partial class MemoryActor
             }
         }
 
-        var notes = scores.OrderByDescending(note => note.Value).Take(find.Limit).Select(note => ReadLocal(note.Key) ?? ReadCircleNote(note.Key));
+        var notes = scores.OrderByDescending(note => note.Value).Take(find.Limit).Select(note => ReadLocal(note.Key));
         var ordered = NoteOrder.PutReplacementsFirst([.. notes.OfType<MemoryNote>()], id => ReadMatching(id, filter));
         Sender.Tell(new NoteCandidates(ordered, count, [.. frequencies.Select(pair => new TermCount(pair.Key, pair.Value))]));
     }
@@ -158,9 +166,7 @@ internal sealed partial class MemoryActor
         var notes = new List<MemoryNote>();
         foreach (var (candidate, score) in result.Ranked)
         {
-            var note = ReadLocal(candidate.Id)
-                ?? ReadCircleNote(candidate.Id)
-                ?? (result.Records.TryGetValue(candidate.Id, out var record) ? ReadShared(record, candidate.ReplacedBy) : null);
+            var note = ReadLocal(candidate.Id) ?? (result.Records.TryGetValue(candidate.Id, out var record) ? ReadShared(record, candidate.ReplacedBy) : null);
             if (note is not null && notes.Count < limit)
             {
                 notes.Add(note with { Score = Math.Round(score, 4) });
@@ -174,10 +180,8 @@ internal sealed partial class MemoryActor
     /// Reads one of this peer's notes or a circle note by its API id. Returns null if there is no such note or if it does not match the filter.
     /// </summary>
     private MemoryNote? ReadMatching(string noteId, NoteFilter filter) =>
-        NoteId.Parse(noteId) is var (_, id)
-        && (_notes.Find(id)?.Note ?? (_circleNotes.Find(id) is var (item, _) ? NoteInfo.From(item, item.Item.Open) : null)) is { } note
-        && note.Matches(filter, (ulong)_services.Time.GetUtcNow().ToUnixTimeMilliseconds())
-            ? ReadLocal(id) ?? ReadCircleNote(id)
+        _notes.Find(NoteId.GetEnvelopeId(noteId)) is { } note && note.Matches(filter, (ulong)_services.Time.GetUtcNow().ToUnixTimeMilliseconds())
+            ? ReadLocal(note.Id)
             : null;
 
     /// <summary>
@@ -185,7 +189,7 @@ internal sealed partial class MemoryActor
     /// </summary>
     private Refusal? ExpandId(string? id, out string? expanded)
     {
-        var matches = id is not null && NoteId.IsPrefix(id) ? _notes.Notes.Concat(_circleNotes.Notes).Where(note => NoteId.HasPrefix(note, id)).ToList() : [];
+        var matches = id is not null && NoteId.IsPrefix(id) ? _notes.All.Where(note => NoteId.HasPrefix(note, id)).ToList() : [];
         expanded = matches is [var only] ? GetNoteId(only) : id;
         return matches.Count > 1
             ? new Refusal(ErrorCodes.InvalidParams, $"The id '{id}' matches {matches.Count} notes. Pass the full id, as returned by memory.recall.")
@@ -200,6 +204,12 @@ internal sealed partial class MemoryActor
             return;
         }
 
+        if (ReadMatching(expanded!, NoteFilter.All with { Scope = get.Scope }) is { } localNote)
+        {
+            Sender.Tell(localNote);
+            return;
+        }
+
         if (NoteId.Parse(expanded!) is not var (vnode, id))
         {
             Sender.Tell(
@@ -207,12 +217,6 @@ internal sealed partial class MemoryActor
                     ? new Refusal(ErrorCodes.NotFound, $"No note of yours or of your circles starts with id '{get.Id}'. A public note needs its full id.")
                     : new Refusal(ErrorCodes.InvalidParams, "Invalid id: expected a note id returned by memory.store, memory.recall or memory.list.")
             );
-            return;
-        }
-
-        if (ReadMatching(expanded!, NoteFilter.All with { Scope = get.Scope }) is { } localNote)
-        {
-            Sender.Tell(localNote);
             return;
         }
 
@@ -230,21 +234,14 @@ internal sealed partial class MemoryActor
                 )
         );
 
-    /// <summary>Reads one of this peer's notes. Returns null if there is no note with the id.</summary>
-    private MemoryNote? ReadLocal(string id)
-    {
-        if (_notes.Find(id) is not var (_, replacedBy) || _services.Store.Find(null, [id]) is not [var envelope])
-        {
-            return null;
-        }
-
-        var item = (ItemRecord)MemoryRecord.Read(envelope, out _)!;
-        var content = item.Item.Open ?? _services.Encryption.Decrypt(item.Scope, item.Item.Sealed.Span);
-        return content is null || item.IsExpired(_services.Time.GetUtcNow()) ? null : ToMemoryNote(item, content, replacedBy);
-    }
-
-    /// <summary>Reads a note that another member shared with a circle. Returns null if there is no note with the id.</summary>
-    private MemoryNote? ReadCircleNote(string id) => _circleNotes.Find(id) is var (item, replacedBy) ? ReadShared(item, replacedBy) : null;
+    /// <summary>Reads a note of this peer or its circles by envelope ID. Returns null if there is no such note.</summary>
+    private MemoryNote? ReadLocal(string id) =>
+        _notes.Find(id) is { } note
+        && _services.Find([id]) is [ItemRecord item]
+        && !item.IsExpired(_services.Time.GetUtcNow())
+        && _notes.Read(item) is { } content
+            ? ToMemoryNote(item, content, _notes.GetReplacementId(note))
+            : null;
 
     /// <summary>
     /// Reads a shared note by any author. Returns null if the note is private, has expired, has a blocked author or was deleted by this peer. The deletion
@@ -253,7 +250,7 @@ internal sealed partial class MemoryActor
     private MemoryNote? ReadShared(ItemRecord item, string? replacedBy) =>
         item.Item.Open is { } content
         && !item.IsExpired(_services.Time.GetUtcNow())
-        && !_notes.HasForgotten(item)
+        && !_notes.IsForgotten(NoteInfo.From(item, null))
         && _services.Directory.GetRelation(item.Scope.Author) != PeerRelation.Blocked
             ? ToMemoryNote(item, content, replacedBy)
             : null;
@@ -264,14 +261,14 @@ internal sealed partial class MemoryActor
         string Clean(string text) => isTrusted ? text : UntrustedText.Clean(text);
 
         return new MemoryNote(
-            NoteId.Format(item.Scope.Vnode, item.Id),
+            item.NoteId,
             Clean(content.Text),
             0,
             item.Scope.Author,
             new(Clean(content.SessionId)),
             DateTimeOffset.FromUnixTimeMilliseconds((long)item.Envelope.Time.WallMs),
             [.. content.Tags.Select(Clean)],
-            item.Audience.IsPrivate ? Audience.PrivateTo(content.Owner) : item.Audience,
+            item.Route == RecordRoute.Encrypted ? Audience.PrivateTo(content.Owner) : item.Audience,
             replacedBy,
             item.Item.ExpiresMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds((long)item.Item.ExpiresMs)
         )
@@ -283,7 +280,7 @@ internal sealed partial class MemoryActor
         };
     }
 
-    private static string GetNoteId(NoteInfo note) => NoteId.Format(note.Scope.Vnode, note.Id);
+    private static string GetNoteId(NoteInfo note) => NoteId.Format(note.Route, note.Scope, note.Id);
 
     /// <summary>A note search that is in progress.</summary>
     /// <param name="Query">The original query text.</param>

@@ -3,6 +3,7 @@ using Akka.Event;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Libp2p;
 
@@ -22,7 +23,7 @@ internal sealed partial class MemoryActor
     private PlacementRing? _repairedRing;
     private bool _hasUnpublishedChanges;
     private DateTimeOffset _nextPublication;
-    private DateTimeOffset _nextExpiry;
+    private DateTimeOffset _nextPurge;
 
     private void StartMaintenance()
     {
@@ -53,7 +54,16 @@ internal sealed partial class MemoryActor
         {
             ScheduleMaintenance();
             var now = _services.Time.GetUtcNow();
-            ExpireNotes(now);
+            if (now.HasReached(_nextPurge, _services.Options.CheckInterval))
+            {
+                PurgeAsync(now)
+                    .PipeTo(
+                        Self,
+                        success: reply => reply.IsRefused ? new MaintenanceFailed(new IOException(reply.Refusal.Message)) : Akka.Done.Instance,
+                        failure: e => new MaintenanceFailed(e)
+                    );
+            }
+
             Repair(now);
             Publish(now);
         });
@@ -71,16 +81,11 @@ internal sealed partial class MemoryActor
         Receive<Akka.Done>(_ => { });
     }
 
-    private void ExpireNotes(DateTimeOffset now)
+    /// <summary>Erases the notes that have expired, or that were forgotten on a linked device, after a backup or just before a crash.</summary>
+    private Task<Reply<Publication>> PurgeAsync(DateTimeOffset now)
     {
-        if (now.HasReached(_nextExpiry, _services.Options.CheckInterval))
-        {
-            _nextExpiry = now + _services.Options.CheckInterval;
-            if (_notes.Expire(now) is { Removed.Count: > 0 } change)
-            {
-                WriteAsync(change).PipeTo(ActorRefs.Nobody, failure: HandleWriteFailure);
-            }
-        }
+        _nextPurge = now + _services.Options.CheckInterval;
+        return WriteAsync([], _notes.GetObsolete(now));
     }
 
     private void Repair(DateTimeOffset now)
@@ -89,6 +94,7 @@ internal sealed partial class MemoryActor
         {
             _repairs.Request(resetBackoff: placement.Trusted != _placement?.Trusted);
             _placement = placement;
+            _ = CatchUpAsync(placement.Trusted.Members);
         }
 
         if (_notes.HasPlacedRecords && _repairs.TryBegin(now))
@@ -113,8 +119,7 @@ internal sealed partial class MemoryActor
             List<string> missing = [.. all.Where(record => routes.Contains(record.Route) && held?.Contains(record.Id) != true).Select(record => record.Id)];
             if (missing.Count > 0)
             {
-                var found = _services.Store.Find(null, missing).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
-                isComplete &= await StoreInLocalReplicaAsync(vnode, [.. found]).ConfigureAwait(false);
+                isComplete &= await StoreInLocalReplicaAsync(vnode, _services.Find(missing)).ConfigureAwait(false);
             }
         }
 
@@ -146,10 +151,15 @@ internal sealed partial class MemoryActor
         }
 
         (_hasUnpublishedChanges, _nextPublication) = (false, now + interval);
-        var ids = _notes.GetNewest(NoteFilter.All, now).Where(note => note.IsPublished).Take(MemoryLimits.MaxIndexedNotes).Select(note => note.Id).ToList();
+        var ids = _notes
+            .GetNewest(NoteFilter.All, now)
+            .Where(note => note.Route == RecordRoute.Ring)
+            .Take(MemoryLimits.MaxIndexedNotes)
+            .Select(note => note.Id)
+            .ToList();
         Task.Run(() =>
             {
-                var notes = _services.Store.Find(null, ids).Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<ItemRecord>();
+                var notes = _services.Find(ids).OfType<ItemRecord>();
                 _publisher.Publish(ring, [.. notes.Select(note => note.Item.Open.Text)], now);
                 return Akka.Done.Instance;
             })

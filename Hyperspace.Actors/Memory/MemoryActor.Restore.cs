@@ -2,6 +2,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.Wire;
@@ -27,15 +28,24 @@ internal sealed partial class MemoryActor
     {
         _hadRecordsAtStart = _notes.HasPlacedRecords;
         Receive<MemoryCommands.Restore>(OnRestore);
-        Receive<Fetched>(OnFetched);
+        Receive<Fetched>(fetched => StoreFetchedAsync(fetched).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
+        Receive<PurgeDue>(_ =>
+        {
+            _repairs.Request(resetBackoff: true);
+            _hasUnpublishedChanges = true;
+            var count = _notes.Mine.Count();
+            PurgeAsync(_services.Time.GetUtcNow()).PipeTo(Sender, Self, _ => count);
+        });
         Receive<CompareDigests>(compare =>
-            Sender.Tell(compare.Digests.Where(vnode => _notes.DiffersFrom(vnode.Key, vnode.Value)).Select(vnode => vnode.Key).Order().ToList())
-        );
+        {
+            var placed = _notes.GetPlacedRecords();
+            Sender.Tell(compare.Digests.Keys.Where(vnode => Differ(placed.GetValueOrDefault(vnode, []), compare.Digests[vnode])).Order().ToList());
+        });
     }
 
     private void OnRestore(MemoryCommands.Restore restore)
     {
-        var before = _notes.Count;
+        var before = _notes.Mine.Count();
         if (restore.Key is { } exported && exported != _services.Encryption.ExportedKey)
         {
             if (NoteEncryption.ParseKey(exported) is not { } key)
@@ -44,7 +54,7 @@ internal sealed partial class MemoryActor
                 return;
             }
 
-            if (_notes.HasPrivate)
+            if (_notes.Mine.Any(note => note.Route == RecordRoute.Encrypted))
             {
                 Sender.Tell(
                     new Refusal(
@@ -57,7 +67,9 @@ internal sealed partial class MemoryActor
             }
 
             _services.Encryption.ReplaceKey(key);
-            _notes = ReadNotes();
+            _notes.Apply(
+                new RecordChanges([], _services.Find(_notes.All.Where(note => !note.IsReadable).Select(note => note.Id)).ConvertAll(note => note.Envelope))
+            );
         }
 
         FetchAuthoredRecordsAsync().PipeTo(_self, Sender, success: records => new Fetched(records, before));
@@ -82,14 +94,10 @@ internal sealed partial class MemoryActor
     /// <summary>Fetches this peer's own records that are missing locally from the given peers. Each peer is queried once after startup.</summary>
     private Task CatchUpAsync(IEnumerable<PeerId> peers)
     {
-        if (!_hadRecordsAtStart)
-        {
-            return Task.CompletedTask;
-        }
-
         lock (_catchUps)
         {
-            var due = peers.Distinct().Where(_services.Ring.IsUsable).ToList();
+            // An empty store may be a lost one, so members are always asked.
+            var due = peers.Distinct().Where(peer => _services.Ring.IsUsable(peer) && (_hadRecordsAtStart || _services.IsTrusted(peer))).ToList();
             foreach (var peer in due.Where(peer => _catchUps.GetValueOrDefault(peer) is null or { IsCompleted: true, IsCompletedSuccessfully: false }))
             {
                 // Many strangers come and go over the years. Asking a peer again costs only a request.
@@ -117,26 +125,24 @@ internal sealed partial class MemoryActor
         if (vnodes.Count > 0)
         {
             var (records, hasFailed) = await _services.Replicas.ReadAuthoredAsync(peer, _services.LocalPeerId, vnodes, token).ConfigureAwait(false);
-            if (hasFailed)
+            if (hasFailed || await _self.AskAsync<object>(new Fetched(records, 0), MemoryServices.Timeout, token).ConfigureAwait(false) is Refusal)
             {
-                throw new OperationCanceledException("The peer did not return its records.");
+                throw new OperationCanceledException("The peer's records were not fetched or not stored.");
             }
-
-            await _self.AskAsync<object>(new Fetched(records, 0), MemoryServices.Timeout, token).ConfigureAwait(false);
         }
     }
 
-    private void OnFetched(Fetched fetched)
-    {
-        var change = _notes.Apply(fetched.Records);
-        if (change.Added.Count > 0)
-        {
-            _repairs.Request(resetBackoff: true);
-            _hasUnpublishedChanges = true;
-        }
+    // A replica without records has nothing to fetch.
+    private static bool Differ(IReadOnlyList<RecordInfo> own, VnodeDigest replica) =>
+        (replica.Published != 0 && replica.Published != RecordInfo.GetFingerprint(own.Where(record => record.Route == RecordRoute.Ring)))
+        || (replica.Unpublished != 0 && replica.Unpublished != RecordInfo.GetFingerprint(own.Where(record => record.Route != RecordRoute.Ring)));
 
-        var restored = new MemoriesRestored(_notes.Count - fetched.Before);
-        WriteAsync(change).PipeTo(Sender, Self, () => restored, HandleWriteFailure);
+    private async Task<Reply<MemoriesRestored>> StoreFetchedAsync(Fetched fetched)
+    {
+        var wanted = fetched.Records.Where(record => record is not ItemRecord note || !_notes.IsForgotten(NoteInfo.From(note, null))).ToList();
+        return (await WriteAsync(wanted, []).ConfigureAwait(false)).Refusal is { } refusal
+            ? refusal
+            : new MemoriesRestored(await _self.AskAsync<int>(new PurgeDue(), MemoryServices.Timeout).ConfigureAwait(false) - fetched.Before);
     }
 
     private sealed record CompareDigests(IReadOnlyDictionary<int, VnodeDigest> Digests);

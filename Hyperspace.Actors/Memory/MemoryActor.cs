@@ -1,20 +1,20 @@
 using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Memory.Shards;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Memory;
 
 /// <summary>
-/// Manages this peer's own notes. The actor stores every note on the local disk and replicates it to other peers. It searches the local notes, the notes of
+/// Manages this peer's own notes. The actor stores every note in the record store and sends it to its replicas. It searches the local notes, the notes of
 /// its circles and the public notes of all peers. Commands are stashed until the notes have been loaded from disk.
 /// </summary>
 internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnboundedStash
@@ -30,9 +30,9 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly NoteReranker? _reranker;
-    private readonly CircleNotes _circleNotes;
-    private LocalNotes _notes = null!;
-    private IDisposable? _subscription;
+    private readonly NoteView _notes;
+    private readonly NoteWriter _writer;
+    private RecordFeed _feed = null!;
 
     /// <param name="services">The shared memory services.</param>
     /// <param name="replicaHost">The actor that hosts this peer's vnode replicas.</param>
@@ -41,26 +41,30 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         (_services, _replicaHost, _self) = (services, replicaHost, Self);
         (_replicator, _network, _repair) = (new RecordReplicator(services), new NetworkRecall(services), new ReplicaRepair(services));
         _publisher = new RingPublisher(services.Identity, services.Clock, services.Exchange, services.Tokenizer);
-        _circleNotes = new CircleNotes(services.Tokenizer, services.Directory);
+        _notes = new NoteView(services.LocalPeerId.ToString(), services.Encryption, services.Tokenizer, services.Directory);
+        _writer = new NoteWriter(services.Identity.Keys, services.Clock, services.Encryption, _notes);
         _repairs = new ReplicaRepairScheduler(services.Options);
         _reranker = services.Embedder is { } model
             ? new NoteReranker(model, services.Time, reason =>
                 _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason)
             )
             : null;
-        Receive<LocalNotes>(notes =>
+        Receive<RecordChanges>(OnChanges);
+        Receive<Loaded>(loaded =>
         {
-            _notes = notes;
+            if (!loaded.IsComplete)
+            {
+                throw new IOException($"Failed to read the notes from {RecordStore.FileName}.");
+            }
+
             Become(Ready);
             Stash.UnstashAll();
             StartMaintenance();
-            _subscription = services.Circles.Subscribe(null, [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace], DeliverAsync);
         });
-        Receive<WriteFailed>(failed => Restart(failed, "Failed to read the memory database file."));
         ReceiveAny(_ => Stash.Stash());
     }
 
-    /// <summary>The refusal that is returned while the database file that stores the notes cannot be written.</summary>
+    /// <summary>The refusal that is returned while the database file that stores the notes cannot be read.</summary>
     public static Refusal WriteFailedRefusal { get; } =
         new(
             ErrorCodes.JournalFailed,
@@ -71,11 +75,15 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
 
     public IStash Stash { get; set; } = null!;
 
-    protected override void PreStart() => Task.Run(ReadNotes).PipeTo(Self, failure: e => new WriteFailed(e, this));
+    protected override void PreStart()
+    {
+        _feed = _services.Records.Subscribe(NoteView.Types, (changes, token) => _self.AskAsync<Akka.Done>(changes, MemoryServices.Timeout, token));
+        _feed.WaitAsync().PipeTo(Self, success: isComplete => new Loaded(isComplete));
+    }
 
     protected override void PostStop()
     {
-        _subscription?.Dispose();
+        _feed?.Dispose();
         _observation?.Dispose();
         _stopping.Cancel();
         _stopping.Dispose();
@@ -90,14 +98,17 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             var shared = decision.Records is [ItemRecord note, ..] ? note.Item.Open : null;
             Sender.Tell((object?)decision.Refusal ?? new MemoryPreview(shared?.Text ?? preview.Note.Content, shared?.Tags.ToList() ?? preview.Note.Tags ?? []));
         });
-        Receive<CircleRecordsReceived>(OnCircleRecords);
-        Receive<MemoryCommands.Forget>(forget => PersistAndReply(Decide(forget), (_, change, _) => new MemoriesForgotten(change.Removed.Count)));
+        Receive<RecordChanges>(OnChanges);
+        Receive<MemoryCommands.Forget>(forget =>
+        {
+            var decision = Decide(forget);
+            PersistAndReply(decision, _ => new MemoriesForgotten(decision.Forgotten.Count));
+        });
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<MemoryCommands.GetKey>(_ => Sender.Tell(new MemoryKey(_services.Encryption.ExportedKey)));
         RegisterRestoreHandlers();
         RegisterQueryHandlers();
         RegisterRepairHandlers();
-        Receive<WriteFailed>(failed => Restart(failed, "Failed to write the memory database file; reloading it."));
     }
 
     private void OnStore(MemoryCommands.Store store)
@@ -109,122 +120,88 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         }
 
         var decision = Decide(store);
-        PersistAndReply(decision, (records, _, result) =>
-            new MemoryStored(NoteId.Format(records[0].Scope.Vnode, records[0].Id), 1 + result!.ReplicaCount, result.PublicReplicaCount, result.Refusal?.Message)
-            {
-                Redacted = decision.Redacted,
-            }
-        );
+        PersistAndReply(decision, result => new MemoryStored(
+            ((ItemRecord)decision.Records[0]).NoteId,
+            1 + result.ReplicaCount,
+            result.PublicReplicaCount,
+            result.Refusal?.Message
+        )
+        {
+            Redacted = decision.Redacted,
+        });
     }
 
     private MemoryNote? FindImported(MemoryCommands.Store store) =>
         store.At?.ToUnixTimeMilliseconds() is { } at
             ? _notes
-                .Notes.Where(note => (long)note.WallMs == at && (note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project)))
+                .Mine.Where(note => (long)note.WallMs == at && (note.Audience == store.Audience || store.Scope.Includes(note.Audience, note.Project)))
                 .Select(note => ReadLocal(note.Id))
                 .FirstOrDefault(note => note?.Content == store.Content && note.SessionId.Value == store.SessionId)
             : null;
 
     private MemoryDecision Decide(MemoryCommands.Store store) =>
-        ExpandId(store.Replaces, out var id) is { } refusal ? new([], refusal) : _notes.Decide(store with { Replaces = id }, _services.Time.GetUtcNow());
+        ExpandId(store.Replaces, out var id) is { } refusal ? new([], refusal) : _writer.Decide(store with { Replaces = id }, _services.Time.GetUtcNow());
 
     private MemoryDecision Decide(MemoryCommands.Forget forget) =>
-        ExpandId(forget.Id, out var id) is { } refusal ? new([], refusal) : _notes.Decide(forget with { Id = id });
+        ExpandId(forget.Id, out var id) is { } refusal ? new([], refusal) : _writer.Decide(forget with { Id = id });
 
-    private LocalNotes ReadNotes()
+    private void OnChanges(RecordChanges changes)
     {
-        var own = _services.Store.Load(null);
-        foreach (var record in own)
+        _notes.Apply(changes);
+        foreach (var own in changes.Added.Where(record => record.Author == _services.LocalPeerId))
         {
-            _services.Clock.Observe(record.Time);
-            _services.Circles.PublishIfMissing(record);
+            _services.Clock.Observe(own.Time);
         }
 
-        return new(_services.Identity, _services.Clock, _services.Encryption, _services.Tokenizer, own);
-    }
-
-    private Task DeliverAsync(IReadOnlyList<SignedEnvelope> envelopes, CancellationToken cancellationToken)
-    {
-        var records = envelopes.Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>();
-        return _self.AskAsync<Akka.Done>(new CircleRecordsReceived([.. records]), MemoryServices.Timeout, cancellationToken);
-    }
-
-    private void OnCircleRecords(CircleRecordsReceived received)
-    {
-        var records = received.Records.ToLookup(record => record.Envelope.Author == _services.LocalPeerId);
-        foreach (var record in records[false])
-        {
-            _circleNotes.Add(record);
-        }
-
-        // This peer's own records are new only after a disk loss. A forgotten note returns if its tombstone never reached the circle.
-        var tombstones = records[true]
-            .OfType<ItemRecord>()
-            .Where(_notes.HasForgotten)
-            .Select(item => _notes.CreateTombstone(NoteInfo.From(item, null)))
-            .ToList();
-        if (_notes.Apply([.. records[true], .. tombstones]) is { Added.Count: > 0 } change)
-        {
-            PersistAsync(tombstones, change, (_, _, _) => Akka.Done.Instance).PipeTo(ActorRefs.Nobody, failure: HandleWriteFailure);
-        }
-
+        // A linked device may have forgotten one of this peer's notes.
+        _nextPurge = changes.Added.Any(record => record.Type == EnvelopeTypes.MemoryForget) ? default : _nextPurge;
         Sender.Tell(Akka.Done.Instance);
     }
 
-    /// <summary>Writes a command's records to the local disk, then to the replicas, and then sends the reply.</summary>
-    private void PersistAndReply<TReply>(
-        MemoryDecision decision,
-        Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, TReply> reply
-    )
+    /// <summary>Stores a command's records, sends them to their replicas, and then replies.</summary>
+    private void PersistAndReply(MemoryDecision decision, Func<RecordReplicator.ReplicationResult, object> reply)
     {
-        if (decision.Refusal is { Code: ErrorCodes.NotFound } notFound)
-        {
-            // An earlier attempt may have deleted the note locally but not yet in the database, so flush first.
-            _services.Store.WriteAsync(new MemoryChange(null, [], [])).PipeTo(Sender, Self, () => notFound, HandleWriteFailure);
-            return;
-        }
-
-        if (decision.Refusal is not null)
-        {
-            Sender.Tell(decision.Refusal);
-            return;
-        }
-
         _hasUnpublishedChanges |= decision.Records.Any(record => record.Route == RecordRoute.Ring);
-        PersistAsync(decision.Records, _notes.Apply(decision.Records), reply).PipeTo(Sender, Self, failure: HandleWriteFailure);
+        PersistAsync(decision).PipeTo(Sender, Self, result => result.IsRefused ? result.Refusal : reply(result.Value), ToRefusal);
     }
 
-    private async Task WriteAsync(MemoryChange change)
+    /// <summary>Stores records, erases the forgotten notes, and waits until the view shows both changes.</summary>
+    private async Task<Reply<Publication>> WriteAsync(IEnumerable<MemoryRecord> records, IReadOnlyList<NoteInfo> forgotten)
     {
-        await _services.Store.WriteAsync(change).ConfigureAwait(false);
-        if (change.Removed.Count > 0 && _services.SharedList is { } list)
+        var own = forgotten.Where(note => note.Scope.Author == _services.LocalPeerId.ToString()).ToList();
+        var inCircles = _services.Find(own.Where(note => note.Route == RecordRoute.Circle).Select(note => note.Id));
+        List<SignedEnvelope> added =
+        [
+            .. records.Select(record => record.ToStored()),
+            .. inCircles.Select(note => _services.Records.SignDeletion(note.Envelope)),
+        ];
+        var published = await _services.Records.PublishAsync(added).ConfigureAwait(false);
+        if (!published.IsRefused && own.ConvertAll(note => note.Id) is [_, ..] ids)
         {
-            await Task.Run(() => list.EraseRecords(change.Removed)).ConfigureAwait(false);
+            await Task.Run(() => _services.SharedList?.EraseRecords(ids)).ConfigureAwait(false);
+            await _services.Records.DiscardAsync(ids).ConfigureAwait(false);
         }
+
+        await _feed.WaitAsync().ConfigureAwait(false);
+        return published;
     }
 
-    private async Task<TReply> PersistAsync<TReply>(
-        IReadOnlyList<MemoryRecord> records,
-        MemoryChange change,
-        Func<IReadOnlyList<MemoryRecord>, MemoryChange, RecordReplicator.ReplicationResult?, TReply> reply
-    )
+    private async Task<Reply<RecordReplicator.ReplicationResult>> PersistAsync(MemoryDecision decision)
     {
-        await WriteAsync(change).ConfigureAwait(false);
+        // A refused command writes nothing, but still waits: an earlier attempt may have deleted the note locally but not yet in PostgreSQL.
+        var published = await WriteAsync(decision.Records, decision.Forgotten).ConfigureAwait(false);
+        if ((published.Refusal ?? decision.Refusal) is { } refusal)
+        {
+            return refusal;
+        }
+
         FaultPoints.Hit("memory.written");
-        var groups = records.GroupBy(record => (Vnode: record.Route == RecordRoute.Circle ? 0 : record.Scope.Vnode, record.Route));
-        var tombstones = records.Where(record => record is ForgetRecord { Route: not RecordRoute.Circle }).ToList();
-        var leftovers =
-            tombstones.Count == 0
-                ? null
-                : _repair.DeleteLeftoversAsync(tombstones, GetPossibleReplicas(_services.Ring.Placement).Concat(_services.Ring.Closest), _stopping.Token);
-        var results = await Task.WhenAll(
-                groups.Select(group =>
-                    group.Key.Route == RecordRoute.Circle
-                        ? _replicator.PublishAsync(group.Select(record => record.Envelope))
-                        : ReplicateAsync(group.Key.Vnode, group.Key.Route, [.. group])
-                )
-            )
-            .ConfigureAwait(false);
+        var placed = decision.Records.Where(record => record.Route != RecordRoute.Circle).ToList();
+        var leftovers = placed.FindAll(record => record is ForgetRecord) is [_, ..] tombstones
+            ? _repair.DeleteLeftoversAsync(tombstones, GetPossibleReplicas(_services.Ring.Placement).Concat(_services.Ring.Closest), _stopping.Token)
+            : null;
+        var writes = placed.GroupBy(record => (record.Scope.Vnode, record.Route), (key, records) => ReplicateAsync(key.Vnode, key.Route, [.. records]));
+        var results = await Task.WhenAll(writes).ConfigureAwait(false);
         if (leftovers is not null)
         {
             // A search returns a note as long as any one replica has it.
@@ -232,7 +209,10 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
             await everywhere.WaitAsync(DeletionTimeout, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return reply(records, change, results.FirstOrDefault());
+        var members = await published.Value!.Confirmations.ConfigureAwait(false);
+        return decision.Records is [{ Route: not RecordRoute.Circle }, ..]
+            ? results[0]
+            : new RecordReplicator.ReplicationResult(members, 0, Task.FromResult(true), null);
     }
 
     private async Task<RecordReplicator.ReplicationResult> ReplicateAsync(int vnode, RecordRoute route, IReadOnlyList<MemoryRecord> records)
@@ -247,7 +227,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     /// <summary>
     /// Returns whether a record must also be stored in this peer's own replica of a vnode. A peer that is not a member of its own ring stores all its
     /// public notes there, so that trusted neighbors can find them without the index. Deletions are also stored if the replica already holds records of
-    /// this peer, for example from an earlier version.
+    /// this peer, for example from an earlier ring.
     /// </summary>
     private bool BelongsInLocalReplica(int vnode, RecordRoute route)
     {
@@ -277,43 +257,13 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         }
     }
 
-    private Refusal HandleWriteFailure(Exception e)
-    {
-        if (e.GetBaseException() is OperationCanceledException)
-        {
-            return new Refusal(
-                ErrorCodes.Internal,
-                "The memory component is restarting, and the note may or may not have been stored. Check with memory.list."
-            );
-        }
+    private static Refusal ToRefusal(Exception e) =>
+        new(
+            e is OperationCanceledException ? ErrorCodes.Internal : ErrorCodes.JournalFailed,
+            $"The change may not have been saved: {e.Message} Check with memory.list, then retry."
+        );
 
-        if (e is DatabaseException)
-        {
-            // The local file and the in-memory state both have the change, so reloading would not help.
-            return new Refusal(
-                ErrorCodes.JournalFailed,
-                $"The change was applied locally but not saved to the database. "
-                    + $"The change will be lost if this process exits before the database is available again. Reason: {e.Message}"
-            );
-        }
+    private sealed record Loaded(bool IsComplete);
 
-        _self.Tell(new WriteFailed(e, this));
-        return WriteFailedRefusal;
-    }
-
-    private sealed record CircleRecordsReceived(IReadOnlyList<MemoryRecord> Records);
-
-    /// <summary>
-    /// Restarts the actor after a write failure. One failed commit can produce several failure messages. To avoid restarting repeatedly, failures that occurred
-    /// before the last restart are ignored.
-    /// </summary>
-    private void Restart(WriteFailed failed, string message)
-    {
-        if (failed.Writer == this)
-        {
-            throw new IOException(message, failed.Cause);
-        }
-    }
-
-    private sealed record WriteFailed(Exception Cause, MemoryActor Writer);
+    private sealed record PurgeDue;
 }

@@ -31,7 +31,7 @@ public static class MemoryExtensions
     /// <summary>
     /// Registers the actor that stores and searches notes, under <see cref="ActorKeys.Memory"/>, and serves the <c>memory.*</c> RPC methods.
     /// Requires the <see cref="PublicExchange"/>, <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
-    /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/>, <see cref="IRpc"/>,
+    /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IPeerDirectory"/>, <see cref="RecordExchange"/>, <see cref="IRpc"/>,
     /// <see cref="ISwitch"/>, <see cref="ITrafficBudget"/> and <c>IIndex</c> services. <c>TextEmbedder</c> is optional.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) =>
@@ -63,7 +63,7 @@ public static class MemoryExtensions
                     new RingCache(index, time, options.Memory.CheckInterval),
                     resolver.GetService<ITrafficBudget>(),
                     directory,
-                    resolver.GetService<ICircleRecords>(),
+                    resolver.GetService<RecordExchange>(),
                     Random.Shared
                 )
                 {
@@ -71,7 +71,7 @@ public static class MemoryExtensions
                 };
                 system.CloseAfterTermination(() =>
                 {
-                    store.DisposeAsync().AsTask().GetAwaiter().GetResult();
+                    store.Dispose();
                     stemmer.Dispose();
                     secret.Dispose();
                 });
@@ -154,7 +154,7 @@ public static class MemoryExtensions
     /// <summary>
     /// Returns a page of the records that the calling peer authored. The caller's identity has already been authenticated by the libp2p connection.
     /// </summary>
-    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> GetCallerRecordsAsync(RpcCall call, INoteStore store)
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> GetCallerRecordsAsync(RpcCall call, NoteStore store)
     {
         MemoryOwnRequest request;
         try

@@ -45,8 +45,8 @@ internal static class MemoryLimits
     /// <summary>The maximum number of hash prefixes in a query to a stranger.</summary>
     public const int MaxPrefixes = 16;
 
-    /// <summary>The maximum size of the other circle members' records that are held in memory for searches, in bytes. The oldest are evicted first.</summary>
-    public const long MaxCircleBytes = 128L * 1024 * 1024;
+    /// <summary>The maximum number of removed notes whose IDs still continue a list.</summary>
+    public const int MaxRemovedCursors = 16_384;
 
     /// <summary>The maximum number of notes in one search result.</summary>
     public const int MaxResults = 100;

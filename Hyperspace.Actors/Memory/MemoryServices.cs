@@ -19,7 +19,7 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Time">The time source.</param>
 /// <param name="Options">The memory options.</param>
 /// <param name="HostsReplicas">Whether this peer hosts vnode replicas for the network.</param>
-/// <param name="Store">The persistent record store.</param>
+/// <param name="Store">Stores the replicas that this peer hosts.</param>
 /// <param name="LocalReplicas">The records and search index of the vnodes that this peer hosts.</param>
 /// <param name="Encryption">Encrypts and decrypts private notes.</param>
 /// <param name="Tokenizer">Splits texts into search terms.</param>
@@ -32,7 +32,7 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Rings">The rings of other authors.</param>
 /// <param name="Budget">The budget for background traffic.</param>
 /// <param name="Directory">The user's circles and trust settings.</param>
-/// <param name="Circles">Replicates circle notes.</param>
+/// <param name="Records">Stores the notes of this peer and of its circles.</param>
 /// <param name="Random">The random source for jitter, which keeps peers from acting simultaneously.</param>
 internal sealed record MemoryServices(
     PeerIdentity Identity,
@@ -40,7 +40,7 @@ internal sealed record MemoryServices(
     TimeProvider Time,
     MemoryOptions Options,
     bool HostsReplicas,
-    INoteStore Store,
+    NoteStore Store,
     LocalReplicas LocalReplicas,
     NoteEncryption Encryption,
     SearchTokenizer Tokenizer,
@@ -53,7 +53,7 @@ internal sealed record MemoryServices(
     RingCache Rings,
     ITrafficBudget Budget,
     IPeerDirectory Directory,
-    ICircleRecords Circles,
+    RecordExchange Records,
     Random Random
 )
 {
@@ -68,4 +68,8 @@ internal sealed record MemoryServices(
 
     /// <summary>Returns whether a peer is this peer, a circle member or a trusted peer.</summary>
     public bool IsTrusted(PeerId peer) => Directory.IsTrusted(peer.ToString());
+
+    /// <summary>Reads records from the record store. Missing records are omitted.</summary>
+    public List<MemoryRecord> Find(IEnumerable<string> ids) =>
+        [.. ids.Select(Records.Find).OfType<SignedEnvelope>().Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>()];
 }

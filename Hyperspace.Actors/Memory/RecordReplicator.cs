@@ -10,13 +10,6 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="services">The shared memory services.</param>
 internal sealed class RecordReplicator(MemoryServices services)
 {
-    private const int MaxConcurrentPublishes = 64;
-
-    private static readonly Refusal NotPublished = new(
-        ErrorCodes.JournalFailed,
-        "The note is stored on this peer but has not reached the circle yet. Check the membership with circle.list, and see the log for disk errors."
-    );
-
     /// <summary>The result of replicating records.</summary>
     /// <param name="ReplicaCount">The number of other trusted peers that have the records on disk.</param>
     /// <param name="PublicReplicaCount">The number of strangers that claim to have the records on disk.</param>
@@ -37,7 +30,6 @@ internal sealed class RecordReplicator(MemoryServices services)
         {
             RecordRoute.Ring => [.. onRing],
             RecordRoute.Encrypted or RecordRoute.Amendment => [.. trusted.Union(onRing)],
-            RecordRoute.Legacy => trusted,
             _ => throw new ArgumentOutOfRangeException(nameof(route)),
         };
         var isOwnCopyAReplica = route == RecordRoute.Ring ? placement.Ring.IsReplica(services.LocalPeerId, vnode) : services.HostsReplicas;
@@ -76,17 +68,5 @@ internal sealed class RecordReplicator(MemoryServices services)
             await writes.RunAsync(wanted, wanted, waitUntilLate: false, cancellationToken).ConfigureAwait(false);
             return peers.Take(wanted).All(peer => writes.Results.Contains((peer, null)));
         }
-    }
-
-    /// <summary>Publishes records to their circles.</summary>
-    public async Task<ReplicationResult> PublishAsync(IEnumerable<SignedEnvelope> records)
-    {
-        var counts = new List<int>();
-        foreach (var batch in records.Chunk(MaxConcurrentPublishes))
-        {
-            counts.AddRange(await Task.WhenAll(batch.Select(services.Circles.PublishAsync)).ConfigureAwait(false));
-        }
-
-        return new ReplicationResult(Math.Max(0, counts[0] - 1), 0, Task.FromResult(true), counts[0] > 0 ? null : NotPublished);
     }
 }

@@ -152,7 +152,7 @@ internal sealed class ReplicaRepair(MemoryServices services)
             return _verified[key] = true;
         }
 
-        var envelopes = services.Store.Find(author == services.LocalPeerId ? null : vnode, ids);
+        var envelopes = author == services.LocalPeerId ? services.Find(ids).ConvertAll(record => record.Envelope) : services.Store.Find(vnode, ids);
         return TryCharge(author, envelopes.Sum(envelope => (long)envelope.Bytes.Length))
             && await services.Replicas.PutAsync(peer, envelopes, token).ConfigureAwait(false) is null;
     }

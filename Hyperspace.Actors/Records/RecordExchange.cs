@@ -86,6 +86,13 @@ internal sealed partial class RecordExchange : IDisposable
     public SignedEnvelope SignDeletion(SignedEnvelope record) =>
         Sign(EnvelopeTypes.Tombstone, default, SignedEnvelope.OpenStored(record.Bytes, record.Id)!.Audience, record.SlotOrId);
 
+    /// <inheritdoc cref="RecordStore.Discard"/>
+    public Task DiscardAsync(IReadOnlyList<string> ids)
+    {
+        _store.Discard(ids);
+        return _store.FlushAsync();
+    }
+
     /// <inheritdoc cref="RecordStore.Find"/>
     public SignedEnvelope? Find(string id) => _store.Find(id);
 

@@ -97,6 +97,17 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <summary>Waits until PostgreSQL has the committed records, if the peer uses it.</summary>
     public Task FlushAsync() => _database.FlushAsync();
 
+    /// <summary>Deletes private or public records from this peer only, without a tombstone. Circle records stay, because members would return them.</summary>
+    public void Discard(IReadOnlyList<string> ids) =>
+        Read(file =>
+            Commit(commit =>
+                ids.SelectMany(id => file.Headers("WHERE id = $0", Convert.FromHexString(id)))
+                    .Where(header => header.Audience.CircleId is null)
+                    .ToList()
+                    .ForEach(header => Delete(header, commit))
+            )
+        );
+
     /// <summary>Deletes the records that have expired.</summary>
     public void Prune() => Read(file => Commit(commit => file.Headers("WHERE expires_ms <= $0", NowMs).ForEach(header => Delete(header, commit))));
 
@@ -303,7 +314,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     private bool HasQuota(RecordHeader header, SignedEnvelope record, bool isOwnWrite)
     {
         const string Used = "SELECT bytes FROM usage WHERE (audience, is_history, author) = ($0, 0, $1)";
-        var usesReserve = !isOwnWrite || record.Type == EnvelopeTypes.Tombstone || CirclePolicy.ControlTypes.Contains(record.Type);
+        var usesReserve =
+            !isOwnWrite || record.Type is EnvelopeTypes.Tombstone or EnvelopeTypes.MemoryForget || CirclePolicy.ControlTypes.Contains(record.Type);
         return RecordTable.IsHistory(record.Type)
             || (File.Scalar(Used, record.Audience.Value, header.Author) as long? ?? 0) + record.Bytes.Length <= MaxAuthorBytes * (usesReserve ? 2 : 1);
     }

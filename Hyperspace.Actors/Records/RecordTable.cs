@@ -59,7 +59,14 @@ internal static class RecordTable
 
     /// <summary>Returns whether records of a type accumulate without anybody writing them, so that old ones must make way.</summary>
     public static bool IsHistory(string type) =>
-        type is EnvelopeTypes.Trajectory or EnvelopeTypes.ExemplarCredits or EnvelopeTypes.Rating or EnvelopeTypes.Settlement or EnvelopeTypes.MatrixDelta;
+        type
+            is EnvelopeTypes.Trajectory
+                or EnvelopeTypes.PendingRun
+                or EnvelopeTypes.RunBody
+                or EnvelopeTypes.ExemplarCredits
+                or EnvelopeTypes.Rating
+                or EnvelopeTypes.Settlement
+                or EnvelopeTypes.MatrixDelta;
 
     /// <summary>Returns a clause that selects the records of some types without reading other records.</summary>
     public static string OfTypes(IEnumerable<string> types) => $"INDEXED BY records_by_position WHERE type IN ('{string.Join("', '", types)}')";

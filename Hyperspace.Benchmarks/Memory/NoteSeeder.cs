@@ -3,6 +3,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -23,6 +24,12 @@ internal static class NoteSeeder
         var identities = directories.Select(directory => IdentityStore.LoadOrCreate(directory, TimeProvider.System)).ToList();
         var ring = new PlacementRing(identities.Select(identity => identity.PeerId));
         var stores = identities.Zip(directories).ToDictionary(peer => peer.First.PeerId, peer => new NoteStore(peer.Second));
+        var records = identities
+            .Zip(directories)
+            .ToDictionary(
+                peer => peer.First.PeerId,
+                peer => new RecordStore(Path.Combine(peer.Second, RecordStore.FileName), peer.First.PeerId.ToString(), TimeProvider.System)
+            );
         var clock = new HybridClock(TimeProvider.System);
         await Parallel.ForEachAsync(Enumerable.Range(0, sessions.Count), async (i, _) =>
         {
@@ -32,9 +39,14 @@ internal static class NoteSeeder
             var replicaWrites = ring.PreferenceList(scope.Vnode)
                 .Take(ReplicationLimits.ReplicationFactor)
                 .Select(replica => stores[replica].WriteAsync(new(scope.Vnode, notes, [])));
-            await Task.WhenAll(replicaWrites.Append(stores[author.PeerId].WriteAsync(new(null, notes, []))));
+            if (records[author.PeerId].Write(notes).Rejected.Count > 0)
+            {
+                throw new InvalidOperationException("The notes exceed the quota of their author. Use fewer notes.");
+            }
+
+            await Task.WhenAll(replicaWrites);
         });
-        await Task.WhenAll(stores.Values.Select(store => store.DisposeAsync().AsTask()));
+        stores.Values.Concat<IDisposable>(records.Values).ToList().ForEach(store => store.Dispose());
     }
 
     private static SignedEnvelope Seal(PeerIdentity author, MemoryScope scope, ulong seq, string session, string text, HybridClock clock)

@@ -73,6 +73,9 @@ public static class TrajectoryCommands
         : ScopedCommand,
             ITaskTypeMessage
     {
+        /// <summary>Whether the reply waits briefly for a member of the circle to confirm the run.</summary>
+        public bool AwaitsMembers { get; init; }
+
         /// <summary>
         /// The ID of a failed run that this run tries to correct. Both runs must have the same input. A correction is tracked separately and never counts as an
         /// independent success.
@@ -180,7 +183,11 @@ public static class TrajectoryCommands
 /// <param name="Audience">The peers that receive the whole run.</param>
 /// <param name="HasOutline">Whether the public receives the run's outline.</param>
 /// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
-public sealed record TrajectoryRecorded(string TrajectoryId, Audience Audience, bool HasOutline, string? Redacted = null);
+public sealed record TrajectoryRecorded(string TrajectoryId, Audience Audience, bool HasOutline, string? Redacted = null)
+{
+    /// <summary>Whether no other member has confirmed the run yet. Set only if the command waits for the members.</summary>
+    public bool IsWaiting { get; init; }
+}
 
 /// <summary>Confirms that a run or lesson was retracted from the given audiences.</summary>
 public sealed record Retracted(IReadOnlyList<Audience> Audiences);

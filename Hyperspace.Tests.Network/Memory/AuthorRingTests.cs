@@ -155,7 +155,7 @@ public class AuthorRingTests : VirtualTimeTest
     public async Task Note_from_the_former_global_ring_is_served_until_its_author_has_a_ring_and_is_then_handed_over()
     {
         var (author, clock) = (GoldenKeys.CreateIdentity(99), new HybridClock(Network.Time));
-        var notes = new LocalNotes(author, clock, MemoryPeer.Key(), MemoryPeer.Words, []);
+        var notes = MemoryPeer.Notes(author).Writer;
         var note = notes.Decide(new MemoryCommands.Store("", Note, Audience.Public), MemoryPeer.Now).Records[0];
         var peers = await Network.StartCircleAsync(4, (_, options) => options with { Memory = FrequentChecks }, UseIndex);
         await Task.WhenAll(peers.Select(peer => peer.TrustAsync(author.PeerId.ToString())));
@@ -178,7 +178,7 @@ public class AuthorRingTests : VirtualTimeTest
     public async Task Ring_of_a_stranger_cannot_make_a_replica_send_notes_beyond_the_daily_budget()
     {
         var (author, clock) = (GoldenKeys.CreateIdentity(99), new HybridClock(Network.Time));
-        var notes = new LocalNotes(author, clock, MemoryPeer.Key(), MemoryPeer.Words, []);
+        var notes = MemoryPeer.Notes(author).Writer;
         var note = notes.Decide(new MemoryCommands.Store("", Note, Audience.Public), MemoryPeer.Now).Records[0];
         var peers = await Network.StartCircleAsync(2, (_, options) => options with { Memory = FrequentChecks with { MaxStrangerBytes = 1 } }, UseIndex);
         var (replica, member) = (peers[0], peers[1]);

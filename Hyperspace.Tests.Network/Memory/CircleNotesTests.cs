@@ -1,9 +1,5 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Memory;
-using Hyperspace.Actors.Memory.Records;
-using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Memory;
-using Hyperspace.Tests.Circles;
+using Hyperspace.Client.Api;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Memory;
@@ -126,18 +122,18 @@ public class CircleNotesTests : VirtualTimeTest
     }
 
     [Fact]
-    public void Index_hides_blocked_authors_and_evicts_the_oldest_notes()
+    public async Task List_continues_after_a_forgotten_note_and_refuses_an_unknown_cursor()
     {
-        var directory = new FakePeerDirectory("self", PeerRelation.Stranger);
-        var store = new MemoryCommands.Store("", Text, directory.AddCircle("team").Audience);
-        var author = MemoryPeer.Notes();
-        var records = Enumerable.Range(0, 3).Select(_ => author.Decide(store, MemoryPeer.Now).Records[0]).ToList();
-        var notes = new CircleNotes(MemoryPeer.Words, directory, maxBytes: records.Skip(1).Sum(record => record.Envelope.Bytes.Length));
-        records.ForEach(notes.Add);
-        Assert.Equal([false, true, true], records.Select(record => notes.Find(record.Id) is not null));
+        var peer = (await Network.StartCircleAsync(2))[0];
+        string[] ids = [await peer.StoreAsync("First."), await peer.StoreAsync("Second.")];
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
+        foreach (var id in (string[])[ids[1], await peer.StoreAsync("Third.", TestNetwork.CircleName)])
+        {
+            await peer.CallAsync(new MemoryForget(id));
+            Assert.Equal(ids[0], Assert.Single(await peer.CallAsync(new MemoryList(Before: id))).Id);
+        }
 
-        directory.Set(records[0].Scope.Author, PeerRelation.Blocked);
-        Assert.Null(notes.Find(records[2].Id));
-        Assert.Empty(notes.Search(MemoryPeer.Words.GetQueryTerms("harbour"), NoteFilter.All, MemoryPeer.Now, 10).Candidates);
+        var unknown = await peer.RequestAsync("memory.list", new JsonObject { ["before"] = new string('0', 67) });
+        Assert.Contains("List again", (string?)unknown["error"]!["message"], StringComparison.Ordinal);
     }
 }

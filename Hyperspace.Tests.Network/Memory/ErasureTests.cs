@@ -173,7 +173,7 @@ public sealed class ErasureTests : VirtualTimeTest
     private Task<JsonNode> WaitForLessonsAsync(TestPeer peer, int count) =>
         Network.PollAsync(() => peer.CallAsync("lessons.list"), list => list["lessons"]!.AsArray().Count == count);
 
-    private static List<(string File, string Word)> FindWords(params TestPeer[] peers) => [.. peers.SelectMany(peer => FindWords(peer.DataDirectory))];
+    internal static List<(string File, string Word)> FindWords(params TestPeer[] peers) => [.. peers.SelectMany(peer => FindWords(peer.DataDirectory))];
 
     // Another process reads the files, because closing a file in this process would release SQLite's locks on it.
     private static List<(string File, string Word)> FindWords(string directory)

@@ -73,6 +73,7 @@ public class MaliciousReplicaTests : VirtualTimeTest
             Scope = ByteString.CopyFrom(new byte[16]),
             Seq = 1,
             ExpiresMs = expiresMs,
+            Published = true,
             Open = new MemoryContent { Text = "Tomorrow." },
         };
         var envelope = SignedEnvelope.Seal(GoldenKeys.CreateIdentity(1).Keys, EnvelopeTypes.Memory, item.ToByteArray(), new HybridTime(1, 1));

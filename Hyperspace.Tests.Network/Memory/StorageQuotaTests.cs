@@ -52,12 +52,12 @@ public class StorageQuotaTests : VirtualTimeTest
     [Fact]
     public void Expired_note_is_not_found()
     {
-        var notes = MemoryPeer.Notes();
-        notes.Apply(notes.Decide(new MemoryCommands.Store("", "Tool X is broken.", ExpiresAt: MemoryPeer.Now.AddDays(1)), MemoryPeer.Now).Records);
+        var (notes, writer) = MemoryPeer.Notes();
+        notes.Add(writer.Decide(new MemoryCommands.Store("", "Tool X is broken.", ExpiresAt: MemoryPeer.Now.AddDays(1)), MemoryPeer.Now).Records);
         var question = MemoryPeer.Words.GetQueryTerms("broken tools");
-        Assert.Single(notes.Search(question, NoteFilter.All, MemoryPeer.Now, 10).Private.Candidates);
-        Assert.Empty(notes.Search(question, NoteFilter.All, MemoryPeer.Now.AddDays(1), 10).Private.Candidates);
-        Assert.NotNull(notes.Decide(new MemoryCommands.Store("", "x", ExpiresAt: MemoryPeer.Now), MemoryPeer.Now).Refusal);
+        Assert.Single(notes.Search(question, NoteFilter.All, MemoryPeer.Now, 10, false).Private.Candidates);
+        Assert.Empty(notes.Search(question, NoteFilter.All, MemoryPeer.Now.AddDays(1), 10, false).Private.Candidates);
+        Assert.NotNull(writer.Decide(new MemoryCommands.Store("", "x", ExpiresAt: MemoryPeer.Now), MemoryPeer.Now).Refusal);
     }
 
     [Fact]
@@ -111,16 +111,16 @@ public class StorageQuotaTests : VirtualTimeTest
         async Task<IReadOnlyList<MemoryRecord>> FloodAsync(byte seed)
         {
             var identity = GoldenKeys.CreateIdentity(seed);
-            var notes = new LocalNotes(identity, new HybridClock(Network.Time), MemoryPeer.Key(seed), MemoryPeer.Words, []);
+            var (notes, writer) = MemoryPeer.Notes(identity, seed);
             var store = new MemoryCommands.Store("", new string('x', noteLength));
             IReadOnlyList<MemoryRecord> batch;
             do
             {
-                batch = [.. Enumerable.Range(0, notesPerRequest).Select(_ => notes.Decide(store, MemoryPeer.Now).Records[0])];
-                notes.Apply(batch);
+                batch = [.. Enumerable.Range(0, notesPerRequest).Select(_ => writer.Decide(store, MemoryPeer.Now).Records[0])];
+                notes.Add(batch);
             } while (await PutAsync(sender, replica, batch));
 
-            return notes.Decide(new MemoryCommands.Forget(All: true)).Records;
+            return writer.Decide(new MemoryCommands.Forget(All: true)).Records;
         }
     }
 
@@ -128,7 +128,7 @@ public class StorageQuotaTests : VirtualTimeTest
     public async Task Expired_storage_grants_are_deleted()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-grants-");
-        await using (var store = new NoteStore(directory.FullName))
+        using (var store = new NoteStore(directory.FullName))
         {
             await store.GrantAsync(new StorageGrant("a", 1, MemoryPeer.Now.AddDays(1)), MemoryPeer.Now);
             await store.GrantAsync(new StorageGrant("b", 1, MemoryPeer.Now.AddDays(3)), MemoryPeer.Now);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
@@ -65,10 +64,10 @@ public class StrangerVisibilityTests : VirtualTimeTest
     [Fact]
     public void Private_note_reveals_neither_its_session_nor_its_tags()
     {
-        var notes = MemoryPeer.Notes();
-        var records = notes.Decide(new MemoryCommands.Store("marker-session", "marker-text", Tags: ["marker-tag"]), MemoryPeer.Now).Records;
-        notes.Apply(records);
-        Assert.All([.. records, .. notes.Decide(new MemoryCommands.Forget(SessionId: "marker-session")).Records], (MemoryRecord record) =>
+        var (notes, writer) = MemoryPeer.Notes();
+        var records = writer.Decide(new MemoryCommands.Store("marker-session", "marker-text", Tags: ["marker-tag"]), MemoryPeer.Now).Records;
+        notes.Add(records);
+        Assert.All([.. records, .. writer.Decide(new MemoryCommands.Forget(SessionId: "marker-session")).Records], (MemoryRecord record) =>
         {
             Assert.Equal(-1, record.Envelope.Bytes.Span.IndexOf("marker"u8));
             Assert.NotEqual(MemoryPeer.Key(8).GetScope(record.Scope.Author, new("marker-session")), record.Scope);
@@ -88,38 +87,5 @@ public class StrangerVisibilityTests : VirtualTimeTest
             await Task.Yield();
             yield return new MemoryMissingReply { Ids = { ByteString.CopyFrom(new byte[32]) } }.ToByteArray();
         }
-    }
-
-    [Fact]
-    public async Task Legacy_shared_note_is_readable_by_trusted_peers_and_never_reaches_a_stranger()
-    {
-        const string text = "The legacy ferry leaves at noon.";
-        var item = new MemoryItem
-        {
-            Scope = ByteString.CopyFrom(new byte[16]),
-            Seq = 1,
-            Open = new MemoryContent { Text = text },
-        };
-        var peers = await Network.StartCircleAsync(2);
-        var (author, member, stranger) = (peers[0], peers[1], await Network.StartNeighborAsync("stranger"));
-        var note = SignedEnvelope.Seal(author.Get<PeerIdentity>().Keys, EnvelopeTypes.Memory, item.ToByteArray(), new HybridTime(1, 1));
-        await author.RestartWithRecordsAsync(new MemoryChange(null, [note], []), new MemoryChange(0, [note], []));
-
-        await Network.UntilAsync(async () => await member.CountHeldAsync() == 1, what: "the member has a replica");
-        Assert.Equal(text, Assert.Single((await author.AskMemoryAsync<MemoriesFound>(new MemoryCommands.List())).Notes).Content);
-        Assert.Equal([text], await member.RecallAllAsync("ferry"));
-
-        Assert.Empty(await stranger.RecallAllAsync("ferry"));
-        var client = new ReplicaClient(stranger.Rpc);
-        var exact = new MemoryRecallRequest { Terms = { MemoryPeer.Words.GetQueryTerms("ferry") }, Limit = 10 };
-        foreach (var replica in new[] { author.PeerId, member.PeerId })
-        {
-            var reply = await client.RecallAsync(replica, exact, CancellationToken.None);
-            Assert.Equal((0, 0u), (reply!.Candidates.Count, reply.Items.WithTerm[0]));
-            Assert.True(await client.FindAsync(replica, 0, note.Id, CancellationToken.None) is null);
-            Assert.Empty((await client.GetDigestsAsync(replica, author.PeerId, CancellationToken.None))!);
-        }
-
-        Assert.Equal(0, await stranger.CountHeldAsync());
     }
 }

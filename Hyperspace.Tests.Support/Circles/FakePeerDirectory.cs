@@ -46,6 +46,7 @@ internal sealed class FakePeerDirectory(string self = "", PeerRelation others = 
         var id = Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(name)));
         Circles = [.. Circles, new CircleInfo(id, name, members.Append(self).ToHashSet(), SharesResults: false)];
         members.ToList().ForEach(member => Set(member, PeerRelation.Member));
+        Changed?.Invoke();
         return Circles[^1];
     }
 }

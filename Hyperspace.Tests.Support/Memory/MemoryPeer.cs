@@ -2,7 +2,9 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Search;
+using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Identity;
 using Microsoft.Extensions.Time.Testing;
 
@@ -16,13 +18,19 @@ internal static class MemoryPeer
     /// <summary>The tokenizer. All tests share one instance, because stemming is deterministic.</summary>
     public static SearchTokenizer Words { get; } = new(new Stemmer());
 
-    /// <summary>Creates a peer's collection of local notes.</summary>
-    /// <param name="stored">The envelopes that are already stored.</param>
-    public static LocalNotes Notes(params IReadOnlyList<SignedEnvelope> stored) =>
-        new(GoldenKeys.CreateIdentity(1), new HybridClock(new FakeTimeProvider(Now)), Key(), Words, stored);
+    /// <summary>Creates an empty view of a peer's notes, and its writer.</summary>
+    public static (NoteView View, NoteWriter Writer) Notes(PeerIdentity? author = null, byte key = 7)
+    {
+        var keys = (author ?? GoldenKeys.CreateIdentity(1)).Keys;
+        var view = new NoteView(keys.PeerId.ToString(), Key(key), Words, new FakePeerDirectory(keys.PeerId.ToString()));
+        return (view, new NoteWriter(keys, new HybridClock(new FakeTimeProvider(Now)), Key(key), view));
+    }
+
+    public static void Add(this NoteView view, IEnumerable<MemoryRecord> records) =>
+        view.Apply(new RecordChanges([], [.. records.Select(record => record.ToStored())]));
 
     /// <summary>Creates an empty set of shared records.</summary>
-    public static MemorySet Set() => new(Words, item => item.Item.Open, new MemoryIndex());
+    public static MemorySet Set(MemoryIndex? index = null) => new(Words, index ?? new MemoryIndex());
 
     /// <summary>Creates an encryption key for private notes.</summary>
     public static NoteEncryption Key(byte key = 7) => new([.. Enumerable.Repeat(key, 32)]);

@@ -41,13 +41,14 @@ internal static class NoteExtensions
     {
         await peer.StopAsync();
         Array.ForEach(Directory.GetFiles(peer.DataDirectory, "memory.*"), File.Delete);
+        Array.ForEach(Directory.GetFiles(peer.DataDirectory, "records.db*"), File.Delete);
     }
 
-    /// <summary>Restarts a peer with records that bypass its checks, as if an earlier version had stored them.</summary>
+    /// <summary>Restarts a peer with records that bypass its checks.</summary>
     public static async Task RestartWithRecordsAsync(this TestPeer peer, params MemoryChange[] changes)
     {
         await peer.StopAsync();
-        await using (var store = new NoteStore(peer.DataDirectory))
+        using (var store = new NoteStore(peer.DataDirectory))
         {
             await Task.WhenAll(changes.Select(change => store.WriteAsync(change)));
         }

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Persistence.Postgres;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Host.Api;
@@ -30,7 +31,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     [Fact]
     public void All_store_tables_except_the_full_text_index_are_shared()
     {
-        foreach (var store in new[] { NoteStore.Shared, ExperienceFile.Shared, MatrixStore.Shared, PriceQuotes.Shared })
+        foreach (var store in new[] { NoteStore.Shared, MatrixStore.Shared, PriceQuotes.Shared })
         {
             using var file = store.Open(Path.Combine(_directories.Next(), store.FileName));
             using var tables = file.Command(
@@ -101,11 +102,11 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await RunAsync(options, api => api.CallAsync("ledger.audit"));
         var (next, term) = (WithNewDataDirectory(options), options with { Database = options.Database! with { Term = 1 } });
         var grant = new StorageGrant("buyer", 1 << 20, DateTimeOffset.FromUnixTimeSeconds(4_000_000_000));
-        await using (var notes = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(term, Akka.Event.NoLogger.Instance)))
+        using (var notes = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(term, Akka.Event.NoLogger.Instance)))
         {
             await notes.GrantAsync(grant, DateTimeOffset.UnixEpoch);
             PeerStores.All.CreateStoreMirrors(next.DataDirectory, Assert.Fail).CatchUp(term.Database, default);
-            await using var there = new NoteStore(next.DataDirectory);
+            using var there = new NoteStore(next.DataDirectory);
             Assert.Equal([grant], there.GetGrants());
         }
 
@@ -122,10 +123,10 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     }
 
     [ThoroughTheory]
-    [InlineData(NoteStore.FileName)]
-    [InlineData(ExperienceFile.FileName)]
+    [InlineData(RecordStore.FileName)]
+    [InlineData(RecordStore.FileName, true)]
     [InlineData(MatrixStore.FileName)]
-    public async Task Write_is_not_acknowledged_before_the_database_commits_it(string store)
+    public async Task Write_is_not_acknowledged_before_the_database_commits_it(string store, bool isRun = false)
     {
         var options = await OptionsAsync();
         await RunAsync(options, async api =>
@@ -138,7 +139,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             await block.ExecuteNonQueryAsync();
             Task recording = store switch
             {
-                NoteStore.FileName => api.CallAsync("memory.store", new JsonObject { ["content"] = "It closes at ten." }),
+                RecordStore.FileName when !isRun => api.CallAsync("memory.store", new JsonObject { ["content"] = "It closes at ten." }),
                 MatrixStore.FileName => VoteAsync(api),
                 _ => RecordRunAsync(api),
             };
@@ -157,7 +158,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         var options = await OptionsAsync();
         await RunAsync(options, api => api.CallAsync("memory.list"));
         var database = options.Database! with { Term = 1 };
-        await using var notes = new NoteStore(
+        using var notes = new NoteStore(
             options.DataDirectory,
             NoteStore.Shared.GetWriterFactory(options with { Database = database }, Akka.Event.NoLogger.Instance)
         );
@@ -197,8 +198,8 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
         await RunAsync(WithNewDataDirectory(options), api => api.CallAsync("memory.store", new JsonObject { ["content"] = "acknowledged" }));
         var refused = await Assert.ThrowsAsync<CommandException>(() => PeerProcess.StartAsync(options, 0, default));
         Assert.Contains("recreate the database", refused.Message, StringComparison.Ordinal);
-        await using var kept = new NoteStore(options.DataDirectory);
-        Assert.Single(kept.Load(null));
+        using var kept = new RecordStore(Path.Combine(options.DataDirectory, RecordStore.FileName), "", TimeProvider.System);
+        Assert.Single(kept.List([Contracts.EnvelopeTypes.Memory]));
     }
 
     [ThoroughTheory]
@@ -208,7 +209,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
     {
         var options = await OptionsAsync();
         var run = await RunAsync(options, RecordAsync);
-        foreach (var name in (string[])[NoteStore.FileName, ExperienceFile.FileName, MatrixStore.FileName, PriceQuotes.FileName])
+        foreach (var name in (string[])[RecordStore.FileName, NoteStore.FileName, ExperienceFile.FileName, MatrixStore.FileName, PriceQuotes.FileName])
         {
             // The first page is the file header. The second page belongs to a table and is not read when the file is opened.
             var path = Path.Combine(options.DataDirectory, name);

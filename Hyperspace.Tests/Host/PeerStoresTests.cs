@@ -37,7 +37,7 @@ public class PeerStoresTests
         DataFileUses.Backup,
         "identity.key wallet.key identity.binding memory.key cluster.pfx chains.json chain-mode config.json challenge-key akka.pfx akka-clients.json database "
             + "mcp-logins.json data-version network-peers ipfs-servers replaced-wallets "
-            + "webhooks.json peers imported-runs threads records.db shared.db prices.db matrix.db learning.db memory.db journal.db payments.db"
+            + "webhooks.json peers imported-runs threads records.db shared.db prices.db matrix.db memory.db journal.db payments.db"
     )]
     [InlineData(
         DataFileUses.Export,

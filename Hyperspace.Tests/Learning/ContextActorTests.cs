@@ -5,12 +5,15 @@ using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Tests.Learning;
 
@@ -50,7 +53,10 @@ public class ContextActorTests
         await using var peer = await LearningPeer.StartAsync(1);
         var kit = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System);
         var (parent, playbook) = (kit.CreateTestProbe(), kit.CreateTestProbe());
-        var trajectories = new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, null!, null!, null!, peer.Access);
+        using var directories = new TemporaryDirectories();
+        var exchange = peer.Engine.Services.GetRequiredService<PublicExchange>();
+        using var store = new TrajectoryStore(directories.Next(), RunFiles.Self, exchange.Records, new(), peer.Directory);
+        var trajectories = new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, exchange, store, null!, peer.Access);
         using var ranker = new BulletRanker();
         var services = new LearningServices(trajectories, new LearningOptions(), null!, null!, ActorRefs.Nobody, null, ranker);
         var contexts = parent.ChildActorOf(Props.Create(() => new ContextActor(Runs.TaskType, services, ActorRefs.Nobody, playbook.Ref)));
@@ -68,12 +74,7 @@ public class ContextActorTests
         contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early, late], 0));
         Assert.Equal(late.Id, await NextCreditedAsync());
 
-        async Task<string> NextCreditedAsync()
-        {
-            var published = (TrajectoryMessages.Publish)
-                await parent.FishForMessageAsync(message => message is TrajectoryMessages.Publish, EngineFixture.Timeout);
-            return Convert.ToHexStringLower(ExemplarCredits.Parser.ParseFrom(published.Envelope.Payload.Span).Credits[0].TrajectoryId.Span);
-        }
+        async Task<string> NextCreditedAsync() => Convert.ToHexStringLower((await Credits(peer)).Credits[0].TrajectoryId.Span);
     }
 
     [Fact]

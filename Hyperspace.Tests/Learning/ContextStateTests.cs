@@ -10,13 +10,12 @@ namespace Hyperspace.Tests.Learning;
 
 public class ContextStateTests
 {
-    private static readonly string Self = Runs.Author(1).PeerId.ToString();
     private static readonly StoredTrajectory Shown = Runs.Stored(2, 1.0, "shown");
 
     [Fact]
     public void Context_is_credited_once_and_only_for_its_contents()
     {
-        var state = Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id);
+        var state = Issue(ContextState.Empty(Runs.TaskType), "ctx_1", Shown.Id);
         Assert.Null(state.ValidateContextId("ctx_1"));
         Assert.NotNull(state.ValidateContextId("ctx_2"));
 
@@ -30,53 +29,46 @@ public class ContextStateTests
     [Fact]
     public void Run_with_a_context_id_leaves_the_other_contexts_of_its_session_open()
     {
-        var state = Issue(Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now), "ctx_2", "ses_1", Runs.Now);
-        var named = state.CreateRunEndedEvent(CreateSessionRun("ses_1", "a"), CreateOrigin("ctx_1"))!;
+        var state = Issue(Issue(ContextState.Empty(Runs.TaskType), "ctx_1", "ses_1", Runs.Now), "ctx_2", "ses_1", Runs.Now);
+        var named = state.CreateRunEndedEvent(CreateRun("a"), CreateOrigin("ctx_1", "ses_1"))!;
         Assert.Equal(["ctx_1"], named.ContextIds);
         state = state.Apply(named);
         Assert.Null(state.ValidateContextId("ctx_2"));
-        Assert.Equal(["ctx_2"], state.CreateRunEndedEvent(CreateSessionRun("ses_1", "b"), CreateOrigin(null))!.ContextIds);
+        Assert.Equal(["ctx_2"], state.CreateRunEndedEvent(CreateRun("b"), CreateOrigin(null, "ses_1"))!.ContextIds);
     }
 
     [Fact]
     public void Run_does_not_close_contexts_issued_to_its_session_later()
     {
-        var state = Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
+        var state = Issue(ContextState.Empty(Runs.TaskType), "ctx_1", "ses_1", Runs.Now);
         state = Issue(state, "ctx_2", "ses_1", Runs.Now.AddMilliseconds(1));
-        state = ContextState.FromSnapshot(state.ToSnapshot(), Runs.TaskType, Self);
-        var run = CreateSessionRun("ses_1", "a");
-        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(run, CreateOrigin(null))!.ContextIds);
-        state = state.Apply(state.CreateRunEndedEvent(run, CreateOrigin(null))!);
-        Assert.Null(state.CreateRunEndedEvent(run, CreateOrigin(null)));
+        state = ContextState.FromSnapshot(state.ToSnapshot(), Runs.TaskType);
+        var run = CreateRun("a");
+        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(run, CreateOrigin(null, "ses_1"))!.ContextIds);
+        state = state.Apply(state.CreateRunEndedEvent(run, CreateOrigin(null, "ses_1"))!);
+        Assert.Null(state.CreateRunEndedEvent(run, CreateOrigin(null, "ses_1")));
         Assert.Null(state.ValidateContextId("ctx_2"));
-        Assert.Null(state.CreateRunEndedEvent(CreateSessionRun("ses_2", "b"), CreateOrigin(null)));
-        Assert.Null(Issue(state, "ctx_3").CreateRunEndedEvent(CreateSessionRun("", "c"), CreateOrigin(null)));
+        Assert.Null(state.CreateRunEndedEvent(CreateRun("b"), CreateOrigin(null, "ses_2")));
+        Assert.Null(Issue(state, "ctx_3").CreateRunEndedEvent(CreateRun("c"), CreateOrigin(null)));
     }
 
     [Fact]
     public void Session_id_can_be_passed_in_the_run_origin()
     {
-        var state = Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", "ses_1", Runs.Now);
-        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(CreateSessionRun("", "a"), CreateOrigin(null, "ses_1"))!.ContextIds);
-        Assert.Null(state.CreateRunEndedEvent(CreateSessionRun("", "a"), CreateOrigin(null, "ses_2")));
-    }
-
-    [Fact]
-    public void Legacy_context_without_a_timestamp_is_closed_by_a_run_of_its_session()
-    {
-        var state = ContextState.Empty(Runs.TaskType, Self).Apply(new ContextHanded { ContextId = "ctx_1", SessionId = "ses_1" });
-        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(CreateSessionRun("ses_1", "a"), CreateOrigin(null))!.ContextIds);
+        var state = Issue(ContextState.Empty(Runs.TaskType), "ctx_1", "ses_1", Runs.Now);
+        Assert.Equal(["ctx_1"], state.CreateRunEndedEvent(CreateRun("a"), CreateOrigin(null, "ses_1"))!.ContextIds);
+        Assert.Null(state.CreateRunEndedEvent(CreateRun("a"), CreateOrigin(null, "ses_2")));
     }
 
     [Fact]
     public void Bullets_issued_to_a_run_are_retained_until_the_run_is_reflected_on()
     {
         var (first, second) = (Runs.Stored(1, 1.0, "a"), Runs.Stored(1, 1.0, "b"));
-        var state = Issue(Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
+        var state = Issue(Issue(ContextState.Empty(Runs.TaskType), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
         Assert.Null(state.FindIssuedBullets(first.Id));
         state = state.Apply(state.CreateRunEndedEvent(first, CreateOrigin("ctx_1"))!);
         Assert.Empty(state.FindIssuedBullets(first.Id)!);
-        state = ContextState.FromSnapshot(state.ToSnapshot(), Runs.TaskType, Self);
+        state = ContextState.FromSnapshot(state.ToSnapshot(), Runs.TaskType);
         Assert.NotNull(state.FindIssuedBullets(first.Id));
 
         var ended = state.CreateRunEndedEvent(second, CreateOrigin("ctx_2"))!;
@@ -89,7 +81,7 @@ public class ContextStateTests
     [Fact]
     public void Failed_run_counts_against_an_exemplar_and_a_repair_is_not_counted()
     {
-        var state = Issue(Issue(ContextState.Empty(Runs.TaskType, Self), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
+        var state = Issue(Issue(ContextState.Empty(Runs.TaskType), "ctx_1", Shown.Id), "ctx_2", Shown.Id);
         state = state.Apply(state.CreateRunEndedEvent(Runs.Stored(1, 0, "a"), CreateOrigin("ctx_1"))!);
         state = state.Apply(state.CreateRunEndedEvent(Runs.Repair(1, 1, "a", Runs.Stored(1, 0, "a")), CreateOrigin("ctx_2"))!);
         Assert.Equal(new ExemplarTally(1, 0), state.Counters[Shown.Id]);
@@ -101,7 +93,7 @@ public class ContextStateTests
     public bool Snapshot_round_trips_after_random_operations(int seed)
     {
         var random = new Random(seed);
-        var state = ContextState.Empty(Runs.TaskType, Self);
+        var state = ContextState.Empty(Runs.TaskType);
         for (var i = 0; i < 60; i++)
         {
             state = random.Next(3) switch
@@ -114,21 +106,16 @@ public class ContextStateTests
             };
         }
 
-        foreach (var credits in state.GetUnsignedCredits())
-        {
-            state = state.Add(Runs.Seal(1, Contracts.EnvelopeTypes.ExemplarCredits, credits));
-        }
-
         var snapshot = state.ToSnapshot();
-        var back = ContextState.FromSnapshot(ContextSnapshot.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(snapshot)), Runs.TaskType, Self);
-        return back.ToSnapshot().Equals(snapshot) && !back.GetUnsignedCredits().Any();
+        var back = ContextState.FromSnapshot(ContextSnapshot.Parser.ParseFrom(Google.Protobuf.MessageExtensions.ToByteArray(snapshot)), Runs.TaskType);
+        return back.ToSnapshot().Equals(snapshot);
     }
 
     [Property(MaxTest = 100)]
     public bool Version_is_created_each_time_local_exemplars_double_with_or_without_contexts(int seed)
     {
         var random = new Random(seed);
-        var (state, own, taken) = (ContextState.Empty(Runs.TaskType, Self), 0, new List<int>());
+        var (state, own, taken) = (ContextState.Empty(Runs.TaskType), 0, new List<int>());
         var (shown, ended) = (0, 0);
         while (own < 170)
         {
@@ -174,23 +161,9 @@ public class ContextStateTests
     }
 
     [Fact]
-    public void Legacy_journal_without_exemplar_counts_retains_its_versions()
-    {
-        var old = new RunEnded
-        {
-            TrajectoryId = ContextState.ToBytes(Shown.Id),
-            Outcome = Outcome.Success,
-            Growing = { ContextState.ToBytes(Shown.Id) },
-        };
-        var state = ContextState.Empty(Runs.TaskType, Self).Apply(old);
-        Assert.Equal((1, 0L), (state.Versions.Version, state.Versions.LocalExemplarCount));
-        Assert.Equal([Shown.Id], state.Versions.Stable);
-    }
-
-    [Fact]
     public void No_version_is_created_until_an_exemplar_exists()
     {
-        var state = ContextState.Empty(Runs.TaskType, Self);
+        var state = ContextState.Empty(Runs.TaskType);
         state = state.Apply(state.CreateCountEvent(12, () => []));
         Assert.Equal((0, 12L, true), (state.Versions.Version, state.Versions.LocalExemplarCount, state.ReachesCheckpoint(1)));
         Assert.Equal(1, state.Apply(state.CreateCountEvent(1, () => [Shown.Id])).Versions.Version);
@@ -199,7 +172,7 @@ public class ContextStateTests
     [Fact]
     public void Oldest_context_is_evicted_at_the_limit()
     {
-        var state = Enumerable.Range(0, ContextState.MaxContexts + 1).Aggregate(ContextState.Empty(Runs.TaskType, Self), (s, i) => Issue(s, $"ctx_{i}"));
+        var state = Enumerable.Range(0, ContextState.MaxContexts + 1).Aggregate(ContextState.Empty(Runs.TaskType), (s, i) => Issue(s, $"ctx_{i}"));
         Assert.NotNull(state.ValidateContextId("ctx_0"));
         Assert.Null(state.ValidateContextId("ctx_1"));
     }
@@ -232,7 +205,7 @@ public class ContextStateTests
 
     private static RunOrigin CreateOrigin(string? contextId, string? sessionId = null) => new(contextId, SessionId.FromNullable(sessionId));
 
-    private static StoredTrajectory CreateSessionRun(string session, string input) =>
+    private static StoredTrajectory CreateRun(string input) =>
         Runs.Stored(
             Runs.Seal(
                 1,
@@ -242,7 +215,6 @@ public class ContextStateTests
                     TaskType = Runs.TaskType,
                     Input = input,
                     Reward = 1,
-                    SessionId = session,
                     RecordedMs = (ulong)Runs.Now.ToUnixTimeMilliseconds(),
                 }
             )

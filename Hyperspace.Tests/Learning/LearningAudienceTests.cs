@@ -9,6 +9,7 @@ using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
@@ -21,7 +22,6 @@ using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Learning;
 
@@ -102,9 +102,10 @@ public class LearningAudienceTests
         await Eventually.TrueAsync(() => !peer.Index.Published.IsEmpty);
         Assert.Equal([ids[2]], peer.Index.Published.Select(record => record.Id).Distinct());
 
-        var hashes = peer.Engine.RunSql(ExperienceFile.FileName, "SELECT group_concat(hex(hash) ORDER BY number) FROM bodies", c => (string)c.ExecuteScalar()!);
+        var records = peer.Engine.Services.GetRequiredService<RecordExchange>();
+        var hashes = ids.Select(id => Runs.Stored(records.Find(id)!).BodyHash).OfType<string>();
         var isServed = new List<bool>();
-        foreach (var hash in hashes.Split(','))
+        foreach (var hash in hashes)
         {
             var body = await CallAsync(RpcMethods.TrajectoriesBody, new TrajectoryBodyRequest { Hash = ByteString.CopyFrom(Convert.FromHexString(hash)) });
             isServed.Add(!body.IsEmpty);
@@ -139,7 +140,7 @@ public class LearningAudienceTests
         Assert.Equal(second, (await peer.Ask<BulletView>(add)).Audience);
         await peer.Ask<BulletsReflected>(lesson);
 
-        await Eventually.PollAsync(() => Task.FromResult(peer.Circles.Published.Count), count => count >= 3);
+        await Eventually.PollAsync(() => Task.FromResult(peer.Circles.Published.Count), count => count >= 2);
         var sent = peer.Circles.Published.Where(record => record.Type == EnvelopeTypes.PlaybookDelta);
         Assert.Equal(
             [(first, "From the first circle."), (second, "From the second circle.")],
@@ -236,8 +237,8 @@ public class LearningAudienceTests
     [Fact]
     public async Task Retraction_deletes_only_its_authors_run_in_any_order()
     {
-        using var directories = new TemporaryDirectories();
-        await using var store = new TrajectoryStore(directories.Next(), "self", new ExperienceLimits(), NullLogger.Instance);
+        using var files = new RunFiles();
+        var store = files.Open();
         var (before, after, foreign) = (Runs.Sealed(2, 1, "before"), Runs.Sealed(2, 1, "after"), Runs.Sealed(3, 1, "foreign"));
         foreach (var record in (SignedEnvelope[])[before, Retract(before), Retract(after), after, foreign, Retract(foreign)])
         {
@@ -256,20 +257,20 @@ public class LearningAudienceTests
     public async Task Strangers_share_one_disk_quota_across_task_types(int inputLength)
     {
         const long quota = 500_000;
-        using var directories = new TemporaryDirectories();
-        var (folder, trusted) = (directories.Next(), Runs.Sealed(2, 0.1, "trusted"));
+        using var files = new RunFiles();
+        files.Trust(2);
+        var (folder, trusted) = (files.Folder, Runs.Sealed(2, 0.1, "trusted"));
         var limits = new ExperienceLimits { MaxStrangerBytes = quota };
-        await using var store = new TrajectoryStore(folder, Stranger, limits, NullLogger.Instance, isStranger: author => author != Stranger);
+        var store = files.Open(limits);
         await store.KeepAsync(trusted);
-        var before = GetSize();
         foreach (var batch in Enumerable.Range(0, 1_200).Chunk(100))
         {
-            await Task.WhenAll(batch.Select(i => store.KeepAsync(Seal($"type-{i % 7}"), $"type-{i % 7}")));
+            await Task.WhenAll(batch.Select(i => store.KeepAsync(Seal($"type-{i % 7}"))));
         }
 
         // The log is truncated after a batch is acknowledged, so wait for one more write.
         await store.KeepAsync(trusted);
-        Assert.InRange(GetSize() - before, quota / 5, quota);
+        Assert.InRange(GetSize(), quota / 5, quota);
         Assert.Single(await store.LoadAsync(Runs.TaskType, TrajectoryLimits.Default));
 
         long GetSize() => new DirectoryInfo(folder).GetFiles().Sum(file => file.Length);
@@ -279,30 +280,6 @@ public class LearningAudienceTests
             var run = new Trajectory { TaskType = taskType, Input = new string('x', inputLength) };
             return SignedEnvelope.Seal(keys, EnvelopeTypes.Trajectory, run.ToByteArray(), new HybridTime(1, 0));
         }
-    }
-
-    [Fact]
-    public async Task Records_from_before_audiences_are_readable_but_private()
-    {
-        using var directories = new TemporaryDirectories();
-        var folder = directories.Next();
-        await using (var old = new TrajectoryStore(folder, Stranger, new ExperienceLimits(), NullLogger.Instance))
-        {
-            await old.KeepAsync(Runs.Sealed(2, 1, Secret));
-        }
-
-        using (var file = ExperienceFile.OpenWrite(Path.Combine(folder, ExperienceFile.FileName)))
-        {
-            file.Execute("DROP TABLE public_runs; DROP INDEX retractions; PRAGMA user_version = 1");
-        }
-
-        await using var store = new TrajectoryStore(folder, Stranger, new ExperienceLimits(), NullLogger.Instance);
-        Assert.Equal(Audience.Private, Assert.Single(await store.LoadAsync(Runs.TaskType, TrajectoryLimits.Default)).Audience);
-        Assert.Empty(await store.GetOwnPublicAsync(Runs.TaskType, 10));
-
-        var lesson = LearningJournal.OpenEnvelope(new EnvelopeKept { Envelope = ByteString.CopyFrom(Runs.Delta(2, Secret, 1, 0).Bytes.Span) });
-        var snapshot = PlaybookCuratorState.Empty(Runs.TaskType, "self", new ContrastReflector()).Add(lesson, out _).ToSnapshot();
-        Assert.Equal(Audience.Private, Assert.Single(LearningJournal.OpenEnvelopes(snapshot.Envelopes, snapshot.SharedEnvelopes)).Audience);
     }
 
     private static SignedEnvelope Counted(int author, string text, int serial, bool marksVotes = false, string? source = null)

@@ -129,12 +129,14 @@ public class LearningJournalTests
     [Fact]
     public void Frozen_snapshot_restores_the_context_state()
     {
-        var state = ContextState.FromSnapshot((ContextSnapshot)Frozen["contexts:1"].Record, Runs.TaskType, Runs.Author(1).PeerId.ToString());
-        Assert.Equal((7L, 20L, 2, false), (state.IssuedCount, state.Versions.LocalExemplarCount, state.Versions.Version, state.GetUnsignedCredits().Any()));
+        var state = ContextState.FromSnapshot((ContextSnapshot)Frozen["contexts:1"].Record, Runs.TaskType);
+        Assert.Equal((7L, 20L, 2), (state.IssuedCount, state.Versions.LocalExemplarCount, state.Versions.Version));
         Assert.Null(state.ValidateContextId("ctx_1"));
         Assert.Contains("already used for another run", state.ValidateContextId("ctx_0")!.Message, StringComparison.Ordinal);
         Assert.Equal((new SegmentTally(4, 3), new SegmentTally(12, 11)), (state.Versions.StableTally, state.Versions.GrowingTally));
-        Assert.Equal(Frozen["contexts:1"].Record, state.ToSnapshot());
+        var expected = ((ContextSnapshot)Frozen["contexts:1"].Record).Clone();
+        expected.Envelopes.Clear();
+        Assert.Equal(expected, state.ToSnapshot());
     }
 
     private static PlaybookDelta Delta()

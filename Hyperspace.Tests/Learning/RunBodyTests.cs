@@ -111,28 +111,17 @@ public class RunBodyTests
         record.BodyBytes++;
         var asked = 0;
         helper.Handle(RpcMethods.TrajectoriesBody, (_, _) => Give());
-        var folder = Directory.CreateTempSubdirectory("hyperspace-bodies-").FullName;
-        await using (
-            var store = new TrajectoryStore(
-                folder,
-                self.LocalPeer.ToString(),
-                new Hyperspace.Actors.Configuration.ExperienceLimits(),
-                Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance
-            )
-        )
+        using var files = new RunFiles();
+        var store = files.Open();
+        var bodies = new RunBodyService(self.LocalPeer, self, self, store, TimeProvider.System);
+        for (var i = 1; i <= 2; i++)
         {
-            var bodies = new RunBodyService(self.LocalPeer, self, self, store, TimeProvider.System);
-            for (var i = 1; i <= 2; i++)
-            {
-                Assert.Equal(ErrorCodes.BadEnvelope, (await bodies.GetFullRunAsync(Runs.Author(2).PeerId, record, default)).Refusal!.Code);
-                Assert.Equal(i, asked);
-            }
-
-            record.BodyBytes--;
-            Assert.Equal(Long, (await bodies.GetFullRunAsync(Runs.Author(2).PeerId, record, default)).Whole?.Output);
+            Assert.Equal(ErrorCodes.BadEnvelope, (await bodies.GetFullRunAsync(Runs.Author(2).PeerId, record, default)).Refusal!.Code);
+            Assert.Equal(i, asked);
         }
 
-        Directory.Delete(folder, recursive: true);
+        record.BodyBytes--;
+        Assert.Equal(Long, (await bodies.GetFullRunAsync(Runs.Author(2).PeerId, record, default)).Whole?.Output);
 
         async IAsyncEnumerable<ReadOnlyMemory<byte>> Give()
         {

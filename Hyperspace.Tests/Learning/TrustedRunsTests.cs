@@ -1,17 +1,14 @@
 using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p.Keys;
-using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Engine;
 using Hyperspace.Tests.Learning.Trajectories;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Learning;
 
@@ -22,47 +19,43 @@ public class TrustedRunsTests
     public async Task Runs_evicted_by_strangers_are_reloaded_when_their_author_becomes_trusted()
     {
         await using var peer = await LearningPeer.StartAsync(1);
-        var folder = Directory.CreateTempSubdirectory("hyperspace-trusted-").FullName;
-        var directory = new FakePeerDirectory(peer.Identity.PeerId.ToString(), PeerRelation.Stranger);
-        await using (var store = new TrajectoryStore(folder, peer.Identity.PeerId.ToString(), new ExperienceLimits(), NullLogger.Instance, directory.IsTrusted))
-        {
-            // Use large runs, because their pool is the smallest.
-            var text = new string('x', TrajectoryRules.MaxSharedEnvelopeBytes);
-            var proven = Runs.SealedBy(Runs.Author(2), 0.8, "proven", text);
-            await store.KeepAsync(proven);
-            await Task.WhenAll(
-                Enumerable.Range(0, TrajectoryLimits.Default.MaxLargeRuns).Select(_ => store.KeepAsync(Runs.SealedBy(KeyPair.Generate(), 1.0, "best", text)))
-            );
+        using var files = new RunFiles();
+        var directory = files.Peers;
+        var store = files.Open(new() { MaxStrangerBytes = long.MaxValue });
+        // Use large runs, because their pool is the smallest.
+        var text = new string('x', TrajectoryRules.MaxSharedEnvelopeBytes);
+        var proven = Runs.SealedBy(Runs.Author(2), 0.8, "proven", text);
+        await store.KeepAsync(proven);
+        await Task.WhenAll(
+            Enumerable.Range(0, TrajectoryLimits.Default.MaxLargeRuns).Select(_ => store.KeepAsync(Runs.SealedBy(KeyPair.Generate(), 1.0, "best", text)))
+        );
 
-            var kit = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System);
-            var parent = kit.CreateTestProbe();
-            var services = new TrajectoryServices(
-                peer.Identity,
-                new HybridClock(peer.Time),
-                peer.Time,
-                null!,
-                store,
-                null!,
-                peer.Access with
-                {
-                    Directory = directory,
-                }
-            );
-            var registry = peer.Engine.Services.GetRequiredService<ActorRegistry>();
-            var runs = parent.ChildActorOf(Props.Create(() => new TrajectoryActor(Runs.TaskType, services, registry)));
-            Assert.DoesNotContain(proven.Id, Kept());
+        var kit = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System);
+        var parent = kit.CreateTestProbe();
+        var services = new TrajectoryServices(
+            peer.Identity,
+            new HybridClock(peer.Time),
+            peer.Time,
+            null!,
+            store,
+            null!,
+            peer.Access with
+            {
+                Directory = directory,
+            }
+        );
+        var registry = peer.Engine.Services.GetRequiredService<ActorRegistry>();
+        var runs = parent.ChildActorOf(Props.Create(() => new TrajectoryActor(Runs.TaskType, services, registry)));
+        Assert.DoesNotContain(proven.Id, Kept());
 
-            directory.Set(Runs.Author(2).PeerId.ToString(), PeerRelation.Trusted);
-            runs.Tell(TrajectoryMessages.CheckTrust.Instance);
-            Assert.Contains(proven.Id, Kept());
-            parent.Watch(runs);
-            runs.Tell(StopEntity.Instance);
-            parent.ExpectTerminated(runs, EngineFixture.Timeout);
+        directory.Set(Runs.Author(2).PeerId.ToString(), PeerRelation.Trusted);
+        runs.Tell(TrajectoryMessages.CheckTrust.Instance);
+        Assert.Contains(proven.Id, Kept());
+        parent.Watch(runs);
+        runs.Tell(StopEntity.Instance);
+        parent.ExpectTerminated(runs, EngineFixture.Timeout);
 
-            IEnumerable<string> Kept() =>
-                parent.FishForMessage<TrajectoryMessages.WorkingSetChanged>(_ => true, EngineFixture.Timeout).BestFirst.Select(run => run.Id);
-        }
-
-        Directory.Delete(folder, recursive: true);
+        IEnumerable<string> Kept() =>
+            parent.FishForMessage<TrajectoryMessages.WorkingSetChanged>(_ => true, EngineFixture.Timeout).BestFirst.Select(run => run.Id);
     }
 }

@@ -1,10 +1,11 @@
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Data.Sqlite;
@@ -35,8 +36,12 @@ internal static class LearnerFiles
     }
 
     /// <summary>Returns the IDs of the runs that the peer recorded locally.</summary>
-    public static HashSet<string> OwnRuns(string directory) =>
-        [.. Read(directory, ExperienceFile.FileName, "SELECT id FROM runs WHERE own = 1", row => Convert.ToHexStringLower((byte[])row[0]))];
+    public static HashSet<string> OwnRuns(string directory) => [.. ReadRecords(directory, EnvelopeTypes.Trajectory).Select(record => record.Id)];
+
+    private static List<SignedEnvelope> ReadRecords(string directory, string type) =>
+        Read(directory, RecordStore.FileName, $"SELECT bytes FROM records WHERE type = '{type}'", row =>
+            SignedEnvelope.OpenAnyAudience((byte[])row[0], null, out _)!
+        );
 
     /// <summary>Returns the totals of an author's outcomes, by capability.</summary>
     public static IReadOnlyDictionary<string, OutcomeSums> Sums(string directory, string author) =>
@@ -55,10 +60,14 @@ internal static class LearnerFiles
             {
                 "envelope-kept:1" => [LearningJournal.OpenEnvelope(EnvelopeKept.Parser.ParseFrom((byte[])row[1]))],
                 "task-type:1" => LearningJournal.OpenEnvelopes([], TaskTypeSnapshot.Parser.ParseFrom((byte[])row[1]).SharedEnvelopes),
-                "contexts:1" => LearningJournal.OpenEnvelopes([], ContextSnapshot.Parser.ParseFrom((byte[])row[1]).SharedEnvelopes),
                 _ => [],
             });
-        foreach (var envelope in stored.SelectMany(envelopes => envelopes).Where(e => e.Audience.IsPublic && e.Author.ToString() == author))
+        foreach (
+            var envelope in stored
+                .SelectMany(envelopes => envelopes)
+                .Concat(ReadRecords(directory, EnvelopeTypes.ExemplarCredits))
+                .Where(e => e.Audience.IsPublic && e.Author.ToString() == author)
+        )
         {
             if (envelope.Type == EnvelopeTypes.PlaybookDelta)
             {

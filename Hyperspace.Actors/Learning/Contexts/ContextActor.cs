@@ -1,12 +1,12 @@
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Persistence;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
@@ -39,6 +39,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
     private readonly string _self;
     private IReadOnlyList<StoredTrajectory> _rankedRuns = [];
     private readonly List<string> _reflectedRunIds = [];
+    private List<ExemplarCreditRecord> _credits = [];
     private long _uncountedExemplars;
     private ContextState _state;
     private int _pendingPlaybookRequests;
@@ -51,18 +52,12 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         _runs = runs;
         _playbook = playbook;
         _self = services.Trajectories.Identity.PeerId.ToString();
-        _state = ContextState.Empty(taskType, _self);
+        _state = ContextState.Empty(taskType);
 
         Recover<ContextHanded>(e => _state = _state.Apply(e));
         Recover<RunEnded>(e => _state = _state.Apply(e));
         Recover<ExemplarsCounted>(e => _state = _state.Apply(e));
-        Recover<EnvelopeKept>(e => _state = _state.Add(LearningJournal.OpenEnvelope(e)));
-        Recover<SnapshotOffer>(offer => _state = ContextState.FromSnapshot((ContextSnapshot)offer.Snapshot, taskType, _self));
-        Recover<RecoveryCompleted>(_ =>
-        {
-            ReportSharedEnvelopes();
-            ScheduleSigning();
-        });
+        Recover<SnapshotOffer>(offer => _state = ContextState.FromSnapshot((ContextSnapshot)offer.Snapshot, taskType));
 
         Command<TrajectoryMessages.WorkingSetChanged>(changed =>
         {
@@ -74,9 +69,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         Command<TrajectoryCommands.GetContext>(request =>
         {
             _pendingPlaybookRequests++;
-            _playbook
-                .AskAsync<PlaybookView>(new TrajectoryCommands.GetPlaybook(taskType) { Scope = request.Scope }, PlaybookTimeout)
-                .PipeTo(Self, Sender, view => new PlaybookFetched(request, view), _ => new PlaybookFetched(request, null));
+            FetchAsync(request).PipeTo(Self, Sender, failure: _ => new PlaybookFetched(request, null, []));
         });
         Command<PlaybookFetched>(OnPlaybookFetched);
         Command<TrajectoryCommands.Record>(OnRecord);
@@ -92,8 +85,8 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
                 _reflectedRunIds.Add(reflected.TrajectoryId);
             }
         });
-        Command<TaskTypeMessages.Ingest>(OnIngest);
-        Command<SignCredits>(_ => OnSignCredits());
+        Command<SignCredits>(_ => PublishCreditsAsync(_state, _rankedRuns).PipeTo(Self, failure: e => new SigningFailed(e.Message)));
+        Command<SigningFailed>(failed => Log.Warning("Failed to publish exemplar credits; retrying after the next run: {0}", failed.Reason));
         Command<FlushExemplarCount>(_ => PersistExemplarCount(null));
         Command<TrajectoryMessages.StopRuns>(_ => runs.Tell(StopEntity.Instance));
         Command<StopEntity>(_ => OnStop());
@@ -143,6 +136,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
             return;
         }
 
+        _credits = fetched.Credits;
         var (request, versions) = (fetched.Request, _state.Versions);
         var stable = versions.UsesStable(_state.IssuedCount);
         var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, Playbook.MaxBullets);
@@ -197,7 +191,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         var authors = trusted.Select(run => run.Author).ToHashSet(StringComparer.Ordinal);
         var scorer = new ExemplarScorer(
             _self,
-            _state.Credits,
+            _credits.ToLookup(credit => credit.TrajectoryId),
             author => authors.Contains(author) || Access.Directory.IsTrusted(author) ? 1 : 0,
             _state.Counters
         );
@@ -299,100 +293,49 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
     private void ScheduleSigning()
     {
-        if (!Timers.IsTimerActive(nameof(SignCredits)) && _state.GetUnsignedCredits().Any())
+        if (!Timers.IsTimerActive(nameof(SignCredits)) && !_state.Counters.IsEmpty)
         {
             Timers.StartSingleTimer(nameof(SignCredits), SignCredits.Instance, SignInterval);
         }
     }
 
-    private void OnSignCredits()
+    /// <summary>Publishes the counters that exceed their signed versions, each to the audience of its exemplar.</summary>
+    private async Task PublishCreditsAsync(ContextState state, IReadOnlyList<StoredTrajectory> runs)
     {
-        var audiences = _rankedRuns
-            .DistinctBy(run => run.Id)
-            .ToDictionary(run => run.Id, run => Access.GetFeedbackAudience(run.Audience), StringComparer.Ordinal);
-        foreach (var credits in _state.GetUnsignedCredits())
+        var (records, stored) = (_services.Trajectories.Records, await _services.Trajectories.Store.GetCreditsAsync(state.TaskType).ConfigureAwait(false));
+        var signed = stored.Where(credit => credit.Author == _self).ToDictionary(credit => credit.TrajectoryId, credit => credit.Retrieved);
+        foreach (var run in runs.Where(run => state.Counters.GetValueOrDefault(run.Id).Retrieved > signed.GetValueOrDefault(run.Id)))
         {
-            var exemplar = Convert.ToHexStringLower(credits.Credits[0].TrajectoryId.Span);
-            if (audiences.GetValueOrDefault(exemplar) is not { IsPrivate: false } audience)
+            if (Access.GetFeedbackAudience(run.Audience) is { IsPrivate: false } audience && records.CanWrite(audience))
             {
-                continue;
+                var payload = ExemplarCreditRecord.ToWire(state.TaskType, [new(run.Id, state.Counters[run.Id])]).ToByteArray();
+                var reply = await records
+                    .PublishAsync(records.Sign(EnvelopeTypes.ExemplarCredits, payload, audience, "credit/" + run.Id))
+                    .ConfigureAwait(false);
+                if (reply.IsRefused)
+                {
+                    throw new IOException(reply.Refusal.Message);
+                }
             }
-
-            var envelope = SignedEnvelope.Seal(
-                _services.Trajectories.Identity.Keys,
-                EnvelopeTypes.ExemplarCredits,
-                credits.ToByteArray(),
-                _services.Trajectories.Clock.Next(),
-                audience: audience,
-                slot: audience.IsPublic ? "" : "credit/" + exemplar
-            );
-            PersistEnvelope(envelope, () => Context.Parent.Tell(new TrajectoryMessages.Publish(envelope)));
         }
     }
 
-    private void OnIngest(TaskTypeMessages.Ingest message)
+    private async Task<PlaybookFetched> FetchAsync(TrajectoryCommands.GetContext request)
     {
-        var (next, newEvents) = (_state, new List<EnvelopeKept>());
-
-        // Strangers' credits would not count, so they are not stored.
-        foreach (var envelope in message.Envelopes.Where(Access.IsTrusted))
-        {
-            var before = next;
-            next = before.Add(envelope);
-            if (!ReferenceEquals(next, before))
-            {
-                newEvents.Add(LearningJournal.ToEvent(envelope));
-            }
-        }
-
-        if (newEvents.Count == 0)
-        {
-            message.Acknowledge();
-            return;
-        }
-
-        PersistAllFor(
-            message.ReplyTo ?? ActorRefs.Nobody,
-            newEvents,
-            e =>
-            {
-                _state = _state.Add(LearningJournal.OpenEnvelope(e));
-                SaveSnapshotIfDue();
-            },
-            () =>
-            {
-                ReportSharedEnvelopes();
-                message.Acknowledge();
-            }
-        );
-    }
-
-    /// <summary>Persists a signed record and then invokes the callback. Does nothing if the record would not change the state.</summary>
-    private void PersistEnvelope(SignedEnvelope envelope, Action onPersisted)
-    {
-        if (ReferenceEquals(_state.Add(envelope), _state))
-        {
-            return;
-        }
-
-        Persist(LearningJournal.ToEvent(envelope), e =>
-        {
-            _state = _state.Add(LearningJournal.OpenEnvelope(e));
-            SaveSnapshotIfDue();
-            ReportSharedEnvelopes();
-            onPersisted();
-        });
+        var playbook = _playbook.AskAsync<PlaybookView>(new TrajectoryCommands.GetPlaybook(request.TaskType) { Scope = request.Scope }, PlaybookTimeout);
+        var credits = await _services.Trajectories.Store.GetCreditsAsync(request.TaskType).ConfigureAwait(false);
+        return new PlaybookFetched(request, await playbook.ConfigureAwait(false), credits);
     }
 
     private void SaveSnapshotIfDue() => SaveSnapshotEvery(EventsPerSnapshot, _state.ToSnapshot);
-
-    private void ReportSharedEnvelopes() => Context.Parent.Tell(new TrajectoryMessages.SharedEnvelopesChanged([.. _state.Credits.Envelopes]));
 
     /// <summary>
     /// A message that pairs an agent's request for lessons and examples with the playbook that was fetched for it. The playbook is null if the playbook actor
     /// did not respond.
     /// </summary>
-    private sealed record PlaybookFetched(TrajectoryCommands.GetContext Request, PlaybookView? Playbook);
+    private sealed record PlaybookFetched(TrajectoryCommands.GetContext Request, PlaybookView? Playbook, List<ExemplarCreditRecord> Credits);
+
+    private sealed record SigningFailed(string Reason);
 
     private sealed class FlushExemplarCount
     {

@@ -1,17 +1,15 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
-using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
 /// The immutable state of one task type's contexts. A context is the set of playbook lessons and example runs that an agent is given before it attempts a task.
-/// The state holds the contexts that are still waiting for the attempt's outcome. It also holds every peer's success counts for each example, and the saved
+/// The state holds the contexts that are still waiting for the attempt's outcome. It also holds this peer's success counts for each example, and the saved
 /// versions of the set of examples. An outcome is counted only once per context.
 /// </summary>
 internal sealed record ContextState
@@ -25,9 +23,6 @@ internal sealed record ContextState
 
     /// <summary>The task type.</summary>
     public required string TaskType { get; init; }
-
-    /// <summary>Every peer's signed counts of how often each example run led to success, including this peer's counts.</summary>
-    public required ExemplarCreditState Credits { get; init; }
 
     /// <summary>The number of contexts issued so far.</summary>
     public long IssuedCount { get; init; }
@@ -47,8 +42,7 @@ internal sealed record ContextState
     private ImmutableList<UnreflectedRun> UnreflectedRuns { get; init; } = [];
 
     /// <summary>Creates the initial state, before any agent has received lessons.</summary>
-    public static ContextState Empty(string taskType, string self) =>
-        new() { TaskType = taskType, Credits = ExemplarCreditState.Empty(self, CreditLimits.Default) };
+    public static ContextState Empty(string taskType) => new() { TaskType = taskType };
 
     /// <summary>
     /// Checks a context id, which identifies the lessons and examples that an agent was given. Returns a refusal if the id is unknown or a run has already used
@@ -89,10 +83,7 @@ internal sealed record ContextState
     /// </summary>
     public RunEnded? CreateRunEndedEvent(StoredTrajectory run, RunOrigin origin)
     {
-        var signed = run.Parse();
-
-        // Legacy runs contain their session id and may still be unfinished.
-        var contexts = FindContextsEndedBy(origin.ContextId, origin.SessionId ?? new SessionId(signed.SessionId), signed.RecordedMs);
+        var contexts = FindContextsEndedBy(origin.ContextId, origin.SessionId ?? new SessionId(""), run.Parse().RecordedMs);
         return contexts.Count == 0
             ? null
             : new RunEnded
@@ -156,19 +147,19 @@ internal sealed record ContextState
             counters = counters.SetItem(shown.Key, counters.GetValueOrDefault(shown.Key).Add((ulong)shown.Count(), success));
         }
 
-        if (counters.Count > CreditLimits.Default.MaxLocal)
+        if (counters.Count > ExemplarCreditRecord.MaxLocal)
         {
             counters = counters.RemoveRange(
                 counters
                     .OrderBy(counter => counter.Value.Retrieved)
                     .ThenBy(counter => counter.Key, StringComparer.Ordinal)
-                    .Take(counters.Count - CreditLimits.Default.MaxLocal)
+                    .Take(counters.Count - ExemplarCreditRecord.MaxLocal)
                     .Select(counter => counter.Key)
             );
         }
 
         var versions = ended.Aggregate(Versions, (known, context) => known.WithOutcome(context.Version, context.Stable, success));
-        return state with { Counters = counters, Versions = e.Growing.Count > 0 ? versions.Checkpoint(e.Growing.Select(ToId)) : versions };
+        return state with { Counters = counters, Versions = versions };
     }
 
     /// <summary>
@@ -193,22 +184,6 @@ internal sealed record ContextState
         return runs.Count > MaxContexts ? runs.RemoveAt(0) : runs;
     }
 
-    /// <summary>Merges a peer's signed counts of how often example runs led to success. Returns the same instance if nothing changes.</summary>
-    public ContextState Add(SignedEnvelope envelope)
-    {
-        var credits = (ExemplarCreditRecord.Read(envelope, TaskType, out _) ?? []).Aggregate(Credits, (state, record) => state.Merge(record));
-        return ReferenceEquals(credits, Credits) ? this : this with { Credits = credits };
-    }
-
-    /// <summary>
-    /// Returns this peer's counts of how often each example run led to success. Only counts that changed since they were last signed are included. Each
-    /// message holds one example, because examples have different audiences.
-    /// </summary>
-    public IEnumerable<ExemplarCredits> GetUnsignedCredits() =>
-        Counters
-            .Where(counter => Credits.FindLocal(counter.Key) is not { } signed || new ExemplarTally(signed.Retrieved, signed.Succeeded) != counter.Value)
-            .Select(counter => ExemplarCreditRecord.ToWire(TaskType, [counter]));
-
     /// <summary>Creates a snapshot of the complete state. Equal states serialize to identical bytes.</summary>
     public ContextSnapshot ToSnapshot() =>
         new()
@@ -225,8 +200,6 @@ internal sealed record ContextState
                     Succeeded = counter.Value.Succeeded,
                 }),
             },
-            Envelopes = { LearningJournal.ToSnapshot(Credits.Envelopes, isShared: false) },
-            SharedEnvelopes = { LearningJournal.ToSnapshot(Credits.Envelopes, isShared: true) },
             OwnExemplars = Versions.LocalExemplarCount,
             Version = Versions.Version,
             Stable = { Versions.Stable.Select(ToBytes) },
@@ -239,10 +212,10 @@ internal sealed record ContextState
         };
 
     /// <summary>Restores the state from a snapshot created by <see cref="ToSnapshot"/>.</summary>
-    public static ContextState FromSnapshot(ContextSnapshot snapshot, string taskType, string self)
+    public static ContextState FromSnapshot(ContextSnapshot snapshot, string taskType)
     {
-        var empty = Empty(taskType, self);
-        var state = empty with
+        var empty = Empty(taskType);
+        return empty with
         {
             OpenContexts = [.. snapshot.Open],
             ClosedContextIds = [.. snapshot.Closed],
@@ -261,7 +234,6 @@ internal sealed record ContextState
                 GrowingTally = new SegmentTally(snapshot.GrowingRuns, snapshot.GrowingSuccesses),
             },
         };
-        return LearningJournal.OpenEnvelopes(snapshot.Envelopes, snapshot.SharedEnvelopes).Aggregate(state, (grown, envelope) => grown.Add(envelope));
     }
 
     /// <summary>Converts a trajectory id to the binary form used in the journal.</summary>

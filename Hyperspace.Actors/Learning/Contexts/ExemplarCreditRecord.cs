@@ -6,15 +6,13 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// One peer's counts of how often an example run was shown to an agent and how often the agent then succeeded. Includes the signed envelope that contains the
-/// counts.
+/// One peer's counts of how often an example run was shown to an agent and how often the agent then succeeded.
 /// </summary>
 /// <param name="TrajectoryId">The trajectory id of the exemplar.</param>
 /// <param name="Author">The id of the peer whose runs were shown the exemplar.</param>
 /// <param name="Retrieved">The number of times that the exemplar was shown to a run that has since finished.</param>
 /// <param name="Succeeded">The number of those retrievals in which the run succeeded.</param>
-/// <param name="Envelope">The envelope that the author signed.</param>
-internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, ulong Retrieved, ulong Succeeded, SignedEnvelope Envelope)
+internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, ulong Retrieved, ulong Succeeded)
 {
     /// <summary>The maximum number of example runs whose success counts fit in one signed message.</summary>
     public const int MaxPerEnvelope = 32;
@@ -25,23 +23,13 @@ internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, 
     /// <summary>The maximum value of a counter.</summary>
     public const ulong MaxCount = 1_000_000;
 
-    private const int IdBytes = 32;
+    /// <summary>The maximum number of this peer's counters for one task type.</summary>
+    public const int MaxLocal = 2_048;
 
-    /// <summary>
-    /// A total order that puts records with higher usage counts first. Counts never decrease. Of two records by the same author about the same example run, the
-    /// newer one therefore comes first, regardless of timestamps.
-    /// </summary>
-    public static IComparer<ExemplarCreditRecord> MostEvidenceFirst { get; } =
-        Comparer<ExemplarCreditRecord>.Create(
-            (a, b) =>
-            {
-                var order = b.Retrieved.CompareTo(a.Retrieved);
-                order = order != 0 ? order : b.Succeeded.CompareTo(a.Succeeded);
-                order = order != 0 ? order : string.CompareOrdinal(a.Envelope.Id, b.Envelope.Id);
-                order = order != 0 ? order : string.CompareOrdinal(a.TrajectoryId, b.TrajectoryId);
-                return order;
-            }
-        );
+    /// <summary>The maximum number of a trusted peer's public counters that are cached for one task type.</summary>
+    public const int MaxCachedPerAuthor = 256;
+
+    private const int IdBytes = 32;
 
     /// <summary>
     /// Reads from a verified message how often each example run led to success for the sender. Returns null and sets a refusal if the payload is not valid for
@@ -56,16 +44,7 @@ internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, 
             return null;
         }
 
-        ExemplarCredits credits;
-        try
-        {
-            credits = ExemplarCredits.Parser.ParseFrom(envelope.Payload.Span);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is not a valid ExemplarCredits message: " + e.Message);
-            return null;
-        }
+        var credits = envelope.TryParse(ExemplarCredits.Parser) ?? new ExemplarCredits();
 
         var author = envelope.Author.ToString();
         if (envelope.Type != EnvelopeTypes.ExemplarCredits || credits.TaskType != taskType)
@@ -88,8 +67,7 @@ internal sealed record ExemplarCreditRecord(string TrajectoryId, string Author, 
                     Convert.ToHexStringLower(credit.TrajectoryId.Span),
                     author,
                     credit.Retrieved,
-                    credit.Succeeded,
-                    envelope
+                    credit.Succeeded
                 )),
             ]
             : null;

@@ -13,7 +13,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <param name="LocalCounters">This peer's current counters, which may be newer than its signed counters, or null to use the signed counters.</param>
 internal sealed record ExemplarScorer(
     string Self,
-    ExemplarCreditState Credits,
+    ILookup<string, ExemplarCreditRecord> Credits,
     Func<string, double> WeightOf,
     IReadOnlyDictionary<string, ExemplarTally>? LocalCounters = null
 )
@@ -53,10 +53,10 @@ internal sealed record ExemplarScorer(
             Count(1, local);
         }
 
-        foreach (var record in Credits.GetRecords(run.Id))
+        foreach (var record in Credits[run.Id])
         {
             var isLocal = record.Author == Self;
-            if (isLocal ? LocalCounters is null : record.Author != run.Author)
+            if (isLocal ? LocalCounters?.ContainsKey(run.Id) != true : record.Author != run.Author)
             {
                 Count(isLocal ? 1 : WeightOf(record.Author), new ExemplarTally(record.Retrieved, record.Succeeded));
             }

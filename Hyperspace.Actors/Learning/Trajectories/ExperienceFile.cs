@@ -1,156 +1,123 @@
-using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Contracts.Wire;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>The SQLite file that stores a peer's runs, and its schema.</summary>
+/// <summary>
+/// The schema of <c>learning.db</c> and its longer statements. The file indexes the runs and credits of the record store, without their text, and caches the
+/// public ones of other peers. A cached row has no audience.
+/// </summary>
 internal static class ExperienceFile
 {
     /// <summary>The file name in the data directory.</summary>
     public const string FileName = "learning.db";
 
-    /// <summary>The SQL ORDER BY expression that matches <see cref="StoredTrajectory.BestFirst"/>.</summary>
-    public const string BestFirstOrderBy = "reward DESC, wall_ms DESC, counter DESC, id";
+    /// <summary>The SQL order that matches <see cref="StoredTrajectory.BestFirst"/>.</summary>
+    public const string BestFirst = "reward DESC, wall_ms DESC, counter DESC, id";
 
-    /// <summary>The current schema version. This build also reads earlier versions.</summary>
-    public const int SchemaVersion = 2;
-
-    /// <summary>The SQL condition that holds for a run that may be served to any peer.</summary>
-    public const string IsPublic = "place IN (SELECT place FROM public_runs)";
-
-    // The searchable columns are stored separately from the envelopes and are clustered by task type.
-    private const string Schema = """
-        CREATE TABLE task_types (number INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
-        CREATE TABLE authors (number INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
-        CREATE TABLE runs (
-          task_type INTEGER NOT NULL, id BLOB NOT NULL, author INTEGER NOT NULL, own INTEGER NOT NULL, goal BLOB NOT NULL, shape BLOB NOT NULL,
-          reward REAL NOT NULL, wall_ms INTEGER NOT NULL, counter INTEGER NOT NULL, pool INTEGER NOT NULL, size INTEGER NOT NULL, place INTEGER NOT NULL,
-          body BLOB,
-          PRIMARY KEY (task_type, id)) WITHOUT ROWID;
-        CREATE INDEX runs_with_body ON runs (body) WHERE body IS NOT NULL;
-        CREATE TABLE envelopes (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
-        CREATE TABLE bodies (number INTEGER PRIMARY KEY, hash BLOB NOT NULL UNIQUE, own INTEGER NOT NULL, bytes BLOB NOT NULL);
-        """;
-
-    // Tables that were added later. public_runs lists the runs that may be served to any peer; runs from version 1 are not listed.
-    private const string SchemaAdditions = """
-        CREATE TABLE IF NOT EXISTS unfinished (
-          number INTEGER PRIMARY KEY, task_type INTEGER NOT NULL, id BLOB NOT NULL, context TEXT, session TEXT,
-          UNIQUE (task_type, id));
+    /// <summary>The tables. The goal of a retraction (pool 4) is the ID of its run.</summary>
+    public const string Schema = """
+        PRAGMA temp_store = MEMORY;
+        CREATE TABLE IF NOT EXISTS runs (
+            task_type TEXT, id BLOB, author TEXT NOT NULL, audience TEXT, goal BLOB NOT NULL, shape BLOB NOT NULL, reward REAL NOT NULL,
+            wall_ms INTEGER NOT NULL, counter INTEGER NOT NULL, pool INTEGER NOT NULL, size INTEGER NOT NULL, body BLOB, place INTEGER,
+            is_stranger INTEGER NOT NULL, PRIMARY KEY (task_type, id)) WITHOUT ROWID;
+        CREATE INDEX IF NOT EXISTS runs_by_id ON runs (id);
+        CREATE INDEX IF NOT EXISTS runs_by_body ON runs (body) WHERE body IS NOT NULL;
+        CREATE INDEX IF NOT EXISTS runs_of_strangers ON runs (place) WHERE is_stranger;
+        CREATE INDEX IF NOT EXISTS retractions ON runs (goal, author) WHERE pool = 4;
+        CREATE TABLE IF NOT EXISTS envelopes (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
+        CREATE TABLE IF NOT EXISTS bodies (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);
+        CREATE TRIGGER IF NOT EXISTS run_deleted AFTER DELETE ON runs BEGIN
+            DELETE FROM envelopes WHERE place = old.place;
+            DELETE FROM bodies WHERE place = old.place;
+        END;
         CREATE TABLE IF NOT EXISTS attempts (
-          task_type INTEGER NOT NULL, goal BLOB NOT NULL, tries INTEGER NOT NULL, successes INTEGER NOT NULL, latest INTEGER NOT NULL,
-          PRIMARY KEY (task_type, goal)) WITHOUT ROWID;
-        CREATE TABLE IF NOT EXISTS public_runs (
-          place INTEGER PRIMARY KEY, task_type INTEGER NOT NULL, id BLOB NOT NULL, author INTEGER NOT NULL, size INTEGER NOT NULL);
-        CREATE INDEX IF NOT EXISTS retractions ON runs (task_type, goal, author) WHERE pool = 4;
+            task_type TEXT, goal TEXT, tries INTEGER, successes INTEGER, latest INTEGER, PRIMARY KEY (task_type, goal)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS credits (
+            task_type TEXT, run TEXT, author TEXT, retrieved INTEGER, succeeded INTEGER, id BLOB, audience TEXT, UNIQUE (task_type, run, author));
+        CREATE INDEX IF NOT EXISTS credits_by_id ON credits (id);
         """;
 
-    // The session column was added after its table, so existing files may lack it.
-    private const string HasSessionColumnQuery = "SELECT count(*) FROM pragma_table_info('unfinished') WHERE name = 'session'";
+    /// <summary>Returns the ID in the first column of a row.</summary>
+    public static string ToId(SqliteDataReader row) => Convert.ToHexStringLower(row.GetFieldValue<byte[]>(0));
 
-    /// <summary>The tables of this SQLite file that are mirrored to PostgreSQL when the peer uses a database. All tables are mirrored.</summary>
-    public static SharedStore Shared { get; } =
-        new(
-            FileName,
-            path =>
-            {
-                EnsureCreated(path);
-                return OpenWrite(path);
-            },
-            ["task_types", "authors", "runs", "envelopes", "bodies", "unfinished", "attempts", "public_runs"]
+    /// <summary>Adds a run, an outline or a retraction. The envelope is given only for a cached record.</summary>
+    public static void AddRun(this SqliteStatements file, StoredTrajectory run, SignedEnvelope? cached, bool isStranger) =>
+        file.Execute(
+            "INSERT INTO runs VALUES ($0, $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)",
+            run.TaskType,
+            Convert.FromHexString(run.Id),
+            run.Author,
+            cached is null ? run.Audience.Value : null,
+            Convert.FromHexString(run.Retracts ?? run.Goal),
+            Convert.FromHexString(run.Shape),
+            run.Reward,
+            (long)run.Time.WallMs,
+            (long)run.Time.Counter,
+            (int)run.Pool,
+            run.Size,
+            run.BodyHash is { } hash && run.Audience.IsPublic ? Convert.FromHexString(hash) : null,
+            cached is null ? null : file.Scalar("INSERT INTO envelopes (bytes) VALUES ($0) RETURNING place", cached.Bytes.ToArray()),
+            isStranger ? 1 : 0
         );
 
-    /// <summary>Creates the file if it does not exist. Only the file's owner can read it.</summary>
-    /// <exception cref="InvalidDataException">The file has a newer schema version.</exception>
-    public static void EnsureCreated(string path)
-    {
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        SqliteJournals.RestrictToOwner(path);
-        using var connection = OpenWrite(path);
-        using var version = connection.Command("PRAGMA user_version");
-        switch ((long)version.ExecuteScalar()!)
-        {
-            case 0:
-                connection.Execute($"PRAGMA journal_mode=WAL; BEGIN IMMEDIATE; {Schema} PRAGMA user_version = {SchemaVersion}; COMMIT");
-                break;
-            case < SchemaVersion:
-                // Version 1 would serve private and circle runs to every peer, so it must no longer open the file.
-                connection.Execute($"PRAGMA user_version = {SchemaVersion}");
-                break;
-            case > SchemaVersion:
-                throw new InvalidDataException($"{FileName} was written by a newer version of Hyperspace. Use that version or a different data directory.");
-        }
-
-        using var add = connection.Command(SchemaAdditions);
-        add.ExecuteNonQuery();
-        using var has = connection.Command(HasSessionColumnQuery);
-        if ((long)has.ExecuteScalar()! == 0)
-        {
-            using var session = connection.Command("ALTER TABLE unfinished ADD COLUMN session TEXT");
-            session.ExecuteNonQuery();
-        }
-    }
-
-    /// <summary>Opens the connection for the single writer.</summary>
-    public static SqliteConnection OpenWrite(string path) =>
-        Open(
-            new SqliteConnectionStringBuilder { DataSource = path, Pooling = false },
-            "PRAGMA synchronous=NORMAL; PRAGMA busy_timeout=30000; PRAGMA cache_size=-32768; PRAGMA secure_delete=ON; PRAGMA temp_store=MEMORY"
+    /// <summary>Saves the attempt counts of a local run's goal, which outlast the run.</summary>
+    public static void AddAttempt(this SqliteStatements file, StoredTrajectory run) =>
+        file.Execute(
+            "INSERT INTO attempts VALUES ($0, $1, $2, $3, $4) ON CONFLICT DO UPDATE SET (tries, successes, latest) = ($2, $3, $4) WHERE $2 >= tries",
+            run.TaskType,
+            run.Goal,
+            (long)run.Tries,
+            (long)run.Successes,
+            (long)run.Time.WallMs
         );
 
-    /// <summary>Opens a read-only connection.</summary>
-    public static SqliteConnection OpenRead(string path) => Open(ReadOnly(path), "PRAGMA busy_timeout=30000; PRAGMA temp_store=MEMORY");
-
-    /// <summary>Closes the pooled reader connections, so that the file can be deleted.</summary>
-    public static void ClearConnectionPool(string path)
+    /// <summary>Adds the counts of a credit record, if it is valid. An author's counts never decrease.</summary>
+    public static void AddCredits(this SqliteStatements file, SignedEnvelope record, bool isCached)
     {
-        using var pooled = new SqliteConnection(ReadOnly(path).ToString());
-        SqliteConnection.ClearPool(pooled);
+        const string Upsert = """
+            INSERT INTO credits VALUES ($0, $1, $2, $3, $4, $5, $6)
+            ON CONFLICT DO UPDATE SET (retrieved, succeeded, id, audience) = ($3, $4, $5, $6) WHERE ($3, $4) > (retrieved, succeeded)
+            """;
+        var (taskType, id) = (record.TryParse(ExemplarCredits.Parser)?.TaskType ?? "", Convert.FromHexString(record.Id));
+        foreach (var (run, author, retrieved, succeeded) in ExemplarCreditRecord.Read(record, taskType, out _) ?? [])
+        {
+            file.Execute(Upsert, taskType, run, author, (long)retrieved, (long)succeeded, id, isCached ? null : record.Audience.Value);
+        }
+
+        if (isCached)
+        {
+            const string Excess =
+                "SELECT rowid FROM credits WHERE task_type = $0 AND author = $1 AND audience IS NULL ORDER BY retrieved DESC LIMIT -1 OFFSET $2";
+            file.Execute($"DELETE FROM credits WHERE rowid IN ({Excess})", taskType, record.Author.ToString(), ExemplarCreditRecord.MaxCachedPerAuthor);
+        }
     }
 
-    /// <summary>
-    /// Returns the database keys of the trusted authors that have runs of a task type. <paramref name="isTrusted"/> decides which authors are trusted. The
-    /// result is a JSON array for use with SQLite's <c>json_each</c>.
-    /// </summary>
-    public static string GetTrustedAuthorsJson(SqliteConnection connection, SqliteTransaction? transaction, long taskType, Func<string, bool>? isTrusted)
+    /// <summary>Returns the IDs of the runs that <see cref="TrajectoryState"/> would select, by reproducing its ranking without reading any envelope.</summary>
+    public static List<string> SelectWorkingSet(this SqliteStatements file, string taskType, TrajectoryLimits limits, string self, Func<string, bool> isTrusted)
     {
-        var numbers = new List<long>();
-        if (isTrusted is not null)
-        {
-            using var authors = connection.Command(
-                "SELECT number, name FROM authors WHERE number IN (SELECT author FROM runs WHERE task_type = $type AND own = 0)",
-                ("$type", taskType)
-            );
-            authors.Transaction = transaction;
-            using var rows = authors.ExecuteReader();
-            while (rows.Read())
-            {
-                if (isTrusted(rows.GetString(1)))
-                {
-                    numbers.Add(rows.GetInt64(0));
-                }
-            }
-        }
-
-        return $"[{string.Join(',', numbers)}]";
-    }
-
-    private static SqliteConnectionStringBuilder ReadOnly(string path) => new() { DataSource = path, Mode = SqliteOpenMode.ReadOnly };
-
-    private static SqliteConnection Open(SqliteConnectionStringBuilder settings, string pragmas)
-    {
-        var connection = new SqliteConnection(settings.ToString());
-        try
-        {
-            connection.Open();
-            connection.Execute(pragmas);
-            return connection;
-        }
-        catch
-        {
-            connection.Dispose();
-            throw;
-        }
+        const string Ranking = $"""
+            WITH candidates AS (
+                SELECT *, size > $3 AS large, iif(author = $1, 2, author IN (SELECT value FROM json_each($2))) AS standing
+                FROM runs WHERE task_type = $0 AND pool <> 4 AND (author, pool) <> ($1, 3)),
+            shapes AS (
+                SELECT *, row_number() OVER (PARTITION BY pool, large, author, goal, shape ORDER BY {BestFirst}) AS shape_turn FROM candidates),
+            goals AS (
+                SELECT *, row_number() OVER (PARTITION BY pool, large, author, goal ORDER BY shape_turn, {BestFirst}) AS goal_turn FROM shapes),
+            authors AS (
+                SELECT *, row_number() OVER (PARTITION BY pool, large, author ORDER BY goal_turn, shape_turn, {BestFirst}) AS author_turn
+                FROM goals WHERE goal_turn <= $4),
+            pools AS (
+                SELECT *, row_number() OVER (PARTITION BY standing, pool, large ORDER BY author_turn, goal_turn, shape_turn, {BestFirst}) AS turn FROM authors)
+            SELECT id FROM pools WHERE turn <= CASE pool WHEN 0 THEN iif(large, $5, $6) WHEN 1 THEN iif(large, $7, $8) ELSE iif(large, $9, $10) END
+            """;
+        var authors = file.Query("SELECT DISTINCT author FROM runs WHERE task_type = $0", row => row.GetString(0), taskType);
+        var trusted = $"[\"{string.Join("\",\"", authors.Where(isTrusted))}\"]";
+        object[] pools = [limits.MaxLargeRuns, limits.MaxRuns, limits.MaxLargeFailures, limits.MaxFailures, limits.MaxLargeRepairs, limits.MaxRepairs];
+        return file.Query(Ranking, ToId, [taskType, self, trusted, limits.MaxSmallEnvelopeBytes, limits.MaxPerGoal, .. pools]);
     }
 }

@@ -21,6 +21,9 @@ internal sealed record RunSharing(Audience Audience, bool HasOutline, bool Revea
 /// <param name="Share">The peer's sharing mode.</param>
 internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords Circles, PublicTools Tools, ShareMode Share)
 {
+    /// <summary>Returns whether this peer may write to an audience. A reader's runs stay private.</summary>
+    public Func<Audience, bool> CanWrite { get; init; } = _ => true;
+
     /// <summary>Returns the audience for a run or lesson when the caller did not specify one.</summary>
     public Audience GetDefaultAudience(ProjectScope scope) => Directory.GetSharingAudience(scope, Share);
 
@@ -34,6 +37,7 @@ internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords C
     public RunSharing GetSharing(TrajectoryCommands.Record run)
     {
         var audience = run.Audience ?? GetDefaultAudience(run.Scope);
+        audience = CanWrite(audience) ? audience : Audience.PrivateTo(audience.Owner);
         var hasOutline = Share != ShareMode.None && !audience.IsPublic && run.Audience is not { IsPrivate: true } && !run.Scope.IsPrivateProject;
         return new RunSharing(audience, hasOutline, audience.IsPublic || (hasOutline && run.IsTaskTypePublic));
     }

@@ -48,8 +48,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
 
         var (signed, body) = RunCompaction.Compact(whole!, audience);
         (signed.Tries, signed.Successes) = CountAttempts(signed, attempts, storedRuns, AuthorIdCache.GetString(keys.PeerId));
-        var slot = audience.CircleId is null ? "" : FormattableString.Invariant($"run/{time.WallMs}.{time.Counter}");
-        var envelope = SignedEnvelope.Seal(keys, EnvelopeTypes.Trajectory, signed.ToByteArray(), time, audience: audience, slot: slot);
+        var envelope = SignedEnvelope.Seal(keys, EnvelopeTypes.Trajectory, signed.ToByteArray(), time, audience: audience);
         if (StoredTrajectory.Read(envelope, command.TaskType, out refusal) is not { } run)
         {
             return null;

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -13,7 +15,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// Serves full runs to other peers and fetches full runs from them by hash (RPC <c>trajectories.body</c>). This is needed because only a truncated copy of a
 /// large run is gossiped. This type is thread-safe.
 /// </summary>
-internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, ITrajectoryStore store, TimeProvider time)
+internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, TrajectoryStore store, TimeProvider time)
 {
     private const int MaxConcurrentRequests = 16;
     private const int MaxConcurrentFetches = 8;
@@ -31,6 +33,33 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, ITr
     private int _activeRequests;
     private int _activeFetches;
 
+    /// <summary>Returns a run by its ID, untruncated on request.</summary>
+    public async Task<Reply<TrajectoryFound>> GetAsync(TrajectoryCommands.Get get)
+    {
+        if (!TrajectoryRules.IsTrajectoryId(get.TrajectoryId))
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "Invalid trajectoryId: expected 64 lowercase hex digits.");
+        }
+
+        var found = await store.FindAsync(get.TrajectoryId).ConfigureAwait(false);
+        if (found is null || !get.Scope.Includes(found.Audience) || StoredTrajectory.Read(found, get.TaskType, out _) is not { Retracts: null } run)
+        {
+            return new Refusal(
+                ErrorCodes.NotFound,
+                "No run with this id is stored for the task type. Follow the task type to receive the runs of other peers."
+            );
+        }
+
+        var (signed, own) = (run.Parse(), get.Full ? store.FindOwnBody(run.Id) : null);
+        if (run.BodyHash is null || !get.Full || (own is null && !run.Audience.IsPublic))
+        {
+            return new TrajectoryFound(TrajectoryMapper.ToView(run), Full: run.BodyHash is null);
+        }
+
+        var (full, refusal) = own is null ? await GetFullRunAsync(found.Author, signed, default).ConfigureAwait(false) : ParseBody(signed, own.Payload);
+        return full is null ? refusal! : new TrajectoryFound(TrajectoryMapper.ToView(run, signed, full), Full: true);
+    }
+
     /// <summary>
     /// Gets the full version of a truncated run. Tries the local store, then the author, then neighbors. Returns a refusal if no source has the run.
     /// </summary>
@@ -39,7 +68,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, ITr
     /// <param name="cancellationToken">A token that cancels the fetch.</param>
     public async Task<(Trajectory? Whole, Refusal? Refusal)> GetFullRunAsync(PeerId author, Trajectory record, CancellationToken cancellationToken)
     {
-        if (await store.GetBodyAsync(RunCompaction.GetBodyHash(record)!).ConfigureAwait(false) is { } stored)
+        if (await store.GetPublicBodyAsync(RunCompaction.GetBodyHash(record)!).ConfigureAwait(false) is { } stored)
         {
             return ParseBody(record, stored);
         }
@@ -68,7 +97,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, ITr
                 throw new RpcException(RpcStatus.ResourceExhausted, "Too many concurrent requests for the full content of runs. Try again later.");
             }
 
-            if (await store.GetBodyAsync(hash, isPublicOnly: true).WaitAsync(cancellationToken).ConfigureAwait(false) is { } body)
+            if (await store.GetPublicBodyAsync(hash).WaitAsync(cancellationToken).ConfigureAwait(false) is { } body)
             {
                 reply.Body = UnsafeByteOperations.UnsafeWrap(body);
             }
@@ -138,7 +167,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, ITr
             var read = ParseBody(record, bytes);
             if (read.Whole is not null)
             {
-                await store.AddBodyAsync(new RunBody(RunCompaction.GetBodyHash(record)!, bytes)).ConfigureAwait(false);
+                await store.CacheBodyAsync(new RunBody(RunCompaction.GetBodyHash(record)!, bytes)).ConfigureAwait(false);
             }
 
             return read;

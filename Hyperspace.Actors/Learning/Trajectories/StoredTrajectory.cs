@@ -30,7 +30,7 @@ internal enum RunPool
 
 /// <summary>
 /// A validated run that is held in memory. It contains the data needed for ranking and search. It also contains the serialized run, which is parsed on demand.
-/// The signed envelope stays in <see cref="ITrajectoryStore"/>.
+/// The signed envelope stays in <see cref="TrajectoryStore"/>.
 /// </summary>
 internal sealed class StoredTrajectory
 {
@@ -55,6 +55,7 @@ internal sealed class StoredTrajectory
         var terms = Trajectories.InputTerms.Extract(run.Input);
         _terms = Trajectories.InputTerms.ComputeHashes(terms);
         Id = envelope.Id;
+        TaskType = run.TaskType;
         Author = AuthorIdCache.GetString(envelope.Author);
         Time = envelope.Time;
         Size = envelope.Bytes.Length;
@@ -72,7 +73,10 @@ internal sealed class StoredTrajectory
         _providers = [.. run.Steps.Select(FindProvider).OfType<string>().Distinct(StringComparer.Ordinal)];
     }
 
-    /// <summary>The peers that may receive the run. A run that was stored before runs had audiences is private.</summary>
+    /// <summary>The run's task type.</summary>
+    public string TaskType { get; }
+
+    /// <summary>The peers that may receive the run.</summary>
     public Audience Audience { get; }
 
     /// <summary>Whether the record is only the outline of a run (see <see cref="RunOutline"/>).</summary>
@@ -206,7 +210,7 @@ internal sealed class StoredTrajectory
     public bool CanLearnFrom(TrajectoryStep step) => _excludedProviders.Length == 0 || !_excludedProviders.Contains(FindProvider(step));
 
     /// <summary>
-    /// Reads a run received from another peer. Works like <see cref="Read"/>, but also rejects envelopes larger than
+    /// Reads a run received from another peer. Works like <see cref="Read(SignedEnvelope)"/>, but also rejects envelopes larger than
     /// <see cref="TrajectoryRules.MaxSharedEnvelopeBytes"/>, which an honest peer never sends.
     /// </summary>
     public static StoredTrajectory? ReadRemote(SignedEnvelope envelope, string taskType, out Refusal? refusal)
@@ -224,31 +228,34 @@ internal sealed class StoredTrajectory
         return null;
     }
 
+    /// <summary>Reads a run of any task type from a verified envelope. Returns null if it is invalid.</summary>
+    public static StoredTrajectory? Read(SignedEnvelope envelope) => Read(envelope, null, out _);
+
     /// <summary>Reads a run from a verified envelope. Returns null and sets a refusal if the payload is not a valid run of the task type.</summary>
-    public static StoredTrajectory? Read(SignedEnvelope envelope, string taskType, out Refusal? refusal)
+    public static StoredTrajectory? Read(SignedEnvelope envelope, string? taskType, out Refusal? refusal)
     {
-        refusal = TrajectoryRules.ValidateSize(envelope.Bytes.Length);
-        if (refusal is not null)
+        var run = envelope.Type == EnvelopeTypes.Trajectory ? envelope.TryParse(Trajectory.Parser) : null;
+        var error = run switch
         {
-            return null;
-        }
+            null => "The record is not a valid trajectory.",
+            _ when run.TaskType != (taskType ?? run.TaskType) => "The run is for a different task type than the gossip topic that it was sent on.",
 
-        Trajectory run;
-        try
-        {
-            run = Trajectory.Parser.ParseFrom(envelope.Payload.Span);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            refusal = new Refusal(ErrorCodes.BadEnvelope, "The payload is not a valid trajectory: " + e.Message);
-            return null;
-        }
+            // A slot would evade a takedown, and a separate body would evade review.
+            { Retracts.IsEmpty: true } when envelope.Slot.Length > 0 => "A run must not have a slot.",
+            { BodyHash.IsEmpty: false } when envelope.Audience.CircleId is not null => "A circle's run must not be truncated.",
+            _ => null,
+        };
+        refusal = TrajectoryRules.ValidateSize(envelope.Bytes.Length)
+            ?? (error is null ? TrajectoryRules.Validate(run!) : new Refusal(ErrorCodes.BadEnvelope, error));
+        return refusal is null ? new StoredTrajectory(envelope, run!) : null;
+    }
 
-        refusal =
-            envelope.Type != EnvelopeTypes.Trajectory ? new Refusal(ErrorCodes.BadEnvelope, $"Invalid envelope type {envelope.Type}: expected a trajectory.")
-            : run.TaskType != taskType ? new Refusal(ErrorCodes.BadEnvelope, "The run is for a different task type than the gossip topic that it was sent on.")
-            : TrajectoryRules.Validate(run);
-        return refusal is null ? new StoredTrajectory(envelope, run) : null;
+    /// <summary>Returns all of the run's text as one paragraph, for review.</summary>
+    public string Describe()
+    {
+        var run = Parse();
+        var steps = run.Steps.SelectMany(step => (string[])[step.Kind, step.Name, step.Thought, step.Input, step.Output, step.Error]);
+        return $"{TaskType}: {string.Join(" | ", steps.Prepend(run.Input).Append(run.Output).Where(text => text.Length > 0))}";
     }
 
     private static string? FindProvider(TrajectoryStep step) =>

@@ -34,7 +34,7 @@ internal sealed partial class TrajectoryActor
     private void ReportPredictions(StoredTrajectory localRun)
     {
         var self = _services.Identity.PeerId.ToString();
-        List<StoredTrajectory> earlier = [.. _state.BestFirst, .. _unrankedRuns];
+        var earlier = _state.BestFirst.Where(run => run.Author != self || run.Time.CompareTo(localRun.Time) < 0).ToList();
         if (
             _registry.TryGet<ActorKeys.Reputation>(out var reputation)
             && !earlier.Exists(run => run.Author == self && run.Goal == localRun.Goal && run.Shape == localRun.Shape)

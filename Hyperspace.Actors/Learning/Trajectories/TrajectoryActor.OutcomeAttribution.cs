@@ -40,20 +40,8 @@ internal sealed partial class TrajectoryActor
 
         foreach (var (envelope, origin) in unfinished)
         {
-            if (StoredTrajectory.Read(envelope, _taskType, out var refusal) is { } run)
-            {
-                // Members sync only the records that reached the circle's store. Whether an outline was allowed is not stored, so none is assumed.
-                if (run.Audience.CircleId is not null)
-                {
-                    Context.Parent.Tell(new TrajectoryMessages.Publish(envelope));
-                }
-
-                StartPostProcessing(run, origin, hasOutline: false, isRepeated: true);
-            }
-            else
-            {
-                _log.Warning("Skipped invalid unfinished run {0}: {1}", envelope.Id, refusal!.Message);
-            }
+            // Whether an outline was allowed is not stored, so none is assumed.
+            StartPostProcessing(StoredTrajectory.Read(envelope)!, origin, hasOutline: false, isRepeated: true);
         }
     }
 
@@ -85,7 +73,7 @@ internal sealed partial class TrajectoryActor
         {
             // If this write is lost, post-processing is repeated after a restart, which is harmless.
             _unfinished.Remove(id);
-            _services.Store.FinishAsync(_taskType, id);
+            _services.Store.FinishAsync(id);
         }
     }
 }

@@ -22,7 +22,6 @@ internal sealed partial class TrajectoryActor
     /// <summary>Creates an empty in-memory set of runs. The set uses the current trust in each run's author.</summary>
     private TrajectoryState CreateEmptyState()
     {
-        _trustVersion = _services.Access.Directory.Version;
         var known = _trustedAuthors = new Dictionary<string, bool>(StringComparer.Ordinal);
         return TrajectoryState.Empty(_services.Identity.PeerId.ToString(), TrajectoryLimits.Default, author =>
             known.TryGetValue(author, out var isTrusted) ? isTrusted : known[author] = _services.Access.Directory.IsTrusted(author)
@@ -31,6 +30,7 @@ internal sealed partial class TrajectoryActor
 
     private void RegisterTrustHandlers()
     {
+        _trustVersion = _services.Access.Directory.Version;
         Timers.StartPeriodicTimer(nameof(TrajectoryMessages.CheckTrust), TrajectoryMessages.CheckTrust.Instance, TrustCheckInterval);
         Receive<TrajectoryMessages.CheckTrust>(_ =>
         {
@@ -39,16 +39,22 @@ internal sealed partial class TrajectoryActor
                 return;
             }
 
-            var wasFull = _state.IsFull;
-            Rerank([]);
+            _trustVersion = _services.Access.Directory.Version;
+            var (wasFull, removals) = (_state.IsFull, _removals);
+            Rerank(_state.BestFirst);
             if (wasFull || _state.IsFull)
             {
                 _services
                     .Store.LoadAsync(_taskType, TrajectoryLimits.Default)
-                    .PipeTo(Self, success: envelopes => new Reloaded(envelopes), failure: e => new ReloadFailed(e));
+                    .PipeTo(Self, success: envelopes => new Reloaded(envelopes, removals), failure: e => new ReloadFailed(e));
             }
         });
-        Receive<Reloaded>(reloaded => Rerank(ReadRuns(reloaded.Envelopes)));
+        Receive<Reloaded>(reloaded =>
+        {
+            // A run that was removed during the load must not return, so the next check loads again.
+            _trustVersion = reloaded.Removals == _removals ? _trustVersion : -1;
+            Rerank([.. _state.BestFirst, .. ReadRuns(reloaded.Removals == _removals ? reloaded.Envelopes : [])]);
+        });
         Receive<ReloadFailed>(failed =>
             _log.Warning(
                 failed.Cause,
@@ -58,20 +64,19 @@ internal sealed partial class TrajectoryActor
         );
     }
 
-    /// <summary>Ranks all runs again, including the given additional runs, based on the current trust in each author.</summary>
-    private void Rerank(IReadOnlyList<StoredTrajectory> additionalRuns)
+    /// <summary>Builds the working set from the given runs, based on the current trust in each author.</summary>
+    private void Rerank(IReadOnlyList<StoredTrajectory> runs)
     {
         var before = _state.BestFirst;
-        _state = CreateEmptyState().AddRange([.. before, .. additionalRuns]);
+        _state = CreateEmptyState().AddRange(runs);
         if (!_state.BestFirst.SequenceEqual(before))
         {
             Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
-            _services.InvalidateCatalog(_taskType);
             ScheduleAuthorComparison();
         }
     }
 
-    private sealed record Reloaded(IReadOnlyList<SignedEnvelope> Envelopes);
+    private sealed record Reloaded(IReadOnlyList<SignedEnvelope> Envelopes, long Removals);
 
     private sealed record ReloadFailed(Exception Cause);
 }

@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.State;
@@ -12,8 +13,8 @@ using Hyperspace.Contracts.State;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Holds the best runs of one task type in memory (the working set, <see cref="TrajectoryState"/>). The runs are loaded from <see cref="ITrajectoryStore"/> at
-/// startup. This actor records local runs and answers queries. Runs from other peers arrive through the parent actor.
+/// Holds the best runs of one task type in memory (the working set, <see cref="TrajectoryState"/>). The runs are loaded from <see cref="TrajectoryStore"/> at
+/// startup. This actor records local runs and answers queries. The store reports every change to it.
 /// </summary>
 internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWithStash
 {
@@ -22,18 +23,22 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
     private const int MaxUnrankedRuns = 4_096;
 
+    // A run counts as waiting if no member confirms it within this time.
+    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(1);
+
     // Other peers' runs are ranked in batches, because recomputing the derived data costs more than storing a run.
     private static readonly TimeSpan RankInterval = TimeSpan.FromMilliseconds(100);
 
+    private readonly IActorRef _self = Context.Self;
     private readonly string _taskType;
     private readonly TrajectoryServices _services;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly List<StoredTrajectory> _unrankedRuns = [];
-    private readonly List<(IActorRef ReplyTo, object Answer)> _pendingReplies = [];
     private TrajectoryState _state;
     private GoalAttempts _attempts = GoalAttempts.Empty;
     private int _inFlightCount;
+    private long _removals;
     private bool _isStopping;
 
     public TrajectoryActor(string taskType, TrajectoryServices services, IReadOnlyActorRegistry registry)
@@ -49,9 +54,23 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
 
     public IStash Stash { get; set; } = null!;
 
-    protected override void PreStart() => LoadAsync(_services.Store, _taskType).PipeTo(Self);
+    protected override void PreStart()
+    {
+        _services.Store.Changed += OnStoreChanged;
+        LoadAsync(_services.Store, _taskType).PipeTo(Self);
+    }
 
-    private static async Task<Loaded> LoadAsync(ITrajectoryStore store, string taskType) =>
+    protected override void PostStop() => _services.Store.Changed -= OnStoreChanged;
+
+    private void OnStoreChanged(RunChanges changes)
+    {
+        if (changes.TaskType == _taskType)
+        {
+            _self.Tell(changes, ActorRefs.NoSender);
+        }
+    }
+
+    private static async Task<Loaded> LoadAsync(TrajectoryStore store, string taskType) =>
         new(
             await store.LoadAsync(taskType, TrajectoryLimits.Default).ConfigureAwait(false),
             await store.GetUnfinishedAsync(taskType).ConfigureAwait(false),
@@ -76,29 +95,12 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         ReceiveAny(_ => Stash.Stash());
     }
 
-    private List<StoredTrajectory> ReadRuns(IReadOnlyList<SignedEnvelope> envelopes)
-    {
-        var runs = new List<StoredTrajectory>(envelopes.Count);
-        foreach (var envelope in envelopes)
-        {
-            Refusal? refusal = null;
-            if ((_state.Find(envelope.Id) ?? StoredTrajectory.Read(envelope, _taskType, out refusal)) is { } run)
-            {
-                runs.Add(run);
-            }
-            else
-            {
-                _log.Warning("Skipped invalid stored run {0}: {1}", envelope.Id, refusal!.Message);
-            }
-        }
-
-        return runs;
-    }
+    private List<StoredTrajectory> ReadRuns(IReadOnlyList<SignedEnvelope> envelopes) =>
+        [.. envelopes.Select(envelope => _state.Find(envelope.Id) ?? StoredTrajectory.Read(envelope)).OfType<StoredTrajectory>()];
 
     private void Running()
     {
         Receive<TrajectoryCommands.Record>(OnRecord);
-        Receive<SessionChecked>(OnSessionChecked);
         Receive<TrajectoryCommands.Query>(query =>
         {
             RankNewRuns();
@@ -108,7 +110,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
                 .Concat(TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(_state.BestFirst), query.Input, limit));
             Sender.Tell(new TrajectoryMatches(TrajectoryMapper.ToViews(matches.Take(limit))));
         });
-        Receive<TrajectoryMessages.RunsStored>(stored => OnRunsStored(stored.Runs));
+        Receive<RunChanges>(OnChanges);
         Receive<RunWritten>(OnRunWritten);
         Receive<RankDue>(_ => RankNewRuns());
         Receive<TrajectoryMessages.Rank>(rank =>
@@ -129,7 +131,8 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         RegisterPostProcessingHandlers();
         RegisterAgreementHandlers();
         RegisterTrustHandlers();
-        RegisterRetractionHandlers();
+        Receive<TrajectoryCommands.Retract>(command => RetractAsync(command).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
+        Receive<TrajectoryCommands.Get>(get => _services.Bodies.GetAsync(get).PipeTo(Sender, Self, reply => reply.ToMessage(), ToRefusal));
     }
 
     private void OnRecord(TrajectoryCommands.Record command)
@@ -159,38 +162,10 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             _attempts = _attempts.With(run.Run.Goal, new Attempts(run.Run.Tries, run.Run.Successes));
         }
 
-        var recording = new Recording(
-            run,
-            sharing,
-            Sender,
-            new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId))
-        );
-        if (recording.Origin.SessionId is not { } sessionId)
-        {
-            StoreLocalRun(recording);
-            return;
-        }
-
+        var origin = new RunOrigin(command.ContextId, command.SessionId is "" ? null : SessionId.FromNullable(command.SessionId));
+        var recording = new Recording(run, sharing, origin, command.AwaitsMembers && sharing.Audience.CircleId is not null);
         _inFlightCount++;
-
-        // Check that the session exists, because its contexts are credited with this run.
-        CheckSessionAsync(sessionId).PipeTo(Self, Sender, error => new SessionChecked(recording, error));
-    }
-
-    private void OnSessionChecked(SessionChecked result)
-    {
-        _inFlightCount--;
-        if (result.Error is { } error)
-        {
-            UndoAttempt(result.Recording.Local.Run);
-            Sender.Tell(error);
-        }
-        else
-        {
-            StoreLocalRun(result.Recording);
-        }
-
-        StopWhenDone();
+        StoreAsync(recording, Context.Parent).PipeTo(Self, Sender, outcome => new RunWritten(recording, outcome), e => new RunWritten(recording, ToRefusal(e)));
     }
 
     private async Task<Refusal?> CheckSessionAsync(SessionId sessionId)
@@ -213,80 +188,67 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    private void StoreLocalRun(Recording recording)
+    private async Task<Reply<Publication>> StoreAsync(Recording recording, IActorRef parent)
     {
-        Context.Parent.Tell(new TrajectoryMessages.TaskTypeUsed(recording.Sharing.RevealsTaskType));
-        _inFlightCount++;
+        // The session must exist, because its contexts are credited with this run.
+        var (local, sharing, origin, _) = recording;
+        if (origin.SessionId is { } session && await CheckSessionAsync(session).ConfigureAwait(false) is { } refusal)
+        {
+            return refusal;
+        }
 
-        // The run counts as recorded only after it is written to disk.
-        var local = recording.Local;
-        _services
-            .Store.RecordAsync(_taskType, local.Envelope, local.Run, recording.Origin, local.Body)
-            .PipeTo(Self, success: outcome => new RunWritten(recording, outcome));
+        parent.Tell(new TrajectoryMessages.TaskTypeUsed(sharing.RevealsTaskType), _self);
+        return await _services.Store.RecordAsync(local, origin, RunOutline.Create(local.Signed, sharing, _services.Access.Tools)).ConfigureAwait(false);
     }
+
+    private static Refusal ToRefusal(Exception e) => new(ErrorCodes.JournalFailed, $"Failed to access the run: {e.Message} Check the disk, then retry.");
 
     private void OnRunWritten(RunWritten written)
     {
         _inFlightCount--;
-        var (recording, outcome) = (written.Recording, written.Outcome);
-        if (outcome == RunWriteResult.Stored)
+        var ((local, sharing, origin, awaitsMembers), outcome) = written;
+        if (outcome.IsRefused)
         {
-            ReportPredictions(recording.Local.Run);
-            OnRunsStored([recording.Local.Run]);
-        }
-
-        if (outcome is RunWriteResult.Stored or RunWriteResult.AlreadyExists)
-        {
-            Context.Parent.Tell(new TrajectoryMessages.Publish(recording.Local.Envelope));
-            PublishOutline(recording);
-            StartPostProcessing(recording.Local.Run, recording.Origin, recording.Sharing.HasOutline, isRepeated: false);
+            UndoAttempt(local.Run);
+            Sender.Tell(outcome.Refusal);
         }
         else
         {
-            UndoAttempt(recording.Local.Run);
-        }
-
-        // Reply after ranking, so that the caller's next query finds the run. Ranking is queued behind the other runs of the same commit.
-        _pendingReplies.Add(
-            (
-                recording.Caller,
-                outcome switch
-                {
-                    RunWriteResult.Busy => new Refusal(ErrorCodes.RateLimited, "Too many runs are waiting to be written. Try again shortly."),
-                    RunWriteResult.Failed => new Refusal(
-                        ErrorCodes.JournalFailed,
-                        "Failed to store the run, so it was not published. Check the disk or the database, then try again."
-                    ),
-                    _ => new TrajectoryRecorded(recording.Local.Run.Id, recording.Sharing.Audience, recording.Sharing.HasOutline, recording.Local.Redacted),
-                }
-            )
-        );
-        if (_pendingReplies.Count == 1)
-        {
-            Self.Tell(RankDue.Instance);
+            // Reply after ranking, so that the caller's next request finds the run.
+            RankNewRuns();
+            ReportPredictions(local.Run);
+            StartPostProcessing(local.Run, origin, sharing.HasOutline, isRepeated: false);
+            var recorded = new TrajectoryRecorded(local.Run.Id, sharing.Audience, sharing.HasOutline, local.Redacted);
+            var members = awaitsMembers ? outcome.Value.Confirmations.WaitAsync(ConfirmationTimeout, _services.Time) : Task.FromResult(1);
+            members.PipeTo(Sender, Self, count => recorded with { IsWaiting = count == 0 }, _ => recorded with { IsWaiting = true });
         }
 
         StopWhenDone();
     }
 
-    private void PublishOutline(Recording recording)
+    private async Task<Reply<Retracted>> RetractAsync(TrajectoryCommands.Retract command)
     {
-        if (RunOutline.Create(recording.Local.Signed, recording.Sharing, _services.Access.Tools) is not { } outline)
+        var run = await _services.Store.FindAsync(command.Id).ConfigureAwait(false);
+        if (
+            run is null
+            || run.Author != _services.Identity.PeerId
+            || !command.Scope.Includes(run.Audience)
+            || StoredTrajectory.Read(run, _taskType, out _) is not { Retracts: null }
+        )
         {
-            return;
+            return new Refusal(
+                ErrorCodes.NotFound,
+                $"This peer has no run of its own with the id {command.Id} for task type {_taskType}. Only its author can retract a run."
+            );
         }
 
-        var envelope = SignedEnvelope.Seal(_services.Identity.Keys, EnvelopeTypes.Trajectory, outline.ToByteArray(), _services.Clock.Next());
-        var publish = new TrajectoryMessages.Publish(envelope, outline.TaskType);
-        if (recording.Sharing.RevealsTaskType)
+        if ((await _services.Store.RetractAsync(run, _taskType).ConfigureAwait(false)).Refusal is { } refusal)
         {
-            // Stored so that it can be published again after a restart. The store logs a failure.
-            _services.Store.AddAsync(_taskType, envelope, StoredTrajectory.Read(envelope, _taskType, out _)!).PipeTo(Context.Parent, success: _ => publish);
+            return refusal;
         }
-        else
-        {
-            Context.Parent.Tell(publish);
-        }
+
+        _services.SharedList?.EraseRecords([run.Id]);
+        return new Retracted([run.Audience]);
     }
 
     private void UndoAttempt(StoredTrajectory run)
@@ -306,15 +268,17 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    /// <summary>Queues runs that were written to disk, so that they are ranked with the next batch.</summary>
-    private void OnRunsStored(IReadOnlyList<StoredTrajectory> runs)
+    /// <summary>Drops removed runs immediately, and queues new runs for the next ranking.</summary>
+    private void OnChanges(RunChanges changes)
     {
-        _unrankedRuns.AddRange(runs);
-        if (runs.Any(_services.Access.IsTrusted))
+        if (changes.Removed.ToHashSet() is { Count: > 0 } removed)
         {
-            _services.InvalidateCatalog(_taskType);
+            _removals++;
+            _unrankedRuns.RemoveAll(run => removed.Contains(run.Id));
+            Rerank([.. _state.BestFirst.Where(run => !removed.Contains(run.Id))]);
         }
 
+        _unrankedRuns.AddRange(changes.Added);
         if (_unrankedRuns.Count >= MaxUnrankedRuns)
         {
             RankNewRuns();
@@ -325,7 +289,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         }
     }
 
-    /// <summary>Ranks the newly arrived runs and reports any change in the best runs to the parent actor. Then sends the pending replies.</summary>
+    /// <summary>Ranks the newly arrived runs and reports any change in the best runs to the parent actor.</summary>
     private void RankNewRuns()
     {
         Timers.Cancel(nameof(RankDue));
@@ -337,21 +301,15 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             Context.Parent.Tell(new TrajectoryMessages.WorkingSetChanged(_state.BestFirst, _state.EstimatedBytes + _attempts.EstimatedBytes));
             ScheduleAuthorComparison();
         }
-
-        _pendingReplies.ForEach(waiting => waiting.ReplyTo.Tell(waiting.Answer));
-        _pendingReplies.Clear();
     }
 
     private sealed record Loaded(IReadOnlyList<SignedEnvelope> Envelopes, IReadOnlyList<UnfinishedRun> Unfinished, GoalAttempts Attempts);
 
     /// <summary>The result of writing a local run to the store.</summary>
-    private sealed record RunWritten(Recording Recording, RunWriteResult Outcome);
+    private sealed record RunWritten(Recording Recording, Reply<Publication> Outcome);
 
-    /// <summary>A local run that is being recorded, together with the actor to reply to. Also holds the run's context id and session id.</summary>
-    private sealed record Recording(LocalRun Local, RunSharing Sharing, IActorRef Caller, RunOrigin Origin);
-
-    /// <summary>The result of checking that a run's session exists on this peer. The refusal is null if it does.</summary>
-    private sealed record SessionChecked(Recording Recording, Refusal? Error);
+    /// <summary>A local run that is being recorded.</summary>
+    private sealed record Recording(LocalRun Local, RunSharing Sharing, RunOrigin Origin, bool AwaitsMembers);
 
     private sealed class RankDue
     {

@@ -6,32 +6,8 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// <summary>In-process messages between the actors of a task type.</summary>
 internal static class TrajectoryMessages
 {
-    /// <summary>
-    /// A message that asks <c>TrajectoryExchangeActor</c> to buffer signed records until the task type's data is loaded into memory again. The buffer has a
-    /// size limit.
-    /// </summary>
-    public sealed record Defer(ReceivedEnvelopes Received);
-
     /// <summary>A message that lists the signed records that a child actor holds in memory. Runs are not included.</summary>
     public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
-
-    /// <summary>
-    /// A message that asks <c>TrajectoryExchangeActor</c> for the signed records that it buffered while the task type's data was not in memory. It is sent
-    /// once the data is loaded. The reply is <see cref="DeferredDelivered"/>.
-    /// </summary>
-    public sealed record DeliverDeferred;
-
-    /// <summary>A reply that confirms the delivery of all signed records that were buffered while the task type was not loaded in memory.</summary>
-    public sealed record DeferredDelivered;
-
-    /// <summary>
-    /// A message that notifies the task type's actor that runs from other peers were written to disk. That actor forwards the message to the child that holds
-    /// runs in memory.
-    /// </summary>
-    public sealed record RunsStored(IReadOnlyList<StoredTrajectory> Runs);
-
-    /// <summary>A message that asks the actor for a task type to load its data into memory, so that buffered records are processed.</summary>
-    public sealed record ActivationRequested;
 
     /// <summary>
     /// A message that notifies the task type's actor of the runs that are now held in memory. It is first sent after the runs have been loaded from disk.
@@ -64,16 +40,6 @@ internal static class TrajectoryMessages
     /// <param name="Envelope">The record.</param>
     /// <param name="TaskType">The task type on whose topic a public record is published, or null for the parent's task type.</param>
     public sealed record Publish(SignedEnvelope Envelope, string? TaskType = null);
-
-    /// <summary>
-    /// A message that delivers signed records from other peers to the task type's actor. All records in one message have the same type. Runs are not delivered
-    /// this way.
-    /// </summary>
-    /// <param name="Envelopes">The verified envelopes. Never empty.</param>
-    /// <param name="ReplyTo">
-    /// The actor that receives <see cref="Ingested"/> after the envelopes are persisted or deferred, or a refusal. Null if no reply is needed.
-    /// </param>
-    public sealed record ReceivedEnvelopes(IReadOnlyList<SignedEnvelope> Envelopes, IActorRef? ReplyTo);
 
     /// <summary>Confirms that envelopes were ingested.</summary>
     public sealed record Ingested;

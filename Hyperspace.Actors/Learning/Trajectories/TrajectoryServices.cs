@@ -17,7 +17,7 @@ internal sealed record TrajectoryServices(
     HybridClock Clock,
     TimeProvider Time,
     PublicExchange Exchange,
-    ITrajectoryStore Store,
+    TrajectoryStore Store,
     RunBodyService Bodies,
     LearningAccess Access
 )
@@ -27,4 +27,7 @@ internal sealed record TrajectoryServices(
 
     /// <summary>Erases retracted text from the list of shared data, or null if the peer has no such list.</summary>
     public ISharedListEraser? SharedList { get; init; }
+
+    /// <summary>Stores and publishes this peer's records.</summary>
+    public RecordExchange Records => Exchange.Records;
 }

@@ -105,14 +105,11 @@ internal sealed class TrajectoryState
     /// </summary>
     public TrajectoryState Add(StoredTrajectory run) => AddRange([run]);
 
-    /// <summary>Adds several runs with a single ranking pass, and removes retracted runs. Returns the same instance if nothing changes.</summary>
+    /// <summary>Adds several runs with a single ranking pass. Returns the same instance if nothing changes.</summary>
     public TrajectoryState AddRange(IReadOnlyCollection<StoredTrajectory> runs)
     {
         var pools = _pools;
-        foreach (
-            var group in runs.Where(run => run.Retracts is null)
-                .GroupBy(run => new Pool(GetTrust(run.Author), run.Pool, run.Size > _limits.MaxSmallEnvelopeBytes))
-        )
+        foreach (var group in runs.GroupBy(run => new Pool(GetTrust(run.Author), run.Pool, run.Size > _limits.MaxSmallEnvelopeBytes)))
         {
             var before = pools.GetValueOrDefault(group.Key) ?? ImmutableDictionary<string, StoredTrajectory>.Empty.WithComparers(StringComparer.Ordinal);
             var added = group.Where(run => !before.ContainsKey(run.Id)).DistinctBy(run => run.Id).ToList();
@@ -120,14 +117,6 @@ internal sealed class TrajectoryState
             if (added.Any(run => !evicted.Contains(run.Id)))
             {
                 pools = pools.SetItem(group.Key, before.AddRange(added.Select(run => KeyValuePair.Create(run.Id, run))).RemoveRange(evicted));
-            }
-        }
-
-        foreach (var retraction in runs.Where(run => run.Retracts is not null))
-        {
-            foreach (var (key, pool) in pools.Where(pool => pool.Value.GetValueOrDefault(retraction.Retracts!)?.Author == retraction.Author))
-            {
-                pools = pools.SetItem(key, pool.Remove(retraction.Retracts!));
             }
         }
 

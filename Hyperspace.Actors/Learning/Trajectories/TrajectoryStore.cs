@@ -1,430 +1,334 @@
-using System.Threading.Channels;
+using System.Collections.Concurrent;
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Telemetry;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
-using Microsoft.Data.Sqlite;
-using Microsoft.Extensions.Logging;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
+/// <summary>The full content of a large run, stored under its hash.</summary>
+/// <param name="Hash">The SHA-256 hash of <paramref name="Bytes"/>, as lowercase hex.</param>
+/// <param name="Bytes">The serialized <c>Trajectory</c>, as its author created it.</param>
+internal sealed record RunBody(string Hash, ReadOnlyMemory<byte> Bytes);
+
 /// <summary>
-/// An <see cref="ITrajectoryStore"/> backed by an SQLite file. A single writer commits queued writes in batches, and a limited number of readers run
-/// concurrently.
+/// The ids of the session and the learning context of a local run. They identify the playbook lessons and examples that the agent was given for the run. The
+/// ids are not published, because callers choose them and other peers do not need them.
 /// </summary>
-internal sealed class TrajectoryStore : ITrajectoryStore
+/// <param name="ContextId">The id of the context that the run was recorded with, or null if there is none.</param>
+/// <param name="SessionId">The id of the run's session, or null if there is none.</param>
+internal sealed record RunOrigin(string? ContextId, SessionId? SessionId);
+
+/// <summary>
+/// A local run that is stored but not yet fully processed. Processing has two steps. First, the run's success or failure is attributed to the lessons and
+/// examples that the agent was given. Second, the results of the run's tool calls are reported for use in ranking tools.
+/// </summary>
+/// <param name="Envelope">The signed run.</param>
+/// <param name="Origin">The context and session that the run was recorded with.</param>
+internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
+
+/// <summary>The changes to the runs of one task type. Apply the removals first.</summary>
+internal sealed record RunChanges(string TaskType, List<string> Removed, List<StoredTrajectory> Added);
+
+/// <summary>
+/// The view of the record store for runs and exemplar credits, and the cache of other peers' public ones. Every read includes the writes that were acknowledged
+/// before it. The file is rebuilt if it is lost. This type is thread-safe.
+/// </summary>
+internal sealed class TrajectoryStore : IDisposable
 {
-    private const int MaxQueuedWrites = 8_192;
-    private const long MaxQueuedBytes = 64L << 20;
-    private const int MaxBatchSize = 1_024;
-    private const int MaxReaders = 4;
+    private readonly string _self;
+    private readonly RecordExchange _records;
+    private readonly ExperienceLimits _limits;
+    private readonly IPeerDirectory _directory;
+    private readonly SqliteDatabase _database;
+    private readonly RunRetention _retention;
+    private readonly RecordFeed _feed;
+    private readonly ConcurrentDictionary<string, (SignedEnvelope Record, PendingRun Run)> _unfinished = new();
 
-    private readonly Channel<PendingWrite> _writes = Channel.CreateBounded<PendingWrite>(new BoundedChannelOptions(MaxQueuedWrites) { SingleReader = true });
-    private readonly SemaphoreSlim _readers = new(MaxReaders);
-    private readonly string _path;
-    private readonly Func<string, bool>? _isTrusted;
-    private readonly ILogger _log;
-    private readonly Func<TrajectoryStoreWriter> _openWriter;
-    private readonly Task _writeLoop;
-    private readonly StoreOutboxWriter? _mirror;
-
-    // Null after a failed rollback. The next batch opens a new writer.
-    private volatile TrajectoryStoreWriter? _writer;
-
-    private long _queuedBytes;
-
-    /// <summary>Opens or creates the file in the data directory.</summary>
-    /// <param name="dataDirectory">The directory that contains the file.</param>
-    /// <param name="self">This peer's id.</param>
-    /// <param name="limits">The storage limits.</param>
-    /// <param name="log">The logger for write failures.</param>
-    /// <param name="isTrusted">A predicate that returns whether an author is currently trusted, or null to treat all authors equally.</param>
-    /// <param name="createMirror">
-    /// A factory for the writer that mirrors <see cref="ExperienceFile.Shared"/> to the database, or null if the peer has only the local file.
-    /// </param>
-    /// <param name="isStranger">A predicate that returns whether an author's public runs count toward the strangers' quota, or null for no quota.</param>
-    public TrajectoryStore(
-        string dataDirectory,
-        string self,
-        ExperienceLimits limits,
-        ILogger log,
-        Func<string, bool>? isTrusted = null,
-        Func<StoreOutboxWriter>? createMirror = null,
-        Func<string, bool>? isStranger = null
-    )
+    public TrajectoryStore(string dataDirectory, string self, RecordExchange records, ExperienceLimits limits, IPeerDirectory directory)
     {
-        _path = Path.Combine(dataDirectory, ExperienceFile.FileName);
-        _isTrusted = isTrusted;
-        _log = log;
-        ExperienceFile.EnsureCreated(_path);
-        _mirror = createMirror?.Invoke();
-        _openWriter = () =>
+        (_self, _records, _limits, _directory, _retention) = (self, records, limits, directory, new RunRetention(limits, IsTrusted));
+        _database = new(Path.Combine(dataDirectory, ExperienceFile.FileName), ExperienceFile.Schema) { MaxIdleLogBytes = RunRetention.GetMaxLogBytes(limits) };
+        _feed = records.Subscribe([EnvelopeTypes.Trajectory, EnvelopeTypes.ExemplarCredits, EnvelopeTypes.PendingRun], ApplyAsync, GetKnownAsync);
+    }
+
+    /// <summary>Raised after runs have changed, before the write is acknowledged. Handlers must not block.</summary>
+    public event Action<RunChanges>? Changed;
+
+    /// <inheritdoc cref="RecordFeed.WaitAsync"/>
+    public Task<bool> WaitAsync() => _feed.WaitAsync();
+
+    /// <summary>Stores and publishes a local run and its outline. The run counts as unfinished, even after a crash, until <see cref="FinishAsync"/>.</summary>
+    public Task<Reply<Publication>> RecordAsync(LocalRun local, RunOrigin origin, Trajectory? outline)
+    {
+        var pending = new PendingRun
         {
-            var file = ExperienceFile.OpenWrite(_path);
-            _mirror?.CaptureChanges(file);
-            return new TrajectoryStoreWriter(file, self, limits, isTrusted, isStranger);
+            Id = local.Run.Id,
+            TaskType = local.Run.TaskType,
+            ContextId = origin.ContextId ?? "",
+            SessionId = origin.SessionId?.Value ?? "",
         };
-        _writer = _openWriter();
-        _writeLoop = Task.Factory.StartNew(RunWriteLoop, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        SignedEnvelope?[] records =
+        [
+            _records.Sign(EnvelopeTypes.PendingRun, pending.ToByteArray(), Audience.Private),
+            local.Envelope,
+            local.Body is null ? null : _records.Sign(EnvelopeTypes.RunBody, local.Body.Bytes, Audience.Private, "body/" + local.Run.Id),
+            outline is null ? null : _records.Sign(EnvelopeTypes.Trajectory, outline.ToByteArray(), Audience.Public),
+        ];
+        return PublishAsync([.. records.OfType<SignedEnvelope>()]);
     }
 
-    private sealed record PendingWrite(int Bytes, Func<TrajectoryStoreWriter, bool> Execute, TaskCompletionSource<RunWriteResult> Completion);
-
-    public Task<RunWriteResult> AddAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunBody? body = null) =>
-        EnqueueAsync(envelope.Bytes.Length + (body?.Bytes.Length ?? 0), writer => writer.Add(taskType, envelope, run, body));
-
-    public async Task<RunWriteResult> RecordAsync(string taskType, SignedEnvelope envelope, StoredTrajectory run, RunOrigin origin, RunBody? body)
+    /// <summary>Deletes one of this peer's runs, here and at every peer that receives the retraction.</summary>
+    public Task<Reply<Publication>> RetractAsync(SignedEnvelope run, string taskType)
     {
-        var outcome = await EnqueueAsync(envelope.Bytes.Length + (body?.Bytes.Length ?? 0), writer => writer.Record(taskType, envelope, run, origin, body))
-            .ConfigureAwait(false);
-        if (outcome is not (RunWriteResult.Stored or RunWriteResult.AlreadyExists) || _mirror is null)
-        {
-            return outcome;
-        }
-
-        try
-        {
-            // Save even if the run already exists, because the first attempt to save it may have failed.
-            await _mirror.FlushAsync().ConfigureAwait(false);
-            return outcome;
-        }
-        catch (DatabaseException e)
-        {
-            _log.LogError("Failed to save a recorded run to the database. The run may be lost if this process crashes: {Reason}", e.Message);
-            return RunWriteResult.Failed;
-        }
+        var retraction = new Trajectory { TaskType = taskType, Retracts = ByteString.CopyFrom(Convert.FromHexString(run.Id)) };
+        return PublishAsync([run.Audience.IsPublic ? _records.Sign(run.Type, retraction.ToByteArray(), run.Audience, run.Id) : _records.SignDeletion(run)]);
     }
 
-    public Task<RunWriteResult> FinishAsync(string taskType, string id) => EnqueueAsync(0, writer => writer.Finish(taskType, id));
+    /// <summary>Records that a local run's outcome has been fully processed.</summary>
+    public Task FinishAsync(string id) =>
+        _unfinished.TryRemove(id, out var pending) ? Task.Run(() => _records.DiscardAsync([pending.Record.Id])) : Task.CompletedTask;
 
-    public Task<IReadOnlyList<UnfinishedRun>> GetUnfinishedAsync(string taskType) =>
-        ReadAsync<IReadOnlyList<UnfinishedRun>>(file =>
-        {
-            using var command = file.Command(
-                $"""
-                SELECT id, bytes, {ExperienceFile.IsPublic}, context, session FROM unfinished JOIN runs USING (task_type, id) JOIN envelopes USING (place)
-                WHERE task_type = (SELECT number FROM task_types WHERE name = $type) ORDER BY unfinished.number
-                """,
-                ("$type", taskType)
-            );
-            using var rows = command.ExecuteReader();
-            var found = new List<UnfinishedRun>();
-            while (rows.Read())
-            {
-                found.Add(
-                    new UnfinishedRun(
-                        ReadEnvelope(rows),
-                        new RunOrigin(rows.IsDBNull(3) ? null : rows.GetString(3), rows.IsDBNull(4) ? null : new SessionId(rows.GetString(4)))
-                    )
-                );
-            }
-
-            return found;
-        });
-
-    public Task<IReadOnlyList<string>> GetUnfinishedTaskTypesAsync() =>
-        ReadAsync<IReadOnlyList<string>>(file =>
-        {
-            using var command = file.Command("SELECT name FROM task_types WHERE number IN (SELECT task_type FROM unfinished) ORDER BY name");
-            using var rows = command.ExecuteReader();
-            var names = new List<string>();
-            while (rows.Read())
-            {
-                names.Add(rows.GetString(0));
-            }
-
-            return names;
-        });
-
-    public Task<GoalAttempts> GetAttemptsAsync(string taskType) =>
-        ReadAsync(file =>
-        {
-            using var command = file.Command(
-                """
-                SELECT goal, tries, successes FROM (
-                  SELECT * FROM attempts WHERE task_type = (SELECT number FROM task_types WHERE name = $type) ORDER BY latest DESC, goal LIMIT $most)
-                ORDER BY latest, goal DESC
-                """,
-                ("$type", taskType),
-                ("$most", GoalAttempts.MaxGoals)
-            );
-            using var rows = command.ExecuteReader();
-            var attempts = GoalAttempts.Empty;
-            while (rows.Read())
-            {
-                attempts = attempts.With(Convert.ToHexStringLower((byte[])rows.GetValue(0)), new Attempts((uint)rows.GetInt64(1), (uint)rows.GetInt64(2)));
-            }
-
-            return attempts;
-        });
-
-    public async Task<bool> AddBodyAsync(RunBody body) =>
-        await EnqueueAsync(body.Bytes.Length, writer => writer.AddBody(body)).ConfigureAwait(false) == RunWriteResult.Stored;
-
-    public Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits) =>
-        ReadAsync(file =>
-        {
-            if (FindTaskTypeNumber(file, taskType) is not { } number)
-            {
-                return [];
-            }
-
-            // Reproduces the fair-share ranking of TrajectoryState in SQL, without reading the envelopes.
-            using var command = file.Command(
-                $"""
-                WITH mine AS (
-                    SELECT *, size > $small AS large, iif(own, 2, author IN (SELECT value FROM json_each($proven))) AS standing
-                    FROM runs WHERE task_type = $type AND pool <> {(int)RunPool.Retractions} AND NOT (own AND pool = {(int)RunPool.Outlines})),
-                  shapes AS (
-                    SELECT *, row_number() OVER (PARTITION BY standing, pool, large, author, goal, shape
-                        ORDER BY {ExperienceFile.BestFirstOrderBy}) AS shape_turn
-                    FROM mine),
-                  goals AS (
-                    SELECT *, row_number() OVER (
-                      PARTITION BY standing, pool, large, author, goal ORDER BY shape_turn, {ExperienceFile.BestFirstOrderBy}) AS goal_turn
-                    FROM shapes),
-                  authors AS (
-                    SELECT *, row_number() OVER (
-                      PARTITION BY standing, pool, large, author ORDER BY goal_turn, shape_turn, {ExperienceFile.BestFirstOrderBy}) AS author_turn
-                    FROM goals WHERE goal_turn <= $perGoal),
-                  pools AS (
-                    SELECT id, place, pool, large, row_number() OVER (
-                      PARTITION BY standing, pool, large ORDER BY author_turn, goal_turn, shape_turn, {ExperienceFile.BestFirstOrderBy}) AS turn
-                    FROM authors)
-                SELECT id, bytes, {ExperienceFile.IsPublic} FROM pools JOIN envelopes USING (place)
-                WHERE turn <= CASE pool WHEN {(int)RunPool.Runs} THEN iif(large, $largeRuns, $runs) WHEN {(int)
-                    RunPool.Failures} THEN iif(large, $largeFailures, $failures) ELSE iif(large, $largeRepairs, $repairs) END
-                """,
-                ("$type", number),
-                ("$proven", ExperienceFile.GetTrustedAuthorsJson(file, null, number, _isTrusted)),
-                ("$small", limits.MaxSmallEnvelopeBytes),
-                ("$perGoal", limits.MaxPerGoal),
-                ("$runs", limits.MaxRuns),
-                ("$failures", limits.MaxFailures),
-                ("$repairs", limits.MaxRepairs),
-                ("$largeRuns", limits.MaxLargeRuns),
-                ("$largeFailures", limits.MaxLargeFailures),
-                ("$largeRepairs", limits.MaxLargeRepairs)
-            );
-            return ReadEnvelopes(command);
-        });
-
-    public Task<IReadOnlyDictionary<string, long>> GetChecksumsAsync(string? taskType, Func<string, bool> isSelected) =>
-        ReadAsync<IReadOnlyDictionary<string, long>>(file =>
-        {
-            using var command = file.Command(
-                $"""
-                SELECT task_types.name, authors.name, checksum FROM (
-                  SELECT task_type, author, sum(1 + (wall_ms + counter) % 1000000007) AS checksum FROM runs
-                  WHERE pool <> {(int)RunPool.Outlines} {(taskType is null ? "" : "AND task_type = (SELECT number FROM task_types WHERE name = $type)")}
-                  GROUP BY task_type, author)
-                JOIN task_types ON task_types.number = task_type JOIN authors ON authors.number = author
-                """,
-                ("$type", taskType ?? "")
-            );
-            using var rows = command.ExecuteReader();
-            var checksums = new Dictionary<string, long>(StringComparer.Ordinal);
-            while (rows.Read())
-            {
-                if (isSelected(rows.GetString(1)))
-                {
-                    checksums[rows.GetString(0)] = checksums.GetValueOrDefault(rows.GetString(0)) + rows.GetInt64(2);
-                }
-            }
-
-            return checksums;
-        });
-
-    public Task<IReadOnlyList<SignedEnvelope>> GetOwnPublicAsync(string taskType, int count) =>
-        ReadAsync(file =>
-        {
-            using var command = file.Command(
-                $"""
-                SELECT id, bytes, 1 FROM (
-                  SELECT id, place FROM runs WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND own = 1 AND {ExperienceFile.IsPublic}
-                  ORDER BY wall_ms DESC, counter DESC LIMIT $count)
-                JOIN envelopes USING (place)
-                """,
-                ("$type", taskType),
-                ("$count", count)
-            );
-            return ReadEnvelopes(command);
-        });
-
-    public Task<SignedEnvelope?> FindAsync(string taskType, string id) =>
-        ReadAsync(file =>
-        {
-            using var command = file.Command(
-                $"""
-                SELECT id, bytes, {ExperienceFile.IsPublic} FROM runs JOIN envelopes USING (place)
-                WHERE task_type = (SELECT number FROM task_types WHERE name = $type) AND id = $id
-                """,
-                ("$type", taskType),
-                ("$id", Convert.FromHexString(id))
-            );
-            return ReadEnvelopes(command) is [var run] ? run : null;
-        });
-
-    public Task<Audience?> FindAudienceAsync(string id) =>
-        ReadAsync(file =>
-        {
-            using var command = file.Command(
-                $"""
-                SELECT id, bytes, {ExperienceFile.IsPublic} FROM runs JOIN envelopes USING (place)
-                WHERE task_type IN (SELECT number FROM task_types) AND id = $id
-                """,
-                ("$id", Convert.FromHexString(id))
-            );
-            return ReadEnvelopes(command) is [var run, ..] ? run.Audience : null;
-        });
-
-    public Task<ReadOnlyMemory<byte>?> GetBodyAsync(string hash, bool isPublicOnly = false) =>
-        ReadAsync<ReadOnlyMemory<byte>?>(file =>
-        {
-            using var command = file.Command(
-                $"""
-                SELECT bytes FROM bodies WHERE hash = $hash
-                  AND (NOT $publicOnly OR EXISTS (SELECT 1 FROM runs WHERE body = $hash AND runs.own = bodies.own AND {ExperienceFile.IsPublic}))
-                """,
-                ("$hash", Convert.FromHexString(hash)),
-                ("$publicOnly", isPublicOnly)
-            );
-            return command.ExecuteScalar() is byte[] bytes ? bytes : default(ReadOnlyMemory<byte>?);
-        });
-
-    public async ValueTask DisposeAsync()
+    /// <summary>Returns a task type's unfinished runs, oldest first.</summary>
+    public async Task<IReadOnlyList<UnfinishedRun>> GetUnfinishedAsync(string taskType)
     {
-        if (_writes.Writer.TryComplete())
+        await _feed.WaitAsync().ConfigureAwait(false);
+        var found = new List<UnfinishedRun>();
+        foreach (var (_, run) in _unfinished.Values.Where(pending => pending.Run.TaskType == taskType).OrderBy(pending => pending.Record.Time))
         {
-            await DiskWork.RunAsync(_writeLoop.GetAwaiter().GetResult).ConfigureAwait(false);
-            _writer?.Dispose();
-            _mirror?.Dispose();
-            ExperienceFile.ClearConnectionPool(_path);
-            _readers.Dispose();
-        }
-    }
-
-    private static long? FindTaskTypeNumber(SqliteConnection file, string taskType)
-    {
-        using var number = file.Command("SELECT number FROM task_types WHERE name = $type", ("$type", taskType));
-        return number.ExecuteScalar() as long?;
-    }
-
-    private static IReadOnlyList<SignedEnvelope> ReadEnvelopes(SqliteCommand command)
-    {
-        var found = new List<SignedEnvelope>();
-        using var rows = command.ExecuteReader();
-        while (rows.Read())
-        {
-            found.Add(ReadEnvelope(rows));
+            if (_records.Find(run.Id) is { } envelope)
+            {
+                found.Add(new(envelope, new RunOrigin(run.ContextId is "" ? null : run.ContextId, run.SessionId is "" ? null : new SessionId(run.SessionId))));
+            }
+            else
+            {
+                await FinishAsync(run.Id).ConfigureAwait(false);
+            }
         }
 
         return found;
     }
 
-    /// <summary>Reads the envelope from a row with the columns id, bytes and <see cref="ExperienceFile.IsPublic"/>.</summary>
-    private static SignedEnvelope ReadEnvelope(SqliteDataReader row)
-    {
-        var envelope = SignedEnvelope.OpenStored((byte[])row.GetValue(1), Convert.ToHexStringLower((byte[])row.GetValue(0)))
-            ?? throw new InvalidDataException(
-                $"{ExperienceFile.FileName} is corrupt: the content of a stored record does not match the record's id. "
-                    + $"Restore the data directory from a backup."
-            );
+    /// <summary>Returns the task types that have unfinished runs.</summary>
+    public Task<List<string>> GetUnfinishedTaskTypesAsync() => ReadAsync(_ => _unfinished.Values.Select(pending => pending.Run.TaskType).Distinct().ToList());
 
-        // Runs from before audiences existed were signed as public, but their authors never chose that.
-        return envelope.Audience.IsPublic && !row.GetBoolean(2) ? envelope with { Audience = Audience.Private } : envelope;
-    }
+    /// <summary>Returns the task types that have runs other than outlines.</summary>
+    public Task<List<string>> GetTaskTypesAsync() =>
+        ReadAsync(file => file.Query("SELECT DISTINCT task_type FROM runs WHERE pool < 3", row => row.GetString(0)));
 
-    private Task<RunWriteResult> EnqueueAsync(int bytes, Func<TrajectoryStoreWriter, bool> write)
-    {
-        var pending = new PendingWrite(bytes, write, new TaskCompletionSource<RunWriteResult>(TaskCreationOptions.RunContinuationsAsynchronously));
-        DiskWork.Begin();
-        if (Interlocked.Add(ref _queuedBytes, bytes) <= MaxQueuedBytes && _writes.Writer.TryWrite(pending))
+    /// <summary>Returns how often this peer has attempted the recent goals of a task type.</summary>
+    public Task<GoalAttempts> GetAttemptsAsync(string taskType) =>
+        ReadAsync(file =>
+            file.Query(
+                    "SELECT goal, tries, successes FROM attempts WHERE task_type = $0 ORDER BY latest",
+                    row => (Goal: row.GetString(0), Counts: new Attempts((uint)row.GetInt64(1), (uint)row.GetInt64(2))),
+                    taskType
+                )
+                .Aggregate(GoalAttempts.Empty, (attempts, row) => attempts.With(row.Goal, row.Counts))
+        );
+
+    /// <summary>Returns the exemplar credits of a task type.</summary>
+    public Task<List<ExemplarCreditRecord>> GetCreditsAsync(string taskType) =>
+        ReadAsync(file =>
+            file.Query(
+                "SELECT run, author, retrieved, succeeded FROM credits WHERE task_type = $0 ORDER BY run, author",
+                row => new ExemplarCreditRecord(row.GetString(0), row.GetString(1), (ulong)row.GetInt64(2), (ulong)row.GetInt64(3)),
+                taskType
+            )
+        );
+
+    /// <summary>Loads the runs of a task type that <see cref="TrajectoryState"/> would select from all of them.</summary>
+    public Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits) =>
+        ReadAsync<IReadOnlyList<SignedEnvelope>>(file =>
+            [.. file.SelectWorkingSet(taskType, limits, _self, _directory.IsTrusted).Select(id => Find(file, id)).OfType<SignedEnvelope>()]
+        );
+
+    /// <summary>Returns a run of any task type, or null.</summary>
+    public Task<SignedEnvelope?> FindAsync(string id) => ReadAsync(file => Find(file, id));
+
+    /// <summary>Returns the audience of a run of any task type, or null.</summary>
+    public Task<Audience?> FindAudienceAsync(string id) => ReadAsync(file => Find(file, id)?.Audience);
+
+    /// <summary>Returns the record that holds the full content of one of this peer's large runs, or null.</summary>
+    public SignedEnvelope? FindOwnBody(string id) => _records.FindBySlot("body/" + id).FirstOrDefault(record => record.Audience.IsPrivate);
+
+    /// <summary>Returns the full content of a large public run by its hash, or null.</summary>
+    public Task<byte[]?> GetPublicBodyAsync(string hash) =>
+        ReadAsync(file =>
+            file.Query(
+                    "SELECT id, bytes FROM runs LEFT JOIN bodies USING (place) WHERE body = $0",
+                    row => row[1] as byte[] ?? FindOwnBody(ExperienceFile.ToId(row))?.Payload.ToArray(),
+                    Convert.FromHexString(hash)
+                )
+                .Find(body => body is not null)
+        );
+
+    /// <summary>Caches the full content of a trusted peer's large run, and evicts that of the oldest runs.</summary>
+    public Task CacheBodyAsync(RunBody body) =>
+        _database.WriteAsync(file =>
         {
-            return pending.Completion.Task;
+            const string Run = "SELECT place, $1 FROM runs WHERE body = $0 AND audience IS NULL AND NOT is_stranger LIMIT 1";
+            const string Totals = "SELECT place, sum(length(bytes)) OVER (ORDER BY place DESC) AS total FROM bodies";
+            file.Execute($"INSERT OR IGNORE INTO bodies {Run}", Convert.FromHexString(body.Hash), body.Bytes.ToArray());
+            file.Execute($"DELETE FROM bodies WHERE place IN (SELECT place FROM ({Totals}) WHERE total > $0)", _limits.MaxBodyBytes);
+        });
+
+    /// <summary>Caches public runs and credits. Invalid and retracted runs are skipped, as are strangers' credits, which would not count.</summary>
+    public async Task CacheAsync(IReadOnlyList<SignedEnvelope> records)
+    {
+        const string IsKnown = "SELECT 1 FROM runs WHERE id = $0 UNION ALL SELECT 1 FROM runs WHERE goal = $0 AND author = $1 AND pool = 4";
+        var runs = records.Select(record => (Record: record, Run: StoredTrajectory.Read(record)!)).Where(one => one.Run is not null).ToList();
+
+        // This peer's own retraction is new if the data directory was restored from an older backup.
+        if (runs.FindAll(one => one.Run.Author == _self && one.Run.Retracts is not null) is [_, ..] own)
+        {
+            await PublishAsync(own.ConvertAll(one => one.Record)).ConfigureAwait(false);
         }
 
-        DiskWork.End();
-        Interlocked.Add(ref _queuedBytes, -bytes);
-        return Task.FromResult(RunWriteResult.Busy);
-    }
-
-    private async Task<T> ReadAsync<T>(Func<SqliteConnection, T> read)
-    {
-        await _readers.WaitAsync().ConfigureAwait(false);
-        try
-        {
-            return await Task.Run(() =>
-                {
-                    using var file = ExperienceFile.OpenRead(_path);
-                    return read(file);
-                })
-                .ConfigureAwait(false);
-        }
-        finally
-        {
-            _readers.Release();
-        }
-    }
-
-    private void RunWriteLoop()
-    {
-        var batch = new List<(PendingWrite Write, RunWriteResult Outcome)>(MaxBatchSize);
-        while (_writes.Reader.WaitToReadAsync().AsTask().GetAwaiter().GetResult())
-        {
-            batch.Clear();
-            while (batch.Count < MaxBatchSize && _writes.Reader.TryRead(out var write))
+        await WriteAsync(batch =>
             {
-                batch.Add((write, RunWriteResult.Failed));
-                Interlocked.Add(ref _queuedBytes, -write.Bytes);
-            }
-
-            try
-            {
-                var writer = _writer ??= _openWriter();
-                writer.Begin();
-                for (var i = 0; i < batch.Count; i++)
+                foreach (var (record, run) in runs.Where(one => batch.File.Scalar(IsKnown, Convert.FromHexString(one.Run.Id), one.Run.Author) is null))
                 {
-                    batch[i] = (batch[i].Write, batch[i].Write.Execute(writer) ? RunWriteResult.Stored : RunWriteResult.AlreadyExists);
+                    batch.Add(run, record, !IsTrusted(run.Author));
+                    _retention.EvictCached(batch.File, run, !IsTrusted(run.Author), batch.Delete);
                 }
 
-                writer.Commit();
-                PeerTelemetry.Runs.Add(batch.Count(one => one is { Outcome: RunWriteResult.Stored, Write.Bytes: > 0 }));
-                batch.ForEach(one => one.Write.Completion.SetResult(one.Outcome));
-                writer.TruncateLogIfDue();
-            }
-            catch (Exception e)
-            {
-                // On any failure, complete the waiting callers before anything else can fail, then continue with the next batch.
-                batch.ForEach(one => one.Write.Completion.TrySetResult(RunWriteResult.Failed));
-                _log.LogError(
-                    e,
-                    "Write to {File} failed for {Count} runs. Check the disk that holds the data directory.",
-                    ExperienceFile.FileName,
-                    batch.Count
-                );
-                RollBack();
-            }
+                foreach (var credits in records.Where(record => record.Type == EnvelopeTypes.ExemplarCredits && IsTrusted(record.Author.ToString())))
+                {
+                    batch.File.AddCredits(credits, isCached: true);
+                }
+            })
+            .ConfigureAwait(false);
+    }
 
-            DiskWork.End(batch.Count);
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _feed.Dispose();
+        _database.Dispose();
+    }
+
+    private bool IsTrusted(string author) => _directory.IsTrusted(author, Audience.Public);
+
+    private SignedEnvelope? Find(SqliteStatements file, string id) =>
+        file.Query("SELECT bytes FROM runs LEFT JOIN envelopes USING (place) WHERE id = $0", row => row[0], Convert.FromHexString(id)) switch
+        {
+            [] => null,
+            [byte[] cached] => SignedEnvelope.OpenStored(cached, id),
+            _ => _records.Find(id),
+        };
+
+    private async Task<Reply<Publication>> PublishAsync(IReadOnlyList<SignedEnvelope> records)
+    {
+        var reply = await _records.PublishAsync(records).ConfigureAwait(false);
+        await _feed.WaitAsync().ConfigureAwait(false);
+        return reply;
+    }
+
+    private async Task<T> ReadAsync<T>(Func<SqliteStatements, T> query)
+    {
+        await _feed.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        return _database.Read(query);
+    }
+
+    private Task<IReadOnlyDictionary<string, Audience>> GetKnownAsync() =>
+        _database.ReadAsync<IReadOnlyDictionary<string, Audience>>(file =>
+            file.Query("SELECT id, audience FROM runs WHERE audience NOTNULL UNION SELECT id, audience FROM credits WHERE audience NOTNULL", row =>
+                    (ExperienceFile.ToId(row), new Audience(row.GetString(1)))
+                )
+                .ToDictionary()
+        );
+
+    private async Task ApplyAsync(RecordChanges changes, CancellationToken cancellationToken)
+    {
+        foreach (var record in changes.Added.Where(record => record is { Type: EnvelopeTypes.PendingRun, Audience.IsPrivate: true }))
+        {
+            var pending = PendingRun.Parser.ParseFrom(record.Payload.Span);
+            _unfinished[pending.Id] = (record, pending);
+        }
+
+        // Bodies go before their index rows, so that a crash in between repeats the removal.
+        await DiscardAsync(changes.Removed.Except(changes.Added.Select(record => record.Id)).Select(id => FindOwnBody(id)?.Id)).ConfigureAwait(false);
+        var excess = new List<string>();
+        await WriteAsync(batch =>
+            {
+                foreach (var id in changes.Removed.Union(changes.Added.Select(record => record.Id)))
+                {
+                    batch.Delete(id);
+                    batch.File.Execute("DELETE FROM credits WHERE id = $0", Convert.FromHexString(id));
+                }
+
+                foreach (var record in changes.Added)
+                {
+                    if (record.Type == EnvelopeTypes.ExemplarCredits)
+                    {
+                        batch.File.AddCredits(record, isCached: false);
+                    }
+                    else if (StoredTrajectory.Read(record) is { } run)
+                    {
+                        batch.Add(run, null, isStranger: false);
+                        excess.AddRange(run.Author == _self ? _retention.SelectOwn(batch.File, run) : []);
+                    }
+                }
+            })
+            .ConfigureAwait(false);
+        await DiscardAsync(excess.Except(_unfinished.Keys)).ConfigureAwait(false);
+
+        Task DiscardAsync(IEnumerable<string?> ids) => ids.OfType<string>().ToList() is [_, ..] some ? _records.DiscardAsync(some) : Task.CompletedTask;
+    }
+
+    private async Task WriteAsync(Action<Batch> write)
+    {
+        var changes = new Dictionary<string, RunChanges>();
+        await _database.WriteAsync(file => write(new Batch(this, file, changes))).ConfigureAwait(false);
+        foreach (var change in changes.Values)
+        {
+            PeerTelemetry.Runs.Add(change.Added.Count);
+            Changed?.Invoke(change);
         }
     }
 
-    private void RollBack()
+    /// <summary>Changes runs in a transaction, and collects the changes by task type.</summary>
+    private sealed record Batch(TrajectoryStore Store, SqliteStatements File, Dictionary<string, RunChanges> Changes)
     {
-        try
+        public void Add(StoredTrajectory run, SignedEnvelope? cached, bool isStranger)
         {
-            _writer?.RollBack();
+            const string Retracted = "SELECT 1 FROM runs WHERE id = $0 AND author = $1 AND audience IS NULL AND pool <> 4";
+            File.AddRun(run, cached, isStranger);
+            if (run.Retracts is { } id && File.Scalar(Retracted, Convert.FromHexString(id), run.Author) is not null)
+            {
+                Delete(id);
+                Store._database.Erase();
+            }
+            else if (run.Retracts is null && !(run.IsOutline && run.Author == Store._self))
+            {
+                Of(run.TaskType).Added.Add(run);
+            }
+
+            if (run.Author == Store._self && run.Tries > 0)
+            {
+                File.AddAttempt(run);
+            }
         }
-        catch (Exception e)
+
+        public void Delete(string id)
         {
-            // The connection is in an unknown state, and closing it could fail in the same way.
-            _log.LogError(e, "Transaction rollback failed for {File}. The file will be reopened.", ExperienceFile.FileName);
-            _writer = null;
+            if (File.Scalar("DELETE FROM runs WHERE id = $0 RETURNING task_type", Convert.FromHexString(id)) is string taskType)
+            {
+                Of(taskType).Added.RemoveAll(run => run.Id == id);
+                Of(taskType).Removed.Add(id);
+            }
         }
+
+        private RunChanges Of(string taskType) => Changes.TryGetValue(taskType, out var known) ? known : Changes[taskType] = new(taskType, [], []);
     }
 }

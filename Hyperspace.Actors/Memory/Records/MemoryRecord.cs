@@ -19,13 +19,10 @@ internal enum RecordRoute
     /// </summary>
     Encrypted,
 
-    /// <summary>A note that was shared before notes had an audience. It is sent and served only to trusted peers.</summary>
-    Legacy,
-
-    /// <summary>The deletion or replacement of an encrypted or legacy note. It goes to every trusted peer that may have the note.</summary>
+    /// <summary>The deletion or replacement of an encrypted note. It goes to every trusted peer that may have the note.</summary>
     Amendment,
 
-    /// <summary>A circle note, or its deletion or replacement. It travels only as a circle record.</summary>
+    /// <summary>A circle note, or its deletion or replacement. The record store sends it, for as long as the circle accepts it.</summary>
     Circle,
 }
 
@@ -44,6 +41,9 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
 
     /// <summary>The way in which the record reaches other peers.</summary>
     public required RecordRoute Route { get; init; }
+
+    /// <summary>Returns the envelope to store. An encrypted note and its amendments are filed as private, so that only the ring ever sends them.</summary>
+    public SignedEnvelope ToStored() => Route is RecordRoute.Encrypted or RecordRoute.Amendment ? Envelope with { Audience = Audience.Private } : Envelope;
 
     /// <summary>
     /// Verifies and parses an untrusted envelope. Returns null and a reason if the envelope is not a memory record or exceeds a limit. The timestamp is not
@@ -88,11 +88,14 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         item.Scope.Length == MemoryScope.KeyBytes
         && item.ExpiresMs <= MaxMilliseconds
         && item.Seq > 0
-        && (item.Open is { } open ? IsValid(open) : item.Sealed.Length > 0 && !item.Published)
-            ? new ItemRecord(envelope, GetScope(envelope, item.Scope), item)
-            {
-                Route = GetRoute(envelope, item.Published, item.Open is null ? RecordRoute.Encrypted : RecordRoute.Legacy),
-            }
+        && (item.Open is null || IsValid(item.Open))
+        && (
+            GetRoute(envelope, item.Published, RecordRoute.Encrypted) == RecordRoute.Encrypted
+                ? item is { Open: null, Sealed.Length: > 0 }
+                : item.Open is not null
+        )
+        && envelope.Slot.Length == 0
+            ? new ItemRecord(envelope, GetScope(envelope, item.Scope), item) { Route = GetRoute(envelope, item.Published, RecordRoute.Encrypted) }
             : null;
 
     private static ForgetRecord? ReadForget(SignedEnvelope envelope, MemoryForget forget) =>
@@ -107,7 +110,7 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
             : null;
 
     private static ReplacementRecord? ReadReplacement(SignedEnvelope envelope, MemoryReplace replace) =>
-        replace.Scope.Length == MemoryScope.KeyBytes && replace.Id.Length == 32 && NoteId.Parse(replace.By) is not null
+        replace.Scope.Length == MemoryScope.KeyBytes && replace.Id.Length == 32 && NoteId.GetEnvelopeId(replace.By) is not null
             ? new ReplacementRecord(envelope, GetScope(envelope, replace.Scope), Hex(replace.Id), replace.By)
             {
                 Route = GetRoute(envelope, replace.Published, RecordRoute.Amendment),
@@ -123,7 +126,7 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         && content.Tags.All(tag => tag.Length <= MemoryLimits.MaxNameLength);
 
     private static RecordRoute GetRoute(SignedEnvelope envelope, bool isPublished, RecordRoute unpublished) =>
-        !envelope.Audience.IsPublic ? RecordRoute.Circle
+        envelope.Audience.Owner.Length > 0 ? RecordRoute.Circle
         : isPublished ? RecordRoute.Ring
         : unpublished;
 
@@ -135,6 +138,9 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
 /// <summary>A record that contains a note.</summary>
 internal sealed record ItemRecord(SignedEnvelope Envelope, MemoryScope Scope, MemoryItem Item) : MemoryRecord(Envelope, Scope)
 {
+    /// <summary>The ID that users see.</summary>
+    public string NoteId => Records.NoteId.Format(Route, Scope, Id);
+
     /// <summary>The peers that can read the note.</summary>
     public Audience Audience => Item.Open is null ? Audience.Private : Envelope.Audience;
 

@@ -45,15 +45,20 @@ internal static class NoteId
     private const int VnodeDigits = 3;
     private const int Length = VnodeDigits + 64;
 
-    /// <summary>Builds a note id from a partition number and an envelope id.</summary>
-    public static string Format(int vnode, string envelopeId) => vnode.ToString("x3", System.Globalization.CultureInfo.InvariantCulture) + envelopeId;
+    /// <summary>Builds a note's ID. A circle note is on no ring, so its ID is only that of its envelope.</summary>
+    public static string Format(RecordRoute route, MemoryScope scope, string envelopeId) =>
+        route == RecordRoute.Circle ? envelopeId : scope.Vnode.ToString("x3", System.Globalization.CultureInfo.InvariantCulture) + envelopeId;
+
+    /// <summary>Returns the envelope ID in a note's ID, or null if the ID is invalid.</summary>
+    public static string? GetEnvelopeId(string? id) => id is { Length: Length - VnodeDigits } && IsPrefix(id) ? id : Parse(id ?? "")?.EnvelopeId;
 
     /// <summary>Returns whether a string has the form of a shortened note id.</summary>
     public static bool IsPrefix(string id) => id.Length is >= ShortLength and < Length && id.All(char.IsAsciiHexDigitLower);
 
     /// <summary>Returns whether a note's id starts with a prefix for which <see cref="IsPrefix"/> is true.</summary>
     public static bool HasPrefix(NoteInfo note, string prefix) =>
-        note.Id.AsSpan().StartsWith(prefix.AsSpan(VnodeDigits)) && Format(note.Scope.Vnode, note.Id).StartsWith(prefix, StringComparison.Ordinal);
+        note.Id.AsSpan().StartsWith(prefix.AsSpan(note.Route == RecordRoute.Circle ? 0 : VnodeDigits))
+        && Format(note.Route, note.Scope, note.Id).StartsWith(prefix, StringComparison.Ordinal);
 
     /// <summary>Splits a note id into the note's storage partition (vnode) and the id of its signed envelope. Returns null if the note id is invalid.</summary>
     public static (int Vnode, string EnvelopeId)? Parse(string id) =>

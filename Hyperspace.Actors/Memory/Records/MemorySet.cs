@@ -9,24 +9,14 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory.Records;
 
-/// <summary>The changes to persist after a record is added to a memory set.</summary>
-/// <param name="IsNew">Whether the record itself was added.</param>
-/// <param name="Removed">The notes that the record deleted.</param>
-internal sealed record MemorySetAddResult(bool IsNew, IReadOnlyList<NoteInfo> Removed)
-{
-    /// <summary>The result when adding a record changes nothing, because the record already exists or its deletion arrived first.</summary>
-    public static MemorySetAddResult None { get; } = new(false, []);
-}
-
 /// <summary>
 /// A set of memory records. It contains every received record except deleted notes. Its contents do not depend on clocks or on the order in which records
 /// arrive. Notes that this peer can read are added to a full-text index. One thread may change the set while others search it or read
 /// record metadata.
 /// </summary>
 /// <param name="words">Splits notes into search terms.</param>
-/// <param name="read">Returns a note's content, or null if the note is encrypted for another peer.</param>
 /// <param name="index">The full-text index, which may be shared with other sets.</param>
-internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryContent?> read, MemoryIndex index)
+internal sealed class MemorySet(SearchTokenizer words, MemoryIndex index)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, StoredRecord> _records = new(StringComparer.Ordinal);
@@ -37,7 +27,7 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
     /// <summary>The number of records.</summary>
     public int Count => _records.Count;
 
-    /// <summary>The fingerprint of the published records and the legacy notes. Sets with equal fingerprints return the same search results.</summary>
+    /// <summary>The fingerprint of the published records. Sets with equal fingerprints return the same search results.</summary>
     public ulong Fingerprint { get; private set; }
 
     /// <summary>A recent <see cref="Fingerprint"/> whose records are all on disk. A search cannot return a note until it is on disk.</summary>
@@ -107,22 +97,11 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
         }
     }
 
-    /// <summary>Searches the notes that match a filter. Use this method only if the set has its own full-text index.</summary>
-    public RecallResult Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit, Func<NoteInfo, bool>? isVisible = null)
-    {
-        var nowMs = (ulong)now.ToUnixTimeMilliseconds();
-        var result = index.Search(terms, note => note.Matches(filter, nowMs) && isVisible?.Invoke(note) != false, limit);
-        return result with { Candidates = [.. result.Candidates.Select(candidate => candidate with { ReplacedBy = GetReplacementId(candidate.Note!) })] };
-    }
-
-    /// <summary>Returns the highest sequence number used by the notes of one author and session.</summary>
-    public ulong GetLastSeq(MemoryScope scope) => _tombstones.GetValueOrDefault(scope)?.GetLastSeq ?? 0;
-
     /// <summary>Returns whether a note was deleted.</summary>
     public bool HasForgotten(ItemRecord item) => _tombstones.GetValueOrDefault(item.Scope)?.IsDeleted(item) ?? false;
 
-    /// <summary>Adds a record.</summary>
-    public MemorySetAddResult Add(MemoryRecord record)
+    /// <summary>Adds a record. Returns false if the set has the record or its deletion.</summary>
+    public bool Add(MemoryRecord record)
     {
         lock (_gate)
         {
@@ -158,24 +137,22 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
         }
     }
 
-    private MemorySetAddResult AddLocked(MemoryRecord record, Action<NoteInfo, WordCounts> addToIndex)
+    private bool AddLocked(MemoryRecord record, Action<NoteInfo, WordCounts> addToIndex)
     {
         if (_records.ContainsKey(record.Id))
         {
-            return MemorySetAddResult.None;
+            return false;
         }
 
         switch (record)
         {
             case ItemRecord item:
-                var scope = GetTombstones(item.Scope);
-                scope.GetLastSeq = Math.Max(scope.GetLastSeq, item.Item.Seq);
-                if (scope.IsDeleted(item))
+                if (HasForgotten(item))
                 {
-                    return MemorySetAddResult.None;
+                    return false;
                 }
 
-                var content = read(item);
+                var content = item.Item.Open;
                 var note = NoteInfo.From(item, content);
                 Store(item, note);
                 if (content is not null)
@@ -183,20 +160,19 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
                     addToIndex(note, words.CountWords(content.Text));
                 }
 
-                return new MemorySetAddResult(IsNew: true, []);
+                return true;
             case ForgetRecord forget:
                 var tombstones = GetTombstones(forget.Scope);
                 tombstones.Ids.UnionWith(forget.Ids);
                 tombstones.ThroughSeq = Math.Max(tombstones.ThroughSeq, forget.ThroughSeq);
-                tombstones.GetLastSeq = Math.Max(tombstones.GetLastSeq, forget.ThroughSeq);
                 Store(forget, null);
                 var deleted = FindDeleted(forget).ToList();
                 deleted.ForEach(note => RemoveLocked(note.Id));
-                return new MemorySetAddResult(IsNew: true, deleted);
+                return true;
             case ReplacementRecord replacement:
                 Store(replacement, null);
                 _replaced[(replacement.Scope.Author, replacement.ReplacedId)] = replacement.ReplacementId;
-                return new MemorySetAddResult(IsNew: true, []);
+                return true;
             default:
                 throw new ArgumentOutOfRangeException(nameof(record));
         }
@@ -223,7 +199,7 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
 
     private void AddToFingerprints(RecordInfo record, ulong change)
     {
-        Fingerprint += record.Route is RecordRoute.Ring or RecordRoute.Legacy ? change : 0;
+        Fingerprint += record.Route == RecordRoute.Ring ? change : 0;
         var (published, unpublished) = _authors.GetValueOrDefault(record.Author);
         _authors[record.Author] = record.Route == RecordRoute.Ring ? (published + change, unpublished) : (published, unpublished + change);
         if (_authors[record.Author] == default)
@@ -249,8 +225,6 @@ internal sealed class MemorySet(SearchTokenizer words, Func<ItemRecord, MemoryCo
         public HashSet<string> Ids { get; } = new(StringComparer.Ordinal);
 
         public ulong ThroughSeq { get; set; }
-
-        public ulong GetLastSeq { get; set; }
 
         public bool IsDeleted(ItemRecord item) => item.Item.Seq <= ThroughSeq || Ids.Contains(item.Id);
     }
@@ -296,8 +270,8 @@ internal sealed record NoteInfo
     /// <summary>The name of the repository that the note is about, or null if the note is unreadable.</summary>
     public string? Project { get; init; }
 
-    /// <summary>Whether the note may be served to strangers.</summary>
-    public bool IsPublished { get; init; }
+    /// <summary>The way in which the note reaches other peers.</summary>
+    public RecordRoute Route { get; init; }
 
     /// <summary>Whether this peer can read the note's content.</summary>
     public bool IsReadable { get; init; }
@@ -320,9 +294,9 @@ internal sealed record NoteInfo
             WallMs = record.Envelope.Time.WallMs,
             ExpiresMs = record.Item.ExpiresMs,
             Bytes = record.Envelope.Bytes.Length,
-            Audience = record.Audience.IsPrivate ? Audience.PrivateTo(content?.Owner ?? "") : record.Audience,
+            Audience = record.Route == RecordRoute.Encrypted ? Audience.PrivateTo(content?.Owner ?? "") : record.Audience,
             Project = content?.Project,
-            IsPublished = record.Route == RecordRoute.Ring,
+            Route = record.Route,
             IsReadable = content is not null,
             Session = NoteFilter.HashName(content?.SessionId ?? ""),
             Tags = content is null || content.Tags.Count == 0 ? [] : [.. content.Tags.Select(NoteFilter.HashName)],

@@ -2,6 +2,9 @@ using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Wire;
 using NSec.Cryptography;
@@ -56,7 +59,7 @@ internal sealed class NoteEncryption : IDisposable
 
     /// <summary>Returns an error message if a data directory has private notes but no key, or null otherwise.</summary>
     public static string? DescribeLoss(string directory) =>
-        !File.Exists(Path.Combine(directory, FileName)) && NoteStore.HasPrivateNotes(directory)
+        !File.Exists(Path.Combine(directory, FileName)) && HasPrivateNotes(Path.Combine(directory, RecordStore.FileName))
             ? $"{directory} contains private notes, but their key file {FileName} is missing. Restore the file from a backup, or write the output of "
                 + "'hyperspace memory export --key' to it. To start without the private notes, write 64 random hex digits to the file."
             : null;
@@ -108,6 +111,12 @@ internal sealed class NoteEncryption : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _secret.Key.Dispose();
+
+    private static bool HasPrivateNotes(string path)
+    {
+        using var file = File.Exists(path) ? new SqliteStatements(RecordTable.Shared.Open(path)) : null;
+        return file?.Headers($"{RecordTable.OfTypes([EnvelopeTypes.Memory])} AND audience = 'private' LIMIT 1").Count > 0;
+    }
 
     private static byte[] GetAssociatedData(MemoryScope scope) => Encoding.UTF8.GetBytes($"{scope.Author}\n{scope.Key}");
 

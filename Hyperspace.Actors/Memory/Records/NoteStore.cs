@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.SharedTables;
@@ -7,11 +6,19 @@ using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Memory.Records;
 
-/// <summary>
-/// The SQLite store for memory records, <c>memory.db</c>. A single writer commits changes in batches and syncs them to disk, so acknowledged writes survive a
-/// power failure. A separate connection serves reads.
-/// </summary>
-internal sealed class NoteStore : INoteStore, IAsyncDisposable
+/// <summary>The records to add to one vnode and the IDs to delete from it, atomically.</summary>
+internal sealed record MemoryChange(int Vnode, IReadOnlyList<SignedEnvelope> Added, IReadOnlyList<string> Removed);
+
+/// <summary>Extra storage space that this peer grants to one author of notes, in addition to the free quota.</summary>
+/// <param name="Author">The author's peer id.</param>
+/// <param name="Bytes">The additional quota, in bytes.</param>
+/// <param name="Until">The time until which new notes can use the quota. Notes that are already stored remain after that time.</param>
+internal sealed record StorageGrant(string Author, long Bytes, DateTimeOffset Until);
+
+/// <summary>Stores the replicas that this peer hosts for the note ring in <c>memory.db</c>. Writes are synced to disk. This type is thread-safe.</summary>
+/// <param name="directory">The data directory.</param>
+/// <param name="createMirror">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
+internal sealed class NoteStore(string directory, Func<StoreOutboxWriter>? createMirror = null) : IDisposable
 {
     /// <summary>The name of the database file in the data directory.</summary>
     public const string FileName = "memory.db";
@@ -19,13 +26,10 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
     /// <summary>The maximum size of the write-ahead log while no write is pending, in bytes.</summary>
     public const int MaxIdleLogBytes = 512 * 1024;
 
-    private const int LocalVnode = -1;
-    private const int MaxWritesPerCommit = 512;
     private const int MaxPageBytes = 256 * 1024;
 
     // PostgreSQL identifies a grant by its rowid, which VACUUM preserves only in a table with an index.
     private const string Schema = """
-        PRAGMA synchronous=FULL;
         PRAGMA secure_delete=ON;
         CREATE TABLE IF NOT EXISTS records (
           vnode INTEGER NOT NULL, id BLOB NOT NULL, author TEXT NOT NULL, bytes BLOB NOT NULL,
@@ -35,327 +39,116 @@ internal sealed class NoteStore : INoteStore, IAsyncDisposable
         CREATE INDEX IF NOT EXISTS grants_by_expiry ON grants (until_ms);
         """;
 
-    private readonly Channel<PendingWrite> _work = Channel.CreateUnbounded<PendingWrite>(new UnboundedChannelOptions { SingleReader = true });
-    private readonly SqliteConnection _writer;
-    private readonly SqliteCommand _insert;
-    private readonly SqliteCommand _delete;
-    private readonly SqliteConnection _reader;
-    private readonly SqliteCommand _find;
-    private readonly Lock _readLock = new();
-    private readonly string _logPath;
-    private readonly Task _writeLoop;
-    private readonly StoreOutboxWriter? _rowWriter;
-    private readonly SqliteEraser _eraser;
-    private SqliteTransaction? _transaction;
-    private bool _hasDeleted;
-
-    /// <param name="directory">The data directory.</param>
-    /// <param name="createRowWriter">Creates the writer for <see cref="Shared"/>, or null to use only the local file.</param>
-    public NoteStore(string directory, Func<StoreOutboxWriter>? createRowWriter = null)
+    private readonly SqliteDatabase _database = new(Path.Combine(directory, FileName), Schema)
     {
-        var path = Path.Combine(directory, FileName);
-        _logPath = path + "-wal";
-        _rowWriter = createRowWriter?.Invoke();
-        _writer = Shared.Open(path);
-        _rowWriter?.CaptureChanges(_writer);
-        _insert = _writer.Command(
-            "INSERT OR IGNORE INTO records VALUES ($vnode, $id, $author, $bytes)",
-            ("$vnode", 0),
-            ("$id", ""),
-            ("$author", ""),
-            ("$bytes", "")
-        );
-        _delete = _writer.Command("DELETE FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
-        _reader = SqliteFile.OpenReadOnly(path);
-        _find = _reader.Command("SELECT bytes FROM records WHERE vnode = $vnode AND id = $id", ("$vnode", 0), ("$id", ""));
-        _eraser = new SqliteEraser(path);
-        EraseEarlierDeletions();
-        _writeLoop = Task.Run(WriteAllAsync);
-    }
+        IsSynced = true,
+        MaxIdleLogBytes = MaxIdleLogBytes,
+        CreateMirror = createMirror,
+    };
 
     /// <summary>The tables that are copied to PostgreSQL if the peer uses PostgreSQL. Every table of this store is copied.</summary>
     public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["records", "grants"]);
 
-    /// <summary>Returns whether the store in a data directory has private notes that this peer wrote.</summary>
-    public static bool HasPrivateNotes(string directory)
-    {
-        var path = Path.Combine(directory, FileName);
-        if (!File.Exists(path))
+    /// <summary>Writes a change. Changes are applied in call order.</summary>
+    /// <exception cref="SqliteException">The change was not written, for example because the disk is full.</exception>
+    /// <exception cref="DatabaseException">The change was written to the local file but not yet to the peer's database.</exception>
+    public Task WriteAsync(MemoryChange change) =>
+        _database.WriteAsync(file =>
         {
-            return false;
-        }
+            foreach (var record in change.Added)
+            {
+                const string Insert = "INSERT OR IGNORE INTO records VALUES ($0, $1, $2, $3)";
+                file.Execute(Insert, change.Vnode, Convert.FromHexString(record.Id), record.Author.ToString(), record.Bytes.ToArray());
+            }
 
-        using var file = SqliteFile.Open(path, Schema);
-        using var command = file.Command("SELECT id, bytes FROM records WHERE vnode = $vnode", ("$vnode", LocalVnode));
-        return ReadEnvelopes(command).Any(envelope => MemoryRecord.Read(envelope, out _) is ItemRecord { Item.Open: null });
-    }
+            if (change.Removed.Sum(id => file.Execute("DELETE FROM records WHERE vnode = $0 AND id = $1", change.Vnode, Convert.FromHexString(id))) > 0)
+            {
+                _database.Erase();
+            }
+        });
 
-    /// <inheritdoc/>
-    public Task WriteAsync(MemoryChange change) => PersistAsync(() => Write(change));
-
-    /// <inheritdoc/>
+    /// <summary>Stores a quota grant and deletes expired grants.</summary>
     public async Task GrantAsync(StorageGrant grant, DateTimeOffset now)
     {
-        (string, object)[] values = [("$author", grant.Author), ("$bytes", grant.Bytes), ("$until", grant.Until.ToUnixTimeMilliseconds())];
+        object[] values = [grant.Author, grant.Bytes, grant.Until.ToUnixTimeMilliseconds()];
         try
         {
-            await PersistAsync(() =>
+            await _database
+                .WriteAsync(file =>
                 {
-                    _writer.Execute("DELETE FROM grants WHERE until_ms <= $now", ("$now", now.ToUnixTimeMilliseconds()));
-                    _writer.Execute("INSERT INTO grants VALUES ($author, $bytes, $until)", values);
+                    file.Execute("DELETE FROM grants WHERE until_ms <= $0", now.ToUnixTimeMilliseconds());
+                    file.Execute("INSERT INTO grants VALUES ($0, $1, $2)", values);
                 })
                 .ConfigureAwait(false);
         }
         catch (DatabaseException)
         {
             // The grant's price is refunded, so delete the row before it can reach the database later.
-            const string Same = "SELECT max(rowid) FROM grants WHERE author = $author AND bytes = $bytes AND until_ms = $until";
-            await Enqueue(() => _writer.Execute($"DELETE FROM grants WHERE rowid = ({Same})", values)).ConfigureAwait(false);
+            const string Same = "SELECT max(rowid) FROM grants WHERE (author, bytes, until_ms) = ($0, $1, $2)";
+            _database.Write(file => file.Execute($"DELETE FROM grants WHERE rowid = ({Same})", values));
             throw;
         }
     }
 
-    /// <inheritdoc/>
-    public IReadOnlyList<StorageGrant> GetGrants()
-    {
-        lock (_readLock)
+    /// <summary>Returns the stored quota grants, some of which may have expired.</summary>
+    public IReadOnlyList<StorageGrant> GetGrants() =>
+        _database.Read(file =>
+            file.Query("SELECT * FROM grants", row => new StorageGrant(
+                row.GetString(0),
+                row.GetInt64(1),
+                DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(2))
+            ))
+        );
+
+    /// <summary>Loads all records of a vnode.</summary>
+    public IReadOnlyList<SignedEnvelope> Load(int vnode) =>
+        [.. _database.Read(file => file.Query("SELECT id, bytes FROM records WHERE vnode = $0", ToEnvelope, vnode)).OfType<SignedEnvelope>()];
+
+    /// <summary>Returns records of a vnode by their IDs. Missing records are omitted.</summary>
+    public IReadOnlyList<SignedEnvelope> Find(int vnode, IReadOnlyList<string> ids) => Find(ids.Select(id => (vnode, id)), long.MaxValue);
+
+    /// <summary>Returns records by vnode and ID, until a total size is reached. Missing records are omitted.</summary>
+    public IReadOnlyList<SignedEnvelope> Find(IEnumerable<(int Vnode, string Id)> records, long maxBytes) =>
+        _database.Read(file =>
+            records
+                .SelectMany(key =>
+                    file.Query("SELECT id, bytes FROM records WHERE vnode = $0 AND id = $1", ToEnvelope, key.Vnode, Convert.FromHexString(key.Id))
+                )
+                .OfType<SignedEnvelope>()
+                .TakeWhile((record, i) => (maxBytes -= record.Bytes.Length) >= 0 || i == 0)
+                .ToList()
+        );
+
+    /// <summary>Returns the storage that each author uses in each vnode.</summary>
+    public IReadOnlyList<(int Vnode, string Author, StorageUsage Usage)> GetUsage() =>
+        _database.Read(file =>
+            file.Query("SELECT vnode, author, length(bytes), count(*) FROM records GROUP BY 1, 2, 3", row =>
+                (row.GetInt32(0), row.GetString(1), StorageUsage.Of(row.GetInt32(2), row.GetInt64(3)))
+            )
+        );
+
+    /// <summary>Returns about 256 KiB of an author's records, ordered by vnode and ID. The page starts after the given vnode and ID.</summary>
+    public IReadOnlyList<(int Vnode, SignedEnvelope Record)> GetByAuthor(string author, int vnode, string after) =>
+        _database.Read(file =>
         {
-            using var command = _reader.Command("SELECT author, bytes, until_ms FROM grants");
-            using var reader = command.ExecuteReader();
-            var grants = new List<StorageGrant>();
-            while (reader.Read())
-            {
-                grants.Add(new StorageGrant(reader.GetString(0), reader.GetInt64(1), DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64(2))));
-            }
-
-            return grants;
-        }
-    }
-
-    /// <inheritdoc/>
-    public IReadOnlyList<SignedEnvelope> Load(int? vnode)
-    {
-        lock (_readLock)
-        {
-            using var command = _reader.Command("SELECT id, bytes FROM records WHERE vnode = $vnode", ("$vnode", vnode ?? LocalVnode));
-            return [.. ReadEnvelopes(command)];
-        }
-    }
-
-    /// <inheritdoc/>
-    public IReadOnlyList<SignedEnvelope> Find(int? vnode, IReadOnlyList<string> ids)
-    {
-        lock (_readLock)
-        {
-            return [.. ids.Select(id => FindLocked(vnode ?? LocalVnode, id)).OfType<SignedEnvelope>()];
-        }
-    }
-
-    /// <inheritdoc/>
-    public IReadOnlyDictionary<string, SignedEnvelope> Find(IEnumerable<(int Vnode, string Id)> records, int maxBytes)
-    {
-        lock (_readLock)
-        {
-            // A single transaction acquires the file locks only once.
-            using var transaction = _find.Transaction = _reader.BeginTransaction(deferred: true);
-            try
-            {
-                var (found, bytes) = (new Dictionary<string, SignedEnvelope>(StringComparer.Ordinal), 0);
-                foreach (var envelope in records.Select(record => FindLocked(record.Vnode, record.Id)).OfType<SignedEnvelope>())
-                {
-                    bytes += envelope.Bytes.Length;
-                    if (bytes > maxBytes && found.Count > 0)
-                    {
-                        break;
-                    }
-
-                    found.Add(envelope.Id, envelope);
-                }
-
-                return found;
-            }
-            finally
-            {
-                _find.Transaction = null;
-            }
-        }
-    }
-
-    /// <inheritdoc/>
-    public IReadOnlyList<(int Vnode, string Author, StorageUsage Usage)> GetUsage()
-    {
-        lock (_readLock)
-        {
-            using var command = _reader.Command(
-                "SELECT vnode, author, length(bytes), count(*) FROM records WHERE vnode <> $own GROUP BY 1, 2, 3",
-                ("$own", LocalVnode)
-            );
-            using var reader = command.ExecuteReader();
-            var usage = new List<(int, string, StorageUsage)>();
-            while (reader.Read())
-            {
-                usage.Add((reader.GetInt32(0), reader.GetString(1), StorageUsage.Of(reader.GetInt32(2), reader.GetInt64(3))));
-            }
-
-            return usage;
-        }
-    }
-
-    /// <inheritdoc/>
-    public IReadOnlyList<(int Vnode, SignedEnvelope Record)> GetByAuthor(string author, int vnode, string after)
-    {
-        lock (_readLock)
-        {
-            using var command = _reader.Command(
-                "SELECT vnode, id, bytes FROM records WHERE author = $author AND vnode >= 0 AND (vnode, id) > ($vnode, $id) ORDER BY vnode, id",
-                ("$author", author),
-                ("$vnode", vnode),
-                ("$id", Convert.FromHexString(after))
-            );
-            using var reader = command.ExecuteReader();
+            const string Page = "SELECT id, bytes, vnode FROM records WHERE author = $0 AND (vnode, id) > ($1, $2) ORDER BY vnode, id";
+            using var rows = file.Read(Page, author, vnode, Convert.FromHexString(after));
             var (page, bytes) = (new List<(int, SignedEnvelope)>(), 0);
-            while (bytes < MaxPageBytes && reader.Read())
+            while (bytes < MaxPageBytes && rows.Read())
             {
-                if (SignedEnvelope.OpenStored(reader.GetFieldValue<byte[]>(2), Convert.ToHexStringLower(reader.GetFieldValue<byte[]>(1))) is { } envelope)
+                if (ToEnvelope(rows) is { } envelope)
                 {
-                    page.Add((reader.GetInt32(0), envelope));
+                    page.Add((rows.GetInt32(2), envelope));
                     bytes += envelope.Bytes.Length;
                 }
             }
 
             return page;
-        }
-    }
+        });
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync()
-    {
-        _work.Writer.TryComplete();
-        await _writeLoop.ConfigureAwait(false);
-        _eraser.Dispose();
-        _find.Dispose();
-        _reader.Dispose();
-        _insert.Dispose();
-        _delete.Dispose();
-        _writer.Dispose();
-        _rowWriter?.Dispose();
-    }
+    public void Dispose() => _database.Dispose();
 
-    private static IEnumerable<SignedEnvelope> ReadEnvelopes(SqliteCommand query)
-    {
-        using var reader = query.ExecuteReader();
-        while (reader.Read())
-        {
-            if (SignedEnvelope.OpenStored(reader.GetFieldValue<byte[]>(1), Convert.ToHexStringLower(reader.GetFieldValue<byte[]>(0))) is { } envelope)
-            {
-                yield return envelope;
-            }
-        }
-    }
-
-    // Earlier versions left deleted notes in the file. Version 1 marks a file that has been cleaned.
-    private void EraseEarlierDeletions()
-    {
-        using var isOld = _writer.Command("SELECT user_version = 0 AND EXISTS (SELECT 1 FROM records) FROM pragma_user_version");
-        if (isOld.ExecuteScalar() is 1L)
-        {
-            _writer.Execute("PRAGMA user_version = 1");
-            _eraser.Request();
-        }
-    }
-
-    private SignedEnvelope? FindLocked(int vnode, string id)
-    {
-        (_find.Parameters[0].Value, _find.Parameters[1].Value) = (vnode, Convert.FromHexString(id));
-        return _find.ExecuteScalar() is byte[] bytes ? SignedEnvelope.OpenStored(bytes, id) : null;
-    }
-
-    private void Write(MemoryChange change)
-    {
-        foreach (var envelope in change.Added)
-        {
-            Run(_insert, change.Vnode ?? LocalVnode, Convert.FromHexString(envelope.Id), envelope.Author.ToString(), envelope.Bytes.ToArray());
-        }
-
-        foreach (var id in change.Removed)
-        {
-            _hasDeleted = true;
-            Run(_delete, change.Vnode ?? LocalVnode, Convert.FromHexString(id));
-        }
-    }
-
-    private void Run(SqliteCommand command, params ReadOnlySpan<object> values)
-    {
-        command.Transaction = _transaction;
-        for (var i = 0; i < values.Length; i++)
-        {
-            command.Parameters[i].Value = values[i];
-        }
-
-        command.ExecuteNonQuery();
-    }
-
-    private async Task PersistAsync(Action write)
-    {
-        await Enqueue(write).ConfigureAwait(false);
-        await (_rowWriter?.FlushAsync() ?? Task.CompletedTask).ConfigureAwait(false);
-    }
-
-    private Task Enqueue(Action write)
-    {
-        var work = new PendingWrite(write, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-        return _work.Writer.TryWrite(work) ? work.Done.Task : Task.FromException(new ObjectDisposedException(nameof(NoteStore)));
-    }
-
-    private async Task WriteAllAsync()
-    {
-        var batch = new List<PendingWrite>();
-        while (await _work.Reader.WaitToReadAsync().ConfigureAwait(false))
-        {
-            while (batch.Count < MaxWritesPerCommit && _work.Reader.TryRead(out var next))
-            {
-                batch.Add(next);
-            }
-
-            try
-            {
-                using var transaction = _transaction = _writer.BeginTransaction();
-                batch.ForEach(work => work.Write());
-                transaction.Commit();
-                if (_hasDeleted)
-                {
-                    _hasDeleted = false;
-                    _eraser.Request();
-                    TruncateLog(maxBytes: 0);
-                }
-
-                batch.ForEach(work => work.Done.SetResult());
-                TruncateLog(MaxIdleLogBytes);
-            }
-            catch (SqliteException e)
-            {
-                batch.ForEach(work => work.Done.TrySetException(e));
-            }
-
-            batch.Clear();
-        }
-    }
-
-    // SQLite never shrinks the log, which would double the disk space that strangers can occupy. A long read, such as a backup, must not delay writes.
-    private void TruncateLog(int maxBytes)
-    {
-        if (!_work.Reader.TryPeek(out _) && new FileInfo(_logPath) is { Exists: true } log && log.Length > maxBytes)
-        {
-            try
-            {
-                _writer.Execute("PRAGMA busy_timeout=20; PRAGMA wal_checkpoint(TRUNCATE)");
-            }
-            finally
-            {
-                _writer.Execute(SqliteJournals.BusyTimeoutPragma);
-            }
-        }
-    }
-
-    private sealed record PendingWrite(Action Write, TaskCompletionSource Done);
+    private static SignedEnvelope? ToEnvelope(SqliteDataReader row) =>
+        SignedEnvelope.OpenStored(row.GetFieldValue<byte[]>(1), Convert.ToHexStringLower(row.GetFieldValue<byte[]>(0)));
 }

@@ -19,7 +19,11 @@ internal static class NoteOrder
         var (ordered, seen, chain) = (new List<MemoryNote>(), new HashSet<string>(StringComparer.Ordinal), new Stack<MemoryNote>());
         foreach (var first in ranked)
         {
-            for (var note = first; note is not null && note.Author == first.Author && seen.Add(note.Id); note = FindReplacement(note))
+            for (
+                var note = first;
+                note is not null && (note.Author == first.Author || first.Audience.CircleId is not null) && seen.Add(note.Id);
+                note = FindReplacement(note)
+            )
             {
                 chain.Push(note with { Score = first.Score });
             }

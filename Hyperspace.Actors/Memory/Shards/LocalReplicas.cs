@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Memory.Shards;
 /// </summary>
 /// <param name="store">The store that holds the records' bytes.</param>
 /// <param name="time">The time source.</param>
-internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
+internal sealed class LocalReplicas(NoteStore store, TimeProvider time)
 {
     // The limit for the records in one reply. An RPC message between peers is limited to 4 MiB.
     private const int MaxReplyBytes = 1024 * 1024;
@@ -61,7 +61,7 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
 
     /// <summary>Searches the notes that this peer hosts and returns the best matches as a reply message.</summary>
     /// <param name="request">The search request.</param>
-    /// <param name="isTrusted">Whether the caller is trusted. A stranger finds only published notes.</param>
+    /// <param name="isTrusted">Whether the caller is trusted. A stranger receives no word counts.</param>
     /// <param name="cancellationToken">A token that is canceled when the caller stops waiting.</param>
     public MemoryRecallReply Search(MemoryRecallRequest request, bool isTrusted, CancellationToken cancellationToken)
     {
@@ -75,20 +75,20 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
                     Enumerable.Range(0, MemoryLimits.VnodeCount).Except(searched.Select(vnode => vnode.First)),
                     searched.Where(vnode => Find(vnode.First)?.Fingerprint != vnode.Second).Select(vnode => vnode.First)
                 );
-        bool IsVisible(NoteInfo note) =>
-            (isTrusted || note.IsPublished) && note.Matches(filter, nowMs) && (request.Author.Length == 0 || request.Author == note.Scope.Author);
+        bool IsVisible(NoteInfo note) => note.Matches(filter, nowMs) && (request.Author.Length == 0 || request.Author == note.Scope.Author);
 
         if (request.Prefixes.Count > 0)
         {
             return CreatePrefixReply(Index.FindByPrefixes(request.Prefixes, vnodes, IsVisible, (int)request.Limit));
         }
 
-        // The counts include the words of notes that a stranger must not find.
         var result = Index.Search(request.Terms, vnodes, IsVisible, (int)request.Limit, cancellationToken);
         result = isTrusted ? result : result.WithoutCounts(request.Terms.Count);
         var reply = new MemoryRecallReply { Items = RecallWire.Write(result.Items), Scopes = RecallWire.Write(result.Scopes) };
         var enclosed = request.Enclosed == 0 ? result.Candidates.Count : (int)Math.Min(request.Enclosed, (uint)result.Candidates.Count);
-        var envelopes = store.Find(result.Candidates.Take(enclosed).Select(candidate => (candidate.Note!.Scope.Vnode, candidate.Id)), MaxReplyBytes);
+        var envelopes = store
+            .Find(result.Candidates.Take(enclosed).Select(candidate => (candidate.Note!.Scope.Vnode, candidate.Id)), MaxReplyBytes)
+            .ToDictionary(record => record.Id);
         foreach (var candidate in result.Candidates.Where((candidate, i) => i >= enclosed || envelopes.ContainsKey(candidate.Id)))
         {
             reply.Candidates.Add(
@@ -101,7 +101,7 @@ internal sealed class LocalReplicas(INoteStore store, TimeProvider time)
 
     private MemoryRecallReply CreatePrefixReply(IReadOnlyList<NoteInfo> notes)
     {
-        var envelopes = store.Find(notes.Select(note => (note.Scope.Vnode, note.Id)), PrefixSearch.MaxReplyBytes);
+        var envelopes = store.Find(notes.Select(note => (note.Scope.Vnode, note.Id)), PrefixSearch.MaxReplyBytes).ToDictionary(record => record.Id);
         var candidates = notes
             .Where(note => envelopes.ContainsKey(note.Id))
             .Select(note => new MemoryCandidate

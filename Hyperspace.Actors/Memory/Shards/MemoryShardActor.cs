@@ -30,7 +30,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 
         // Replicas never decrypt private notes, even this peer's own, which are searched in its local notes instead.
         services.LocalReplicas.Index.Clear(vnode);
-        _records = new MemorySet(services.Tokenizer, item => item.Item.Open, services.LocalReplicas.Index);
+        _records = new MemorySet(services.Tokenizer, services.LocalReplicas.Index);
         Receive<ShardMessages.Put>(OnPut);
         Receive<ShardMessages.Drop>(drop => Remove(drop.Ids));
         Receive<ExpiryDue>(_ => Expire());
@@ -72,7 +72,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
                 continue;
             }
 
-            var isNew = records.ToLookup(record => _records.Add(record).IsNew, record => record.Envelope);
+            var isNew = records.ToLookup(_records.Add, record => record.Envelope);
             _quota.Add(records.Key.Author, -StorageUsage.Of(isNew[false].Select(envelope => envelope.Bytes.Length)));
             added.AddRange(isNew[true]);
             removed.AddRange(deleted.Select(note => note.Id));

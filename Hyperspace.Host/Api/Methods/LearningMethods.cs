@@ -159,9 +159,18 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
             return new Dto.RecordedRun("", preview.Audience, preview.Outline is not null, GetHint(request.Audience, preview.Audience), preview);
         }
 
-        var recorded = await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(ToRecordCommand(request), cancellationToken: cancellationToken);
+        var recorded = await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(
+            ToRecordCommand(request) with
+            {
+                AwaitsMembers = true,
+            },
+            cancellationToken: cancellationToken
+        );
         var audience = directory.GetAudienceName(recorded.Audience);
-        return new Dto.RecordedRun(recorded.TrajectoryId, audience, recorded.HasOutline, GetHint(request.Audience, audience), Redacted: recorded.Redacted);
+        var hint = recorded.IsWaiting
+            ? "The run is waiting: no other member has received it yet. It is sent when a member is online."
+            : GetHint(request.Audience, audience);
+        return new Dto.RecordedRun(recorded.TrajectoryId, audience, recorded.HasOutline, hint, Redacted: recorded.Redacted);
     }
 
     private async Task<Dto.RunPreview> PreviewAsync(Dto.SelfImprovingRecordTrajectory request, CancellationToken cancellationToken)

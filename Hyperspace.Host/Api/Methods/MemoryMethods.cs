@@ -12,6 +12,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal static class MemoryMethods
 {
     private const string DuplicateNotice = "The note already exists, so nothing was stored.";
+    private const string WaitingNotice = "The note is waiting: no other member has received it yet. It is sent when a member is online.";
 
     // Each unresponsive replica adds a wait of a few seconds.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -139,7 +140,9 @@ internal static class MemoryMethods
             stored.PublicReplicaCount,
             stored.DuplicateAudience is { } existing ? directory.GetAudienceName(existing) : name,
             stored.Refusal,
-            stored.DuplicateAudience is null ? notice : DuplicateNotice,
+            stored.DuplicateAudience is not null ? DuplicateNotice
+                : audience.CircleId is not null && stored.ReplicaCount == 1 ? WaitingNotice
+                : notice,
             Redacted: stored.Redacted
         );
     }

@@ -59,10 +59,11 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
 
         var (recorded, notes, audience, details) = (new List<string>(), new List<string>(), (string?)null, "");
         string? trajectoryId = null;
+        var isRunWaiting = false;
         if (steps.Count > 0 && outcome.Score is { } score)
         {
             var (result, hasResults) = await RecordRunAsync(run, session, outcome, score, steps, cancellationToken);
-            (audience, trajectoryId) = (result.Audience, result.TrajectoryId);
+            (audience, trajectoryId, isRunWaiting) = (result.Audience, result.TrajectoryId, result.Hint is not null);
             recorded.Add($"a run of {FormatCount(steps.Count, "call")}");
             notes.AddRange(result.Redacted is null ? [] : [$"The run was changed. {result.Redacted}"]);
             details =
@@ -97,6 +98,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             null => "",
             PeerDirectoryExtensions.PrivateName => $" Kept private. {RequestScope.ExplainPrivate(Caller.Scope)}",
             PeerDirectoryExtensions.PublicName => " Shared with the public.",
+            _ when isRunWaiting => $" Saved for the circle '{audience}', and waiting for a member to come online.",
             _ => $" Shared with the circle '{audience}'.",
         };
         var summary = recorded.Count == 0 ? "Nothing was recorded." : $"Recorded {string.Join(" and ", recorded)}.{recipients}{details}";

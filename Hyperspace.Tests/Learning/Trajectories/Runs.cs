@@ -119,6 +119,5 @@ internal static class Runs
 
     public static StoredTrajectory Stored(SignedEnvelope envelope, string taskType = TaskType) => StoredTrajectory.Read(envelope, taskType, out _)!;
 
-    public static Task<RunWriteResult> KeepAsync(this ITrajectoryStore store, SignedEnvelope envelope, string taskType = TaskType) =>
-        store.AddAsync(taskType, envelope, Stored(envelope, taskType));
+    public static Task KeepAsync(this TrajectoryStore store, SignedEnvelope envelope) => store.CacheAsync([envelope]);
 }

@@ -1,0 +1,178 @@
+using System.Runtime.InteropServices;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Search;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Memory;
+
+/// <summary>The view of the record store that indexes this peer's notes and those of its circles. This type is not thread-safe and does no I/O.</summary>
+/// <param name="self">This peer's ID.</param>
+/// <param name="encryption">Decrypts the private notes.</param>
+/// <param name="words">Splits notes into search terms.</param>
+/// <param name="directory">Identifies the linked devices of a person.</param>
+internal sealed class NoteView(string self, NoteEncryption encryption, SearchTokenizer words, IPeerDirectory directory)
+{
+    /// <summary>The envelope types of the view.</summary>
+    public static readonly string[] Types = [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace];
+
+    // Public notes have their own index, because their replicas also count them in a network search.
+    private readonly MemoryIndex _published = new();
+    private readonly MemoryIndex _unpublished = new();
+    private readonly Dictionary<string, NoteInfo> _notes = [];
+    private readonly Dictionary<string, (int Vnode, RecordInfo Info)> _placed = [];
+    private readonly Dictionary<string, MemoryRecord> _amendments = [];
+    private readonly Dictionary<string, List<MemoryRecord>> _amendmentsByTarget = [];
+    private readonly Dictionary<MemoryScope, ulong> _lastSeqs = [];
+    private readonly Queue<NoteInfo> _removed = [];
+
+    /// <summary>The notes of all authors, in no particular order.</summary>
+    public IEnumerable<NoteInfo> All => _notes.Values.Where(note => !IsForgotten(note));
+
+    /// <summary>The readable notes that the user wrote on this or a linked device.</summary>
+    public IEnumerable<NoteInfo> Mine => All.Where(note => note.IsReadable && IsMine(note));
+
+    /// <summary>Whether any record is replicated on the ring.</summary>
+    public bool HasPlacedRecords => _placed.Count > 0;
+
+    /// <summary>Returns whether the user wrote a note on this or a linked device.</summary>
+    public bool IsMine(NoteInfo note) => IsAuthor(self, note);
+
+    /// <summary>Returns a snapshot of the records that are replicated on the ring, by vnode.</summary>
+    public IReadOnlyDictionary<int, IReadOnlyList<RecordInfo>> GetPlacedRecords() =>
+        _placed.Values.GroupBy(record => record.Vnode, record => record.Info).ToDictionary(vnode => vnode.Key, vnode => (IReadOnlyList<RecordInfo>)[.. vnode]);
+
+    /// <summary>Returns a note by its envelope ID, or null.</summary>
+    public NoteInfo? Find(string? id) => _notes.GetValueOrDefault(id ?? "") is { } note && !IsForgotten(note) ? note : null;
+
+    /// <summary>Returns the note after which a list continues, even if it was removed since the previous page. Returns null if the ID is unknown.</summary>
+    public NoteInfo? FindCursor(string? id) => _notes.GetValueOrDefault(id ?? "") ?? _removed.FirstOrDefault(note => note.Id == id);
+
+    /// <summary>Returns the ID of a note's replacement, or null. A member's replacement counts only once it has passed review.</summary>
+    public string? GetReplacementId(NoteInfo note) =>
+        GetAmendments(note.Id, note)
+            .OfType<ReplacementRecord>()
+            .Where(mark => IsMine(note) || (Find(mark.ReplacementId) is { } newer && newer.Audience == note.Audience && IsAuthor(note.Scope.Author, newer)))
+            .MaxBy(mark => mark.Envelope.Time)
+            ?.ReplacementId;
+
+    /// <summary>Returns whether a note's author has forgotten it. The note need not be in the view.</summary>
+    public bool IsForgotten(NoteInfo note) =>
+        GetAmendments(note.Id, note).Any(amendment => amendment is ForgetRecord)
+        || (GetAmendments(note.Scope.Key, note) is [_, ..] forgets && forgets.Max(forget => ((ForgetRecord)forget).ThroughSeq) >= note.Seq);
+
+    /// <summary>Returns this peer's notes that are still stored, although they were forgotten or have expired. Circle notes expire in the store.</summary>
+    public List<NoteInfo> GetObsolete(DateTimeOffset now) =>
+        [
+            .. _notes.Values.Where(note =>
+                note.Scope.Author == self
+                && (IsForgotten(note) || (note.Route != RecordRoute.Circle && !note.Matches(NoteFilter.All, (ulong)now.ToUnixTimeMilliseconds())))
+            ),
+        ];
+
+    /// <summary>Returns the user's notes that match a filter, newest first.</summary>
+    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, NoteInfo? before = null) =>
+        Mine.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()) && (before is null || GetOrder(note).CompareTo(GetOrder(before)) < 0))
+            .OrderByDescending(GetOrder);
+
+    /// <summary>Searches the public notes and the other notes separately.</summary>
+    public (RecallResult Private, RecallResult Shared) Search(IReadOnlyList<uint> terms, NoteFilter filter, DateTimeOffset now, int limit, bool includesMembers)
+    {
+        var nowMs = (ulong)now.ToUnixTimeMilliseconds();
+        bool IsMatch(NoteInfo note) => note.Matches(filter, nowMs) && (includesMembers || IsMine(note)) && !IsForgotten(note);
+        return (_unpublished.Search(terms, IsMatch, limit), _published.Search(terms, IsMatch, limit));
+    }
+
+    /// <summary>Returns a sequence number that exceeds all others in one of this peer's scopes.</summary>
+    public ulong ReserveSeq(MemoryScope scope, ulong minimum = 0) => _lastSeqs[scope] = Math.Max(_lastSeqs.GetValueOrDefault(scope) + 1, minimum);
+
+    /// <summary>Returns a note's content, or null if it was encrypted with another key.</summary>
+    public MemoryContent? Read(ItemRecord item) => item.Item.Open ?? encryption.Decrypt(item.Scope, item.Item.Sealed.Span);
+
+    /// <summary>Applies changes of the store. Invalid records are skipped.</summary>
+    public void Apply(RecordChanges changes)
+    {
+        foreach (var id in changes.Removed.Concat(changes.Added.Select(record => record.Id)))
+        {
+            Remove(id);
+        }
+
+        foreach (var record in changes.Added.Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>())
+        {
+            Add(record);
+        }
+    }
+
+    private static (ulong, ulong, string) GetOrder(NoteInfo note) => (note.WallMs, note.Seq, note.Id);
+
+    private static IEnumerable<string> GetTargets(MemoryRecord amendment) =>
+        amendment is not ForgetRecord forget ? [((ReplacementRecord)amendment).ReplacedId]
+        : forget.ThroughSeq > 0 ? forget.Ids.Union([forget.Scope.Key])
+        : forget.Ids.Distinct();
+
+    private bool IsAuthor(string peer, NoteInfo note) =>
+        peer == note.Scope.Author || directory.GetPerson(peer, note.Audience) == directory.GetPerson(note.Scope.Author, note.Audience);
+
+    private MemoryRecord[] GetAmendments(string target, NoteInfo note) => _amendmentsByTarget.TryGetValue(target, out var all) ? Filter(all, note) : [];
+
+    // A device that is linked in one circle has no say in another.
+    private MemoryRecord[] Filter(List<MemoryRecord> amendments, NoteInfo note) =>
+        [.. amendments.Where(one => one.Scope.Author == note.Scope.Author || (one.Envelope.Audience == note.Audience && IsAuthor(one.Scope.Author, note)))];
+
+    private void Add(MemoryRecord record)
+    {
+        if (record.Route != RecordRoute.Circle)
+        {
+            _placed[record.Id] = (record.Scope.Vnode, RecordInfo.From(record));
+        }
+
+        if (record.Scope.Author == self)
+        {
+            var seq = (record as ItemRecord)?.Item.Seq ?? (record as ForgetRecord)?.ThroughSeq ?? 0;
+            _lastSeqs[record.Scope] = Math.Max(_lastSeqs.GetValueOrDefault(record.Scope), seq);
+        }
+
+        if (record is ItemRecord item)
+        {
+            var content = Read(item);
+            var note = _notes[item.Id] = NoteInfo.From(item, content);
+            if (content is not null)
+            {
+                (note.Route == RecordRoute.Ring ? _published : _unpublished).Add(note, words.CountWords(content.Text));
+            }
+
+            return;
+        }
+
+        _amendments[record.Id] = record;
+        foreach (var target in GetTargets(record))
+        {
+            (CollectionsMarshal.GetValueRefOrAddDefault(_amendmentsByTarget, target, out _) ??= []).Add(record);
+        }
+    }
+
+    private void Remove(string id)
+    {
+        _placed.Remove(id);
+        if (_notes.Remove(id, out var note))
+        {
+            (note.Route == RecordRoute.Ring ? _published : _unpublished).Remove(id);
+            _removed.Enqueue(note);
+            if (_removed.Count > MemoryLimits.MaxRemovedCursors)
+            {
+                _removed.Dequeue();
+            }
+        }
+
+        foreach (var target in _amendments.Remove(id, out var amendment) ? GetTargets(amendment) : [])
+        {
+            if (_amendmentsByTarget[target].Remove(amendment!) && _amendmentsByTarget[target].Count == 0)
+            {
+                _amendmentsByTarget.Remove(target);
+            }
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Tests.Circles;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Hyperspace.Tests.Learning.Trajectories;
+
+/// <summary>A record store and its view of runs, in a temporary directory. The local peer is author 1, and all others start as strangers.</summary>
+internal sealed class RunFiles : IDisposable
+{
+    public static readonly string Self = Runs.Author(1).PeerId.ToString();
+
+    private readonly RecordStore _records = new(SqliteFile.InMemory, Self, new FakeTimeProvider(Runs.Now));
+    private TrajectoryStore? _store;
+
+    public RunFiles() => Records = new(_records, Runs.Author(1), new HybridClock(new FakeTimeProvider(Runs.Now)), TimeProvider.System, NullLogger.Instance);
+
+    public string Folder { get; } = Directory.CreateTempSubdirectory("hyperspace-runs-").FullName;
+
+    public FakePeerDirectory Peers { get; } = new(Self, PeerRelation.Stranger);
+
+    public RecordExchange Records { get; }
+
+    public void Trust(int author) => Peers.Set(Runs.Author(author).PeerId.ToString(), PeerRelation.Trusted);
+
+    /// <summary>Opens the view, after closing the previous one.</summary>
+    public TrajectoryStore Open(ExperienceLimits? limits = null)
+    {
+        _store?.Dispose();
+        return _store = new TrajectoryStore(Folder, Self, Records, limits ?? new ExperienceLimits(), Peers);
+    }
+
+    public void Dispose()
+    {
+        _store?.Dispose();
+        Records.Dispose();
+        _records.Dispose();
+        Directory.Delete(Folder, recursive: true);
+    }
+}
