@@ -51,20 +51,23 @@ internal sealed record TaskListState
     /// <summary>The tasks that have not ended.</summary>
     public IEnumerable<TaskEntry> Open => Tasks.Values.Where(task => task.EndedAt is null);
 
+    // A list continues after a task that was removed since the previous page.
+    private ImmutableList<(TaskId Id, long Position)> RecentlyRemoved { get; init; } = [];
+
     /// <summary>Returns the state after applying an event.</summary>
     public TaskListState Apply(ITaskListEvent evt) =>
         evt switch
         {
             TaskListEvents.Listed listed => Positions.ContainsKey(listed.Id) ? this : Add(listed),
             TaskListEvents.Closed closed => Close(closed),
-            TaskListEvents.Removed removed => this with { Tasks = Tasks.Remove(Positions[removed.Id]), Positions = Positions.Remove(removed.Id) },
+            TaskListEvents.Removed removed => Remove(removed.Id),
             _ => throw new InvalidOperationException($"Unexpected task list event: {evt.GetType().Name}."),
         };
 
     /// <summary>Returns a page of tasks, newest first.</summary>
     public IReadOnlyList<TaskEntry> GetPage(TaskCommands.List list)
     {
-        var before = list.Before is { } id ? Positions.GetValueOrDefault(id, 0) : long.MaxValue;
+        var before = list.Before is { } id ? Positions.GetValueOrDefault(id, RecentlyRemoved.FindLast(task => task.Id == id).Position) : long.MaxValue;
         return
         [
             .. Tasks
@@ -86,18 +89,19 @@ internal sealed record TaskListState
         {
             Owner = listed.Owner ?? Audience.Private,
         };
-        var (tasks, positions) = (Tasks.Add(position, entry), Positions.Add(listed.Id, position));
-        if (tasks.Count > TaskLimits.MaxListedTasks && tasks.FirstOrDefault(t => t.Value.EndedAt is not null) is { Value: { } oldest, Key: var at })
-        {
-            (tasks, positions) = (tasks.Remove(at), positions.Remove(oldest.Id));
-        }
-
-        return this with
-        {
-            Tasks = tasks,
-            Positions = positions,
-        };
+        var grown = this with { Tasks = Tasks.Add(position, entry), Positions = Positions.Add(listed.Id, position) };
+        return grown.Tasks.Count > TaskLimits.MaxListedTasks && Tasks.Values.FirstOrDefault(task => task.EndedAt is not null) is { } oldest
+            ? grown.Remove(oldest.Id)
+            : grown;
     }
+
+    private TaskListState Remove(TaskId id) =>
+        this with
+        {
+            Tasks = Tasks.Remove(Positions[id]),
+            Positions = Positions.Remove(id),
+            RecentlyRemoved = (RecentlyRemoved.Count < TaskLimits.MaxListedTasks ? RecentlyRemoved : RecentlyRemoved.RemoveAt(0)).Add((id, Positions[id])),
+        };
 
     private TaskListState Close(TaskListEvents.Closed closed)
     {
