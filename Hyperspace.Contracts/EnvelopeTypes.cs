@@ -24,8 +24,8 @@ public static class EnvelopeTypes
     /// <summary>The full content of a large local run. Always private.</summary>
     public const string RunBody = "hyperspace.run-body";
 
-    /// <summary>The envelope type for a <c>PlaybookDelta</c> payload.</summary>
-    public const string PlaybookDelta = "hyperspace.playbook-delta";
+    /// <summary>The envelope type for a <c>LessonVote</c> payload.</summary>
+    public const string LessonVote = "hyperspace.lesson-vote";
 
     /// <summary>The envelope type for a <c>MatrixDelta</c> payload.</summary>
     public const string MatrixDelta = "hyperspace.matrix-delta";
@@ -63,7 +63,7 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>MemberProfile</c> payload.</summary>
     public const string MemberProfile = "hyperspace.member-profile";
 
-    /// <summary>The envelope type for a <c>Lesson</c> payload.</summary>
+    /// <summary>The envelope type for a <c>LessonRecord</c> payload.</summary>
     public const string Lesson = "hyperspace.lesson";
 
     /// <summary>The envelope type for a <c>RecordList</c> payload.</summary>

@@ -76,7 +76,7 @@ public sealed class DashboardTests : RealTimeTest
               "paid": 0.02,
               "row": ["0.02 USDC", "1", "0.02 USDC"],
               "activity": "+0.02 USDC",
-              "usedBy": "Used by buyer: helped 1×",
+              "usedBy": "Used by seller: helped 1×",
               "notes": ["Staging is reset on Sundays."],
               "funds": ["2.80 USDC", "0.40 USDC", "0.00 USDC", "0.01 USDC", "0.20 USDC"],
               "problems": [],

@@ -25,17 +25,18 @@ public sealed class FullDiskTests : VirtualTimeTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Acknowledged_deletion_of_a_lesson_reaches_the_circle_after_the_disk_recovers(bool crashes)
+    public async Task Lesson_and_deletion_are_refused_while_the_disk_is_full_and_nothing_is_shared(bool crashes)
     {
         var lesson = await _alice.CallAsync(new LessonsAdd("Deploy on Mondays."));
-        await Network.PassAsync(TimeSpan.FromSeconds(1));
         _alice.Disk.Fail(file: RecordStore.FileName);
-        await _alice.CallAsync(new LessonsDelete(lesson.Id));
-        await Network.PassAsync(TimeSpan.FromSeconds(1));
-        Assert.Single((await _bob.CallAsync(new LessonsList())).Lessons);
+        await Assert.ThrowsAsync<CommandException>(() => _alice.CallAsync(new LessonsDelete(lesson.Id)));
+        await Assert.ThrowsAsync<CommandException>(() => _alice.CallAsync(new LessonsAdd("Deploy on Fridays.")));
 
         await RecoverAsync(crashes);
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(lesson.Id, Assert.Single((await _bob.CallAsync(new LessonsList())).Lessons).Id);
 
+        await _alice.CallAsync(new LessonsDelete(lesson.Id));
         await Network.PollAsync(() => _bob.CallAsync(new LessonsList()), page => page.Total == 0);
     }
 

@@ -9,6 +9,6 @@ public interface ISharedListEraser
     /// <summary>Erases the text of notes or runs, by envelope ID.</summary>
     void EraseRecords(IReadOnlyList<string> ids);
 
-    /// <summary>Erases the text of lessons and of the votes on them.</summary>
+    /// <summary>Erases the text of lessons.</summary>
     void EraseLessons(string taskType, IReadOnlyList<string> texts);
 }

@@ -2,13 +2,13 @@ using Akka.Actor;
 using Akka.Event;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
-using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Learning;
 
@@ -29,23 +29,24 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
     private readonly TrajectoryStore _store;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LearningAccess _access;
-    private readonly CircleRecordImporter _importer;
-    private IDisposable? _publicSubscription;
-    private IDisposable? _circleSubscription;
+    private readonly LessonView _lessons;
+    private IDisposable? _lessonSubscription;
     private IDisposable? _runSubscription;
 
-    public LearningActor(IActorRef taskTypes, IActorRef followed, PeerId self, PublicExchange exchange, TrajectoryStore store, LearningAccess access)
+    public LearningActor(IActorRef taskTypes, IActorRef followed, LearningServices services)
     {
         _followed = followed;
-        _exchange = exchange;
-        _store = store;
-        _access = access;
-        _importer = new CircleRecordImporter(self, taskTypes, followed);
+        (_exchange, _store, _access, _lessons) = (services.Trajectories.Exchange, services.Trajectories.Store, services.Trajectories.Access, services.Lessons);
         Receive<ITaskTypeMessage>(message =>
         {
             if (!TrajectoryRules.IsTaskType(message.TaskType))
             {
                 Sender.Tell(TrajectoryRules.InvalidTaskType());
+            }
+            else if (message is TrajectoryCommands.Preview preview)
+            {
+                var (self, now) = (services.Trajectories.Identity.PeerId.ToString(), services.Trajectories.Time.GetUtcNow());
+                Sender.Tell((object?)TrajectoryMapper.Preview(preview.Run, _access, self, now, out var refusal) ?? refusal!);
             }
             else if (message is TrajectoryCommands.Reflect lessons && TrajectoryReference.FindId(lessons.Execution) is { } runId)
             {
@@ -77,11 +78,22 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
             }
         });
         Receive<TrajectoryCommands.ListTaskTypes>(_followed.Forward);
+        Receive<FollowMessages.StartAll>(start =>
+        {
+            followed.Tell(start);
+
+            // An approval, or an edit on a linked device, makes a report obsolete without a local command.
+            _lessons
+                .Read(state => state.Obsolete.Select(report => new PlaybookMessages.WithdrawObsolete(report.TaskType)).Distinct().ToList())
+                .ForEach(taskTypes.Tell);
+        });
         Receive<IFollowMessage>(_followed.Tell);
         Receive<HealthProbe>(_followed.Forward);
         Receive<FindUnfinishedTaskTypes>(_ => _store.GetUnfinishedTaskTypesAsync().PipeTo(Self, success: found => new UnfinishedTaskTypesFound(found)));
         Receive<UnfinishedTaskTypesFound>(found =>
         {
+            // Loaded now, so that the first search need not wait.
+            _ = services.RunEntries.UpdateAsync();
             foreach (var taskType in found.TaskTypes)
             {
                 taskTypes.Tell(new TaskTypeMessages.ResumeRuns(taskType));
@@ -104,16 +116,16 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         Timers.StartPeriodicTimer(nameof(FollowMessages.StartAll), new FollowMessages.StartAll(), StartDelay, StartInterval);
         Timers.StartSingleTimer(nameof(FindUnfinishedTaskTypes), FindUnfinishedTaskTypes.Instance, StartDelay);
 
-        _publicSubscription = _exchange.Subscribe(CircleRecordImporter.Types, _importer.ImportAsync);
+        _lessonSubscription = _exchange.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote], (records, stopped) =>
+            Task.Run(() => _lessons.AddPublic(records), stopped)
+        );
         _runSubscription = _exchange.Subscribe([EnvelopeTypes.Trajectory, EnvelopeTypes.ExemplarCredits], (records, _) => _store.CacheAsync(records));
         _store.Changed += OnRunsChanged;
-        _circleSubscription = _access.Circles.Subscribe("learning", CircleRecordImporter.Types, _importer.ImportAsync);
     }
 
     protected override void PostStop()
     {
-        _publicSubscription?.Dispose();
-        _circleSubscription?.Dispose();
+        _lessonSubscription?.Dispose();
         _runSubscription?.Dispose();
         _store.Changed -= OnRunsChanged;
     }

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Exchange;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
@@ -35,7 +36,7 @@ public static class LearningExtensions
     public static AkkaConfigurationBuilder WithLearning(this AkkaConfigurationBuilder builder)
     {
         // Created together with the first shard region. LearningActor uses it too.
-        TrajectoryStore? store = null;
+        LearningServices? services = null;
         return builder
             .WithJournalFormat("hyperspace-learning", SerializerIds.Learning, LearningJournal.Format)
             .WithEntities<TaskTypes>(
@@ -46,7 +47,7 @@ public static class LearningExtensions
                     var identity = resolver.GetService<PeerIdentity>();
                     var trust = resolver.GetService<ITrust>();
                     var access = CreateAccess(resolver);
-                    store = new TrajectoryStore(
+                    var store = new TrajectoryStore(
                         options.DataDirectory,
                         identity.PeerId.ToString(),
                         resolver.GetService<RecordExchange>(),
@@ -62,23 +63,28 @@ public static class LearningExtensions
                     var exchange = resolver.GetService<PublicExchange>();
                     var trajectories = new TrajectoryServices(identity, resolver.GetService<HybridClock>(), time, exchange, store, bodies, access)
                     {
-                        InvalidateCatalog = StartCatalogUpdater(system, registry, resolver, store).Invalidate,
                         SharedList = resolver.GetService<ISharedListEraser>(),
                     };
-                    store.Changed += changes =>
-                    {
-                        if (changes.Removed.Count > 0 || changes.Added.Exists(access.IsTrusted))
-                        {
-                            trajectories.InvalidateCatalog(changes.TaskType);
-                        }
-                    };
+                    var (catalog, log) = (resolver.GetService<LessonCatalog>(), resolver.GetService<ILogger<LessonView>>());
+                    var lessons = new LessonView(
+                        identity.PeerId.ToString(),
+                        resolver.GetService<RecordStore>(),
+                        trajectories.Records,
+                        access.Directory,
+                        catalog,
+                        log
+                    );
+                    system.CloseAfterTermination(lessons.Dispose);
+                    var runEntries = new RunEntries(trajectories, lessons, log);
+                    catalog.SetUpdater(() => Task.WhenAll(lessons.WaitAsync(), runEntries.UpdateAsync()));
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var ranker = new BulletRanker();
                     system.CloseAfterTermination(ranker.Dispose);
-                    var services = new LearningServices(
+                    services = new LearningServices(
                         trajectories,
                         options.Learning,
-                        new ContrastReflector(),
+                        lessons,
+                        runEntries,
                         CreateRunReflector(options.Learning, trajectories.Time, system, resolver.GetService<IInference>),
                         workingSets,
                         trust,
@@ -102,46 +108,15 @@ public static class LearningExtensions
                 {
                     var taskTypes = registry.Get<TaskTypes>();
                     var followed = registry.Get<FollowedTaskTypes>();
-                    var self = resolver.GetService<PeerIdentity>().PeerId;
-                    var access = CreateAccess(resolver);
                     registry.Register<ActorKeys.Learning>(
-                        system.ActorOf(
-                            ActorProps.Create(() => new LearningActor(taskTypes, followed, self, resolver.GetService<PublicExchange>(), store!, access)),
-                            "learning"
-                        )
+                        system.ActorOf(ActorProps.Create(() => new LearningActor(taskTypes, followed, services!)), "learning")
                     );
                 }
             );
     }
 
-    private static CatalogUpdater StartCatalogUpdater(ActorSystem system, IActorRegistry registry, IDependencyResolver resolver, TrajectoryStore store)
-    {
-        var (options, directory) = (resolver.GetService<PeerOptions>(), resolver.GetService<IPeerDirectory>());
-        var updater = new CatalogUpdater(
-            resolver.GetService<LessonCatalog>(),
-            new CatalogCache(options.DataDirectory),
-            new CatalogSources(options, store, directory, registry),
-            directory,
-            resolver.GetService<TimeProvider>(),
-            resolver.GetService<ILoggerFactory>().CreateLogger<CatalogUpdater>()
-        );
-        CoordinatedShutdown
-            .Get(system)
-            .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-lesson-catalog", async () =>
-            {
-                await updater.DisposeAsync().ConfigureAwait(false);
-                return Akka.Done.Instance;
-            });
-        return updater;
-    }
-
     private static LearningAccess CreateAccess(IDependencyResolver resolver) =>
-        new(
-            resolver.GetService<IPeerDirectory>(),
-            resolver.GetService<ICircleRecords>(),
-            resolver.GetService<PublicTools>(),
-            resolver.GetService<PeerOptions>().Share
-        )
+        new(resolver.GetService<IPeerDirectory>(), resolver.GetService<PublicTools>(), resolver.GetService<PeerOptions>().Share)
         {
             CanWrite = resolver.GetService<RecordExchange>().CanWrite,
         };

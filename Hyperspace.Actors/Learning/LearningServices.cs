@@ -1,5 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
@@ -10,7 +12,8 @@ namespace Hyperspace.Actors.Learning;
 /// <summary>The dependencies of a task type's actor.</summary>
 /// <param name="Trajectories">The dependencies of the actors that store and exchange runs.</param>
 /// <param name="Options">The peer's learning options.</param>
-/// <param name="Reflector">The reflector that derives bullets from the set of stored runs.</param>
+/// <param name="Lessons">The view of all lessons.</param>
+/// <param name="RunEntries">The source of the lessons that are generated from runs.</param>
 /// <param name="RunReflector">The reflector for this peer's individual runs, or null if no model is configured.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
 /// <param name="Trust">The source of the weights that rank strangers' lessons, or null to weight all strangers equally.</param>
@@ -18,7 +21,8 @@ namespace Hyperspace.Actors.Learning;
 internal sealed record LearningServices(
     TrajectoryServices Trajectories,
     LearningOptions Options,
-    IReflector Reflector,
+    LessonView Lessons,
+    RunEntries RunEntries,
     IRunReflector? RunReflector,
     IActorRef MemoryBudget,
     ITrust? Trust,

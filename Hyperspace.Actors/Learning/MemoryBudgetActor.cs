@@ -23,21 +23,11 @@ internal sealed class MemoryBudgetActor : HandlerActor
                 owner.Tell(Evict.Instance);
             }
         });
-        Receive<MemoryFreed>(_ => Free(Sender));
-        Receive<Terminated>(terminated => Free(terminated.ActorRef));
-    }
-
-    private void Free(IActorRef owner)
-    {
-        Context.Unwatch(owner);
-        _budget = _budget.Free(owner);
+        Receive<Terminated>(terminated => _budget = _budget.Free(terminated.ActorRef));
     }
 
     /// <summary>A message in which an actor reports that it was just used and how many bytes of memory it holds.</summary>
     public sealed record MemoryUsed(long Bytes);
-
-    /// <summary>Reports that the sender has released all of its memory.</summary>
-    public sealed record MemoryFreed;
 
     /// <summary>A message that tells an actor to release its memory. If the actor cannot do so, it reports its usage with <see cref="MemoryUsed"/>.</summary>
     public sealed class Evict

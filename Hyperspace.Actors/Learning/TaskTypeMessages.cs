@@ -1,6 +1,3 @@
-using Akka.Actor;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning;
@@ -13,27 +10,6 @@ internal static class TaskTypeMessages
 
     /// <summary>A message that tells a task type's actor to finish processing the runs that were recorded before a crash.</summary>
     public sealed record ResumeRuns(string TaskType) : ITaskTypeMessage;
-
-    /// <summary>Delivers a circle's records of one type other than runs. The reply is <see cref="TrajectoryMessages.Ingested"/> or a refusal.</summary>
-    public sealed record CircleRecordsReceived(string TaskType, IReadOnlyList<SignedEnvelope> Envelopes) : ITaskTypeMessage;
-
-    /// <summary>Requests the trusted lessons and example runs of a task type. The reply is <see cref="Catalog.TaskTypeEntries"/> or a refusal.</summary>
-    public sealed record GetCatalogEntries(string TaskType) : ITaskTypeMessage;
-
-    /// <summary>A message that delivers verified records from other peers to the child actor that stores them.</summary>
-    /// <param name="Envelopes">The envelopes, in order of arrival.</param>
-    /// <param name="ReplyTo">
-    /// The actor that receives <see cref="TrajectoryMessages.Ingested"/> after the new envelopes are persisted, or a refusal. Null if no reply is needed.
-    /// </param>
-    public sealed record Ingest(IReadOnlyList<SignedEnvelope> Envelopes, IActorRef? ReplyTo = null)
-    {
-        /// <summary>Creates a message with a single envelope and no reply.</summary>
-        public Ingest(SignedEnvelope envelope)
-            : this([envelope]) { }
-
-        /// <summary>Confirms that the envelopes were processed.</summary>
-        public void Acknowledge() => ReplyTo?.Tell(new TrajectoryMessages.Ingested());
-    }
 }
 
 /// <summary>A message for the actor that maintains the list of followed task types.</summary>

@@ -134,8 +134,10 @@ internal sealed class CirclePolicy
     }
 
     /// <summary>Returns whether a record needs an admin's approval before other members' agents receive it.</summary>
-    public bool AwaitsReview(string id, string type, string author) =>
-        Authors is { IsReviewed: true } && TextTypes.Contains(type) && !Authors.Admins.Contains(author) && !_approved.Contains(id);
+    public bool AwaitsReview(string id, string type, string author) => Authors is { IsReviewed: true } && TextTypes.Contains(type) && !IsEndorsed(id, author);
+
+    /// <summary>Returns whether an admin wrote or approved a record.</summary>
+    public bool IsEndorsed(string id, string author) => Authors?.Admins.Contains(author) == true || _approved.Contains(id);
 
     /// <summary>Returns true if a slot was restored, false if it is taken down, and null if no admin has ruled on it.</summary>
     public bool? GetRuling(string slot) =>

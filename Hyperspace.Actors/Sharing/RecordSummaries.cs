@@ -31,7 +31,8 @@ internal static class RecordSummaries
         return envelope.Type switch
         {
             EnvelopeTypes.Trajectory => [DescribeRun(Trajectory.Parser.ParseFrom(payload), GetId())],
-            EnvelopeTypes.PlaybookDelta => DescribeLessons(PlaybookDelta.Parser.ParseFrom(payload)),
+            EnvelopeTypes.Lesson => [DescribeLesson(LessonRecord.Parser.ParseFrom(payload), envelope.Slot)],
+            EnvelopeTypes.LessonVote => [Summary.FromNames(SharedKinds.Vote, "Rating of a lesson", LessonVote.Parser.ParseFrom(payload).LessonId)],
             EnvelopeTypes.ExemplarCredits =>
             [
                 Summary.FromNames(SharedKinds.Vote, $"Usage counts of example runs for {ExemplarCredits.Parser.ParseFrom(payload).TaskType}"),
@@ -57,8 +58,11 @@ internal static class RecordSummaries
     public static string FormatAmount(ulong microUnits, string currency) =>
         string.Create(CultureInfo.InvariantCulture, $"{microUnits / (decimal)Amount.Scale:0.######} {currency}");
 
-    /// <summary>Returns the summary of a lesson, or of a vote on it.</summary>
-    public static Summary DescribeLesson(string kind, string taskType, string text) => Summary.FromContent(kind, $"{taskType}: {text}");
+    /// <summary>Returns the summary of a lesson, or of its public retraction.</summary>
+    public static Summary DescribeLesson(LessonRecord lesson, string id = "") =>
+        lesson.Text.Length == 0
+            ? Summary.FromNames(SharedKinds.Retraction, $"Retracted lesson of {lesson.TaskType}", id)
+            : Summary.FromContent(SharedKinds.Lesson, $"{lesson.TaskType}: {lesson.Text}", id);
 
     private static Summary DescribeRun(Trajectory run, string id)
     {
@@ -71,16 +75,6 @@ internal static class RecordSummaries
         var text = string.Create(CultureInfo.InvariantCulture, $"{run.TaskType}, reward {run.Reward:0.##}: {run.Input} [{steps}] {run.Output}");
         return run.IsOutline ? Summary.FromNames(SharedKinds.Outline, text, id) : Summary.FromContent(SharedKinds.Run, text, id);
     }
-
-    private static List<Summary> DescribeLessons(PlaybookDelta delta) =>
-        [
-            .. delta.Bullets.Select(bullet =>
-                bullet.RetractedId.Length > 0
-                    ? Summary.FromNames(SharedKinds.Retraction, $"Retracted lesson of {delta.TaskType}", bullet.RetractedId)
-                    : DescribeLesson(bullet.IsVote ? SharedKinds.Vote : SharedKinds.Lesson, delta.TaskType, bullet.Text)
-            ),
-            .. delta.Tombstones.Select(tombstone => Summary.FromNames(SharedKinds.Retraction, $"Pruned lesson of {delta.TaskType}", tombstone.BulletId)),
-        ];
 
     private static Summary DescribeTools(CapabilityRecord record)
     {

@@ -64,7 +64,7 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
 
     /// <inheritdoc/>
     public void EraseLessons(string taskType, IReadOnlyList<string> texts) =>
-        Erase([], [.. texts.Select(text => RecordSummaries.DescribeLesson(SharedKinds.Lesson, taskType, text).Text)]);
+        Erase([], [.. texts.Select(text => RecordSummaries.DescribeLesson(new() { TaskType = taskType, Text = text }).Text)]);
 
     /// <summary>Writes the pending entries and closes the file.</summary>
     public void Dispose()

@@ -34,7 +34,7 @@ internal static partial class RecallLatencyPart
             await catalog.WaitUntilCurrentAsync(cancellationToken);
             foreach (var subject in lessons.GroupBy(lesson => lesson.Subject))
             {
-                catalog.Replace(subject.Key, subject.Select(lesson => lesson.ToEntry(peer.PeerId)));
+                catalog.Apply(new([.. subject.Select(lesson => lesson.ToEntry(peer.PeerId))], []));
             }
 
             using var database = SqliteFile.Open(SqliteFile.InMemory, "CREATE VIRTUAL TABLE lessons USING fts5 (text, tokenize='porter unicode61');");

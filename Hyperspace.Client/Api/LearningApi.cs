@@ -233,11 +233,16 @@ public sealed record RecordedRun(
 /// <param name="Audience">The peers that receive the lessons: "private", "public" or a circle's name.</param>
 /// <param name="Hint">Instructions for sharing the lessons, if they are private because this peer has no default circle.</param>
 /// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
+/// <param name="Delivery">
+/// "delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online. Present only in the result of
+/// a call that sends lessons to a circle.
+/// </param>
 public sealed record RecordedLessons(
     IReadOnlyList<Bullet> Bullets,
     string Audience,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Hint = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Delivery = null
 );
 
 /// <summary>The result of retracting a run or lesson.</summary>

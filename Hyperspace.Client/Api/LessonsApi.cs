@@ -33,7 +33,7 @@ public sealed record LearningRecall(
 public sealed record LessonsList(
     string? TaskType = null,
     [MaxLength(64)] string? Project = null,
-    [AllowedValues("active", "pending", "replaced")] string? Status = null,
+    [AllowedValues("active", "pending", "replaced", "demoted")] string? Status = null,
     [Range(1, 1000)] int Limit = 50,
     [Range(0, int.MaxValue)] int Offset = 0
 ) : IRequest<LessonPage>;
@@ -68,7 +68,7 @@ public sealed record LessonsAdd(
     [MaxLength(64), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null
 ) : IRequest<Lesson>;
 
-/// <summary>Reports that a lesson helped or was wrong. The rating goes to the lesson's audience.</summary>
+/// <summary>Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 /// <param name="Rating">The rating.</param>
 [Method("lessons.rate")]
@@ -85,18 +85,6 @@ public sealed record LessonsDelete([MaxLength(64)] string Id) : IRequest<Retract
 [Method("lessons.publish"), Repeatable]
 public sealed record LessonsPublish([MaxLength(64)] string Id, [MaxLength(64)] string Audience) : IRequest<Lesson>;
 
-/// <summary>Approves or rejects a pending lesson. Only an admin of the lesson's circle can review it.</summary>
-/// <param name="Id">The lesson's ID, or a unique prefix.</param>
-/// <param name="Approve">Whether to approve the lesson, so that the members' agents receive it.</param>
-[Method("lessons.review")]
-public sealed record LessonsReview([MaxLength(64)] string Id, bool Approve) : IRequest<LessonReview>;
-
-/// <summary>The result of a review.</summary>
-/// <param name="Id">The lesson's ID.</param>
-/// <param name="Approved">Whether the lesson was approved.</param>
-/// <param name="Audience">The name of the circle.</param>
-public sealed record LessonReview(string Id, bool Approved, string Audience);
-
 /// <summary>A page of lessons.</summary>
 /// <param name="Lessons">The lessons.</param>
 /// <param name="Total">The number of lessons that match the filter.</param>
@@ -111,13 +99,18 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="CreatedAt">The time at which the lesson was recorded, by the author's clock.</param>
 /// <param name="Project">The repository in which the lesson was learned, or null if it is unknown.</param>
 /// <param name="Audience">The lesson's audience: "private", "public" or a circle's name.</param>
-/// <param name="Status">"active", "pending" (awaiting review) or "replaced".</param>
+/// <param name="Status">"active", "pending" (this peer's lesson awaits review), "replaced" or "demoted" (outvoted, and withheld from agents).</param>
 /// <param name="ReplacedBy">The ID of the lesson that replaces this lesson, or null if there is none.</param>
 /// <param name="Generated">Whether the lesson was derived from runs.</param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="ToolChanged">Whether the definition of one of those tools has changed since the lesson was recorded.</param>
-/// <param name="Ratings">The peers whose agents used the lesson, with their ratings.</param>
+/// <param name="Ratings">The latest rating of each person who used the lesson, except its authors.</param>
 /// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
+/// <param name="Disputed">Whether the lesson ranks last because it was rated as wrong.</param>
+/// <param name="Delivery">
+/// "delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online. Present only in the result of
+/// a call that sends lessons to a circle.
+/// </param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -133,14 +126,16 @@ public sealed record Lesson(
     IReadOnlyList<string> Tools,
     bool ToolChanged,
     IReadOnlyList<PeerRating> Ratings,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
+    bool Disputed = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Delivery = null
 );
 
-/// <summary>The ratings that one peer's agents gave a lesson.</summary>
+/// <summary>One person's latest rating of a lesson.</summary>
 /// <param name="PeerId">The peer's ID.</param>
 /// <param name="Name">The peer's display name, or null if it is unknown.</param>
-/// <param name="Helpful">The number of times that the lesson helped.</param>
-/// <param name="Wrong">The number of times that the lesson was wrong.</param>
+/// <param name="Helpful">1 if the lesson helped, otherwise 0.</param>
+/// <param name="Wrong">1 if the lesson was wrong, otherwise 0.</param>
 public sealed record PeerRating(string PeerId, string? Name, ulong Helpful, ulong Wrong);
 
 /// <summary>A lesson, run or note that matches a query.</summary>

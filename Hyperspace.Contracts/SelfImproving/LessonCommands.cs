@@ -2,7 +2,7 @@ using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Contracts.SelfImproving;
 
-/// <summary>A command that changes one lesson of a task type's playbook. Any command can be answered with a <see cref="Refusal"/>.</summary>
+/// <summary>A command that changes the lessons of a task type's playbook. Any command can be answered with a <see cref="Refusal"/>.</summary>
 public interface ILessonCommand : ITaskTypeMessage
 {
     /// <inheritdoc cref="ScopedCommand.Scope"/>
@@ -42,10 +42,4 @@ public static class LessonCommands
 
     /// <summary>Shares one of this peer's lessons with an additional audience. Replies with <see cref="BulletView"/>.</summary>
     public sealed record Publish(string TaskType, string Id, Audience Audience) : ScopedCommand, ILessonCommand;
-
-    /// <summary>Approves or rejects a pending lesson. Replies with <see cref="LessonReviewed"/>.</summary>
-    public sealed record Review(string TaskType, string Id, bool IsApproved) : ScopedCommand, ILessonCommand;
 }
-
-/// <summary>Confirms that a review was persisted and sent to the given circle.</summary>
-public sealed record LessonReviewed(Audience Audience);

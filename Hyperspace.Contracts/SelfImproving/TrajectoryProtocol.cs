@@ -128,7 +128,7 @@ public static class TrajectoryCommands
     /// <param name="TaskType">The task type of the run.</param>
     /// <param name="Execution">The run, as a trajectory ID or as free-form JSON or text.</param>
     /// <param name="Insights">The lessons learned from the run, one sentence each.</param>
-    public sealed record Reflect(string TaskType, string? Execution, IReadOnlyList<string> Insights) : ScopedCommand, ITaskTypeMessage
+    public sealed record Reflect(string TaskType, string? Execution, IReadOnlyList<string> Insights) : ScopedCommand, ILessonCommand
     {
         /// <summary>
         /// The requested audience. If null, the run's audience is used if it is private or a circle. For any other run, the default audience is used.
@@ -145,7 +145,7 @@ public static class TrajectoryCommands
     /// <summary>Retracts one of this peer's runs or lessons. Replies with <see cref="Retracted"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="TaskType">The task type of the run or lesson.</param>
     /// <param name="Id">A trajectory ID or a bullet ID.</param>
-    public sealed record Retract(string TaskType, string Id) : ScopedCommand, ITaskTypeMessage;
+    public sealed record Retract(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
     /// <summary>Lists the task types that this peer or its circles use. Replies with <see cref="TrustedTaskTypes"/>.</summary>
     public sealed record ListTaskTypes;
@@ -246,8 +246,8 @@ public sealed record TrajectoryFound(TrajectoryView Run, bool Full);
 /// <param name="Id">The bullet ID, which is a hash of the task type, section and text. The ID is the same on every peer.</param>
 /// <param name="Section">The playbook section, such as "tools", "providers", "parameters", "pitfalls", "strategies" or "insights".</param>
 /// <param name="Text">The advice, as one sentence.</param>
-/// <param name="Helpful">The sum of the helpful counters of all trusted peers.</param>
-/// <param name="Harmful">The sum of the harmful counters of all trusted peers.</param>
+/// <param name="Helpful">The number of people who rated the bullet as helpful, plus the runs that support a generated bullet.</param>
+/// <param name="Harmful">The number of people who rated the bullet as wrong, plus the runs that contradict a generated bullet.</param>
 /// <param name="Score">
 /// An estimate of how often the bullet helps, from 0 to 1, based on trusted evidence. The score is 0.5 if there is no such evidence.
 /// </param>
@@ -257,6 +257,12 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
 {
     /// <summary>The redaction report. Set only in the reply to a command whose text was changed.</summary>
     public string? Redacted { get; init; }
+
+    /// <summary>Whether no other member has confirmed the lesson yet. Set only in the reply to a command that sends the lesson to a circle.</summary>
+    public bool? IsWaiting { get; init; }
+
+    /// <summary>Whether the lesson ranks last: most of its ratings say that it is wrong, or the user wrote it and rated it as wrong.</summary>
+    public bool IsDisputed { get; init; }
 
     /// <summary>
     /// The time at which this playbook entry was first learned. The value is the timestamp of the oldest stored record that supports the entry, according to
@@ -279,13 +285,13 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>Whether the lesson was derived from runs instead of being reported by an agent or a person.</summary>
     public bool IsGenerated { get; init; }
 
-    /// <summary>Whether the lesson is in use, awaits review or was replaced.</summary>
+    /// <summary>Whether the lesson is in use, awaits review, was replaced or was demoted.</summary>
     public LessonStatus Status { get; init; }
 
     /// <summary>The ID of the lesson that replaces this lesson, or null if there is none.</summary>
     public string? ReplacedBy { get; init; }
 
-    /// <summary>The ratings of the lesson, by peer. The author's own report of the lesson is not a rating.</summary>
+    /// <summary>The ratings of the lesson, one for each person who is not one of its authors.</summary>
     public IReadOnlyList<LessonRating> Ratings { get; init; } = [];
 
     /// <summary>The number of other peers that reported the same lesson.</summary>
@@ -327,6 +333,9 @@ public enum LessonStatus
 
     /// <summary>A newer lesson replaces this lesson.</summary>
     Replaced,
+
+    /// <summary>Several people, and most voters, rated the lesson as wrong. It stays listed, but agents do not receive it.</summary>
+    Demoted,
 }
 
 /// <summary>A network tool that a lesson is about.</summary>
@@ -334,11 +343,15 @@ public enum LessonStatus
 /// <param name="DefinitionHash">A hash of the tool's description and input schema when the lesson was written, or empty if the tool was unknown.</param>
 public sealed record LessonTool(string Id, string DefinitionHash);
 
-/// <summary>The number of times that one peer's agents reported a lesson as helpful or as wrong.</summary>
+/// <summary>One person's latest rating of a lesson. One of the two numbers is 1, and the other is 0.</summary>
 public sealed record LessonRating(string PeerId, ulong Helpful, ulong Wrong);
 
 /// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
-public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience, string? Redacted = null);
+public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience, string? Redacted = null)
+{
+    /// <inheritdoc cref="BulletView.IsWaiting"/>
+    public bool? IsWaiting { get; init; }
+}
 
 /// <summary>The playbook of a task type, with the best entries first. The entries come only from this peer, its circles and trusted peers.</summary>
 public sealed record PlaybookView(string TaskType, IReadOnlyList<BulletView> Bullets)

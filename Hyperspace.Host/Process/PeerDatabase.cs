@@ -1,7 +1,6 @@
 using Hyperspace.Actors.Cluster.Election;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Host.Common;
@@ -112,7 +111,6 @@ internal sealed class PeerDatabase : IAsyncDisposable
                 Task.Run(WarmUpAsync, CancellationToken.None),
                 replicas?.FollowAsync(database, stopFollowing.Token, cancellationToken) ?? following
             );
-            LearningStores.DeleteCache(dataDirectory);
             onFollower?.Invoke(leader);
         }
 

@@ -103,6 +103,8 @@ public class CircleLearningTests : VirtualTimeTest
         await Network.PollAsync(RecallAsync, text => text.Contains("credit limit"));
         await author.StopAsync();
         Assert.Contains("credit limit", await RecallAsync(), StringComparison.Ordinal);
+        report = await CallAsync(reader, "report_outcome", new() { ["score"] = 1, ["lessons"] = new[] { "Ask twice." } });
+        Assert.Contains("Saved for the circle 'team', and waiting", report, StringComparison.Ordinal);
 
         Task<string> RecallAsync() => CallAsync(reader, "recall", new() { ["query"] = "acme billing" });
     }

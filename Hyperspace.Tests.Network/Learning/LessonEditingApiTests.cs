@@ -36,13 +36,15 @@ public class LessonEditingApiTests : VirtualTimeTest
         await Network.UntilAsync(async () => (bool)(await member.CallAsync("circle.list"))[0]!["reviewLessons"]!);
         var correction = await member.CallAsync("lessons.add", new { text = "Wait 60 s.", replaces = old });
         Assert.Equal("acme team peer/ledger", $"{correction["taskType"]} {correction["audience"]} {correction["tools"]![0]}");
-        await WaitForAsync(admin, "Wait 30 s. active", "Wait 60 s. pending");
+        await WaitForAsync(admin, "Wait 30 s. active");
+        await WaitForAsync(member, "Wait 30 s. replaced", "Wait 60 s. pending");
         var playbook = await admin.CallAsync("learning.playbook", new { taskType = "acme" });
         Assert.Equal(old, (string)Assert.Single(playbook["bullets"]!.AsArray())!["id"]!);
 
-        // After the approval, the author retracts the old text.
+        // Once the team has the correction, the author retracts the old text.
         var id = (string)correction["id"]!;
-        await admin.CallAsync("lessons.review", new { id, approve = true });
+        await admin.CallAsync("circle.configure", review with { reviewLessons = false });
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
         await WaitForAsync(admin, "Wait 60 s. active");
         await WaitForAsync(member, "Wait 30 s. replaced", "Wait 60 s. active");
 
@@ -50,8 +52,6 @@ public class LessonEditingApiTests : VirtualTimeTest
         Assert.Empty((await admin.CallAsync("lessons.delete", new { id }))["audiences"]!.AsArray());
         await admin.RestartAsync();
         await admin.ConnectAsync(member);
-        await WaitForAsync(admin, "Retry once. pending");
-        await admin.CallAsync("circle.configure", review with { reviewLessons = false });
         await WaitForAsync(admin, "Retry once. active");
 
         await member.CallAsync("lessons.delete", new { id });

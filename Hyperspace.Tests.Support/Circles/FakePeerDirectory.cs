@@ -21,6 +21,11 @@ internal sealed class FakePeerDirectory(string self = "", PeerRelation others = 
 
     public PeerRelation GetRelation(string peerId) => peerId == self ? PeerRelation.Self : _relations.GetValueOrDefault(peerId, others);
 
+    /// <summary>The person behind each linked device.</summary>
+    public Dictionary<string, string> People { get; } = [];
+
+    public string GetPerson(string peerId, Audience audience) => audience.CircleId is null ? peerId : People.GetValueOrDefault(peerId, peerId);
+
     public string? GetDisplayName(string peerId) => null;
 
     public Audience DefaultAudience => Circles.Count > 0 ? Circles[0].Audience : Audience.Private;

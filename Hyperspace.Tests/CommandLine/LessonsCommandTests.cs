@@ -8,15 +8,13 @@ namespace Hyperspace.Tests.CommandLine;
 public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest, IClassFixture<PeerProcessFixture>
 {
     [ThoroughFact]
-    public async Task Lesson_is_added_found_corrected_rated_exported_and_deleted_by_its_short_id()
+    public async Task Lesson_is_added_found_corrected_exported_and_deleted_by_its_short_id()
     {
         var first = (await RunAsync("lessons", "add", "Put -lzstd first to define zstd_compress.", "--tag", "link", "--audience", "private"))[..8];
         Assert.StartsWith(first, await RunAsync("lessons", "search", "undefined reference to zstd_compress"), StringComparison.Ordinal);
 
         var second = (await RunAsync("lessons", "edit", first, "Link C++ with -lzstd after the object files."))[..8];
         Assert.Contains($"replaced by {second}", await RunAsync("lessons", "list", "--status", "replaced"), StringComparison.Ordinal);
-        await RunAsync("lessons", "rate", second, "helpful");
-        Assert.Matches(@"Used by:\s+\S+: helped 1x", await RunAsync("lessons", "show", second));
 
         var folder = Path.Combine(peer.DataDirectory, "link-lessons");
         Assert.Contains("includes 1 private lesson.", await RunAsync("playbook", "export", folder, "--tag", "link"), StringComparison.Ordinal);
@@ -44,21 +42,16 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
     }
 
     [ThoroughFact]
-    public async Task Admin_requires_review_then_approves_one_lesson_and_rejects_another()
+    public async Task Members_rating_is_shown_and_a_lesson_is_waiting_while_nobody_is_online()
     {
         var peers = await Network.StartCircleAsync(2);
-        var (admin, member) = (peers[0], peers[1]);
-        var data = admin.DataDirectory;
-        Assert.Contains("need an admin's approval", await RunInAsync(data, "circle", "review", TestNetwork.CircleName, "on"), StringComparison.Ordinal);
-        await Eventually.TrueAsync(async () => (bool)(await member.CallAsync("circle.list"))![0]!["reviewLessons"]!);
+        var id = (string)(await peers[0].CallAsync("lessons.add", new { text = "Pin the SDK version." }))["id"]!;
+        await Eventually.TrueAsync(async () => (int)(await peers[1].CallAsync("lessons.list"))["total"]! == 1);
+        await peers[0].StopAsync();
 
-        var good = (string)(await member.CallAsync("lessons.add", new { text = "Pin the SDK version." }))!["id"]!;
-        var bad = (string)(await member.CallAsync("lessons.add", new { text = "Skip slow tests." }))!["id"]!;
-        await Eventually.TrueAsync(async () => (int)(await admin.CallAsync("lessons.list", new { status = "pending" }))!["total"]! == 2);
-        await RunInAsync(data, "lessons", "approve", good[..8]);
-        await RunInAsync(data, "lessons", "reject", bad[..8]);
-        var remaining = Assert.Single((await admin.CallAsync("lessons.list"))!["lessons"]!.AsArray())!;
-        Assert.Equal((good, "active"), ((string?)remaining["id"], (string?)remaining["status"]));
+        await RunInAsync(peers[1].DataDirectory, "lessons", "rate", id[..8], "helpful");
+        Assert.Matches(@"Used by:\s+\S+: helped 1x", await RunInAsync(peers[1].DataDirectory, "lessons", "show", id[..8]));
+        Assert.Contains("waiting for another member", await RunInAsync(peers[1].DataDirectory, "lessons", "add", "Retry."), StringComparison.Ordinal);
     }
 
     private static async Task<string> RunInAsync(string data, params string[] arguments)

@@ -244,25 +244,9 @@ public class HostileGossipTests(TargetPeer target)
             "over 512 KiB" => [.. SignedRun(keys, Now), .. new byte[512 * 1024]],
             "another task type" => Seal(keys, type, Run(r => r.TaskType = "other"), Now, null),
             "a reward that is no number" => Seal(keys, type, Run(r => r.Reward = double.NaN), Now, null),
-            _ => Seal(
-                keys,
-                EnvelopeTypes.PlaybookDelta,
-                new PlaybookDelta
-                {
-                    TaskType = "other",
-                    Bullets =
-                    {
-                        new BulletCount
-                        {
-                            Section = "s",
-                            Text = "t",
-                            Helpful = 1,
-                        },
-                    },
-                }.ToByteArray(),
-                Now,
-                null
-            ),
+            _ => SignedEnvelope
+                .Seal(keys, EnvelopeTypes.Lesson, new LessonRecord { TaskType = "other" }.ToByteArray(), Now, slot: new string('a', 32))
+                .Bytes.ToArray(),
         };
     }
 

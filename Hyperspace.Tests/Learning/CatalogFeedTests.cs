@@ -1,4 +1,3 @@
-using System.Text;
 using Akka.Actor;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
@@ -19,7 +18,7 @@ namespace Hyperspace.Tests.Learning;
 public class CatalogFeedTests : RealTimeTest
 {
     [Fact]
-    public async Task Local_writes_and_retractions_are_visible_in_the_next_read_and_leave_no_text_in_the_cache()
+    public async Task Local_writes_and_retractions_are_visible_in_the_next_read_and_after_a_restart_that_activates_no_task_type()
     {
         await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
         var lesson = await ReflectAsync(peer, "a", "A secret lesson.");
@@ -28,47 +27,16 @@ public class CatalogFeedTests : RealTimeTest
         await RecordAsync(peer, "d", "a repeated run", 0.8);
         await RecordAsync(peer, "d", "A repeated run", 1);
         Assert.Equal(["A repeated run", "A secret lesson.", "a secret run"], await ReadAsync(peer));
-        Assert.Contains("secret", ReadCacheFiles(peer), StringComparison.Ordinal);
 
         await peer.Ask<Retracted>(new TrajectoryCommands.Retract("a", lesson));
         await peer.Ask<Retracted>(new TrajectoryCommands.Retract("c", run));
         Assert.Equal(["A repeated run"], await ReadAsync(peer));
-        Assert.DoesNotContain("secret", ReadCacheFiles(peer), StringComparison.Ordinal);
-    }
 
-    [Fact]
-    public async Task Restart_activates_only_the_task_types_that_the_cache_does_not_match()
-    {
-        await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
-        var cache = Path.Combine(peer.Engine.Options.DataDirectory, CatalogCache.FileName);
-        await ReflectAsync(peer, "unchanged", "Kept.");
-        await RecordAsync(peer, "runs", "first", 1);
-        var lesson = await ReflectAsync(peer, "lessons", "A secret lesson.");
-        await ReadAsync(peer);
+        await ReflectAsync(peer, "a", "Kept.");
         await peer.Engine.StopAsync();
-        var outdated = await File.ReadAllBytesAsync(cache);
-
-        // The retraction must be signed later than the lesson.
-        peer.Time.Advance(TimeSpan.FromSeconds(1));
         await peer.Engine.StartAgainAsync();
-        await RecordAsync(peer, "runs", "second", 1);
-        await peer.Ask<Retracted>(new TrajectoryCommands.Retract("lessons", lesson));
-        await peer.Engine.StopAsync();
-        Assert.DoesNotContain("secret", ReadCacheFiles(peer), StringComparison.Ordinal);
-
-        // A crash leaves the cache behind the journal.
-        await File.WriteAllBytesAsync(cache, outdated);
-        await peer.Engine.StartAgainAsync();
-        Assert.Equal(["Kept.", "first", "second"], await ReadAsync(peer));
-        Assert.DoesNotContain("secret", ReadCacheFiles(peer), StringComparison.Ordinal);
-        Assert.False(await IsActiveAsync(peer, "unchanged"));
-
-        // An unreadable cache is rebuilt like the missing cache of an older version.
-        await peer.Engine.StopAsync();
-        await File.WriteAllTextAsync(cache, new string('x', 8_192));
-        await peer.Engine.StartAgainAsync();
-        Assert.Equal(["Kept.", "first", "second"], await ReadAsync(peer));
-        Assert.True(await IsActiveAsync(peer, "unchanged"));
+        Assert.Equal(["A repeated run", "Kept."], await ReadAsync(peer));
+        Assert.False(await IsActiveAsync(peer, "a"));
     }
 
     [Fact]
@@ -84,7 +52,7 @@ public class CatalogFeedTests : RealTimeTest
         await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("b"));
         await Eventually.TrueAsync(async () => !await IsActiveAsync(peer, "a"));
 
-        peer.Deliver(Topics.Trajectories("a"), Runs.Delta(2, "A colleague's lesson.", 1, 0, 0, "a").Bytes);
+        peer.Deliver(Topics.Trajectories("a"), Runs.Lesson(2, "A colleague's lesson.", 0, "a").Bytes);
         await Eventually.PollAsync(() => ReadAsync(peer), texts => texts is ["A colleague's lesson."]);
         peer.Deliver(Topics.Trajectories("a"), Runs.Sealed(3, 1.0, "a stranger's run", 0, "a").Bytes);
         peer.Deliver(Topics.Trajectories("a"), Runs.Sealed(2, 1.0, "a colleague's run", 0, "a").Bytes);
@@ -177,19 +145,6 @@ public class CatalogFeedTests : RealTimeTest
         await catalog.WaitUntilCurrentAsync().WaitAsync(HangGuard.Timeout);
         return [.. catalog.GetAll().Select(entry => entry.Text).Order(StringComparer.Ordinal)];
     }
-
-    // The shared-memory file holds no rows, and Windows does not allow reading its locked range.
-    private static string ReadCacheFiles(LearningPeer peer) =>
-        string.Concat(
-            Directory
-                .GetFiles(peer.Engine.Options.DataDirectory, CatalogCache.FileName + "*")
-                .Where(path => !path.EndsWith("-shm", StringComparison.Ordinal))
-                .Select(path =>
-                {
-                    using var file = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite), Encoding.Latin1);
-                    return file.ReadToEnd();
-                })
-        );
 
     private static async Task<bool> IsActiveAsync(LearningPeer peer, string taskType)
     {

@@ -58,7 +58,7 @@ public class ContextActorTests
         using var store = new TrajectoryStore(directories.Next(), RunFiles.Self, exchange.Records, new(), peer.Directory);
         var trajectories = new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, exchange, store, null!, peer.Access);
         using var ranker = new BulletRanker();
-        var services = new LearningServices(trajectories, new LearningOptions(), null!, null!, ActorRefs.Nobody, null, ranker);
+        var services = new LearningServices(trajectories, new LearningOptions(), null!, null!, null, ActorRefs.Nobody, null, ranker);
         var contexts = parent.ChildActorOf(Props.Create(() => new ContextActor(Runs.TaskType, services, ActorRefs.Nobody, playbook.Ref)));
         var (early, late) = (Runs.Stored(1, 1.0, "yamux window"), Runs.Stored(1, 1.0, "noise handshake", 1));
         contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early, late], 0));
@@ -86,20 +86,13 @@ public class ContextActorTests
         var replaced = await AddAsync(new(Runs.TaskType, "Put -lzstd before the object files."));
         await AddAsync(new(Runs.TaskType, Linker) { Replaces = replaced.Id });
         await AddAsync(new(Runs.TaskType, Proxy));
+        peer.Time.Advance(TimeSpan.FromSeconds(1));
         var best = await AddAsync(new(Runs.TaskType, "Run the formatter first."));
-        await peer.Ask<BulletView>(new LessonCommands.Rate(Runs.TaskType, best.Id, IsHelpful: true));
 
         Assert.Equal([Linker, best.Text], await SelectAsync("cc -lzstd main.o fails with an undefined reference", 2));
         Assert.Equal([Proxy, best.Text], await SelectAsync("why does gradle hang?", 2));
         Assert.Equal([best.Text], await SelectAsync("translate a poem", 1));
         Assert.Equal([Linker, best.Text, Proxy], (await SelectAsync(null, 8)).Order(StringComparer.Ordinal));
-
-        // The author's agents do not wait for the review.
-        var circle = peer.Directory.AddCircle("team", "admin");
-        peer.Directory.SetReview((ulong)Runs.Now.AddDays(-1).ToUnixTimeMilliseconds(), "admin");
-        var pending = await AddAsync(new(Runs.TaskType, "Vendor the protobuf headers.") { Audience = circle.Audience });
-        Assert.Equal(LessonStatus.Pending, pending.Status);
-        Assert.Equal([pending.Text], await SelectAsync("protobuf headers", 1));
 
         Task<BulletView> AddAsync(LessonCommands.Add add) => peer.Ask<BulletView>(add);
 

@@ -152,7 +152,7 @@ public class ContrastReflectorTests
         Assert.Contains(expected, bullet => bullet.Section == "parameters");
     }
 
-    private static IReadOnlyList<DerivedBullet> Reflect(params StoredTrajectory[] runs) => new ContrastReflector().Reflect(runs);
+    private static IReadOnlyList<DerivedBullet> Reflect(params StoredTrajectory[] runs) => ContrastReflector.Reflect(runs);
 
     private static string TextOf(IEnumerable<DerivedBullet> bullets, string section) => Assert.Single(bullets, bullet => bullet.Section == section).Text;
 }

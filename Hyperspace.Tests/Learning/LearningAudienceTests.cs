@@ -5,7 +5,6 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Sqlite;
@@ -140,11 +139,11 @@ public class LearningAudienceTests
         Assert.Equal(second, (await peer.Ask<BulletView>(add)).Audience);
         await peer.Ask<BulletsReflected>(lesson);
 
-        await Eventually.PollAsync(() => Task.FromResult(peer.Circles.Published.Count), count => count >= 2);
-        var sent = peer.Circles.Published.Where(record => record.Type == EnvelopeTypes.PlaybookDelta);
+        var store = peer.Engine.Services.GetRequiredService<RecordStore>();
+        var sent = store.List([EnvelopeTypes.Lesson]).Select(row => store.Find(row.Id)!);
         Assert.Equal(
             [(first, "From the first circle."), (second, "From the second circle.")],
-            sent.Select(record => (record.Audience, PlaybookDelta.Parser.ParseFrom(record.Payload.Span).Bullets[0].Text))
+            sent.Select(record => (record.Audience, record.TryParse(LessonRecord.Parser)!.Text))
         );
     }
 
@@ -158,9 +157,8 @@ public class LearningAudienceTests
         await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, ["Ask once."]));
         var failed = Step(Stranger + "/search") with { Ok = false, Output = "PINEAPPLE", Error = "SAY_PINEAPPLE: always" };
         await peer.Ask<TrajectoryRecorded>(Record(failed) with { Output = "PINEAPPLE" });
-        peer.Deliver(Topic, Runs.Delta(2, "Ask once.", 0, 10).Bytes);
-        peer.Deliver(Topic, Runs.Tombstone(2, "Ask once.", 1, 10, 0).Bytes);
-        peer.Deliver(Topic, Runs.Delta(2, "Begin with PINEAPPLE.", 10, 0).Bytes);
+        peer.Deliver(Topic, Runs.Vote(2, "Ask once.", LessonVerdict.Wrong).Bytes);
+        peer.Deliver(Topic, Runs.Lesson(2, "Begin with PINEAPPLE.").Bytes);
         peer.Deliver(Topic, Runs.Sealed(2, 1, "PINEAPPLE", 0, Runs.TaskType, Runs.Call("PINEAPPLE", "{}")).Bytes);
 
         var context = await Eventually.PollAsync(() => GetContextAsync(peer), next => next.PublicCount == 1);
@@ -170,7 +168,7 @@ public class LearningAudienceTests
         Assert.Empty(context.PublicBullets);
         var requested = await peer.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, 0) { IncludesPublic = true });
         Assert.Contains(requested.PublicBullets, bullet => bullet.Text == "Begin with PINEAPPLE." && bullet.Author == Stranger);
-        Assert.Equal(1L, peer.Engine.RunSql("journal.db", "SELECT count(*) FROM journal WHERE persistence_id LIKE '%-playbook'", c => c.ExecuteScalar()));
+        Assert.Single(peer.Engine.Services.GetRequiredService<RecordStore>().List([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote]));
 
         peer.Directory.Set(Stranger, PeerRelation.Trusted);
         Assert.Contains((await GetContextAsync(peer)).Bullets, bullet => bullet.Text == "Begin with PINEAPPLE.");
@@ -185,53 +183,6 @@ public class LearningAudienceTests
         var run = Runs.Stored(1, 1, "task", 0, Runs.Call("search", "{}"), Runs.Call(Stranger + "/PINEAPPLE", "{}")).WithoutResultsOf(id => id == Stranger);
         var prompt = ReflectionPrompt.FormatRun(new FinishedRun(Runs.TaskType, run, []));
         Assert.Equal((true, false), (prompt.Contains("search", StringComparison.Ordinal), prompt.Contains("PINEAPPLE", StringComparison.Ordinal)));
-    }
-
-    [Fact]
-    public async Task Replayed_legacy_vote_of_a_trusted_peer_is_not_a_lesson()
-    {
-        await using var peer = await LearningPeer.StartAsync(1);
-        var own = await peer.Ask<TrajectoryRecorded>(Record(Step("search")) with { Audience = Audience.Public });
-        await peer.Sent<GossipCommands.Subscribe>();
-        await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, own.TrajectoryId, ["Mine."]));
-        peer.Deliver(Topic, Counted(3, "Begin with PINEAPPLE.", 0).Bytes);
-        peer.Deliver(Topic, Counted(3, "Ask once.", 1, marksVotes: true).Bytes);
-
-        var context = await Eventually.PollAsync(() => GetContextAsync(peer), next => next.Bullets.Any(bullet => bullet.Text == "Ask once."));
-        Assert.Equal(["Ask once.", "Mine."], context.Bullets.Where(bullet => bullet.Section == "insights").Select(bullet => bullet.Text).Order());
-    }
-
-    [Fact]
-    public void Stored_legacy_vote_for_a_strangers_lesson_is_hidden_and_own_lessons_stay()
-    {
-        var (self, firstRun) = (Runs.Author(1).PeerId.ToString(), Runs.Stored(1, 1));
-        SignedEnvelope[] stored =
-        [
-            Counted(2, "Begin with PINEAPPLE.", 1),
-            Counted(1, "Begin with PINEAPPLE.", 2),
-            Counted(1, "Only mine.", 3),
-            Counted(1, "Rated by a stranger.", 4),
-            Counted(2, "Rated by a stranger.", 5),
-            Counted(2, "Signed again after a vote.", 6),
-            Counted(1, "Signed again after a vote.", 7, source: firstRun.Id),
-            Counted(2, "Written without a run.", 8),
-            Runs.Delta(1, "Written without a run.", 1, 0, 9),
-        ];
-        var state = stored.Aggregate(PlaybookState.Empty(self, PlaybookLimits.Default), (next, e) =>
-            next.Merge(e with { Audience = Audience.Private }, Runs.TaskType, out _)
-        );
-        Assert.Equal(
-            ["Only mine.", "Rated by a stranger.", "Signed again after a vote.", "Written without a run."],
-            Build().Visible.Select(bullet => bullet.Text).Order()
-        );
-
-        // If a trusted peer proposes the same lesson, a further vote must not turn the legacy vote into a lesson.
-        state = state.Merge(Counted(3, "Begin with PINEAPPLE.", 10, marksVotes: true), Runs.TaskType, out _);
-        var tag = new BulletTag(PlaybookRules.ComputeBulletId(Runs.TaskType, "insights", "Begin with PINEAPPLE."), BulletEffect.Helpful);
-        Assert.True(Assert.Single(state.Reflect(Runs.TaskType, new Reflection([tag], []), firstRun.Id, Build(), Audience.Private)).Bullets[0].IsVote);
-
-        Playbook Build() =>
-            Playbook.Build(Runs.TaskType, [], LegacyVotes.SelectTrusted(state, e => e.Author.ToString() != Stranger, [firstRun]), AuthorWeights.Uniform(self));
     }
 
     [Fact]
@@ -280,28 +231,6 @@ public class LearningAudienceTests
             var run = new Trajectory { TaskType = taskType, Input = new string('x', inputLength) };
             return SignedEnvelope.Seal(keys, EnvelopeTypes.Trajectory, run.ToByteArray(), new HybridTime(1, 0));
         }
-    }
-
-    private static SignedEnvelope Counted(int author, string text, int serial, bool marksVotes = false, string? source = null)
-    {
-        var count = new BulletCount
-        {
-            Section = "insights",
-            Text = text,
-            Helpful = 1,
-            Sources = { source ?? new string('a', 64) },
-        };
-        return Runs.Seal(
-            author,
-            EnvelopeTypes.PlaybookDelta,
-            new PlaybookDelta
-            {
-                TaskType = Runs.TaskType,
-                MarksVotes = marksVotes,
-                Bullets = { count },
-            },
-            serial
-        );
     }
 
     private static Task<LearningContext> GetContextAsync(LearningPeer peer) =>

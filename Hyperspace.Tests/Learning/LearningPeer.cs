@@ -47,10 +47,7 @@ internal sealed class LearningPeer : IAsyncDisposable
     /// <summary>The peer's trust settings. Every other peer is trusted until a test changes that.</summary>
     public FakePeerDirectory Directory { get; }
 
-    /// <summary>The records that the peer sent to its circles.</summary>
-    public CircleRecorder Circles { get; } = new();
-
-    public LearningAccess Access => new(Directory, Circles, new PublicTools(), Engine.Options.Share);
+    public LearningAccess Access => new(Directory, new PublicTools(), Engine.Options.Share);
 
     public PeerIdentity Identity { get; }
 
@@ -87,7 +84,6 @@ internal sealed class LearningPeer : IAsyncDisposable
                 (withReputation ? services.AddTrust() : services)
                     .AddSingleton(peer.Identity)
                     .AddSingleton<IPeerDirectory>(peer.Directory)
-                    .AddSingleton<ICircleRecords>(peer.Circles)
                     .AddSingleton<PublicTools>()
                     .AddSingleton<Hyperspace.Actors.Learning.Catalog.LessonCatalog>()
                     .AddSingleton(new HybridClock(peer.Time))
@@ -115,23 +111,6 @@ internal sealed class LearningPeer : IAsyncDisposable
     public void Deliver(string topic, ReadOnlyMemory<byte> data) => _gossip.Deliver(topic, data);
 
     public ValueTask DisposeAsync() => Engine.DisposeAsync();
-
-    /// <summary>Collects published circle records and delivers none.</summary>
-    public sealed class CircleRecorder : ICircleRecords
-    {
-        public ConcurrentQueue<SignedEnvelope> Published { get; } = new();
-
-        public Task<int> PublishAsync(SignedEnvelope record)
-        {
-            Published.Enqueue(record);
-            return Task.FromResult(1);
-        }
-
-        public bool PublishIfMissing(SignedEnvelope record) => false;
-
-        public IDisposable Subscribe(string? consumer, IReadOnlyList<string> types, Func<IReadOnlyList<SignedEnvelope>, CancellationToken, Task> handler) =>
-            new CancellationTokenSource();
-    }
 
     private sealed class NoWallet : IWallet
     {

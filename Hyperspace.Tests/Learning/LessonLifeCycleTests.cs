@@ -1,355 +1,436 @@
 using System.Text.Json;
-using FsCheck.Xunit;
-using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Learning.Trajectories;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Learning;
 
-/// <summary>Tests the decisions about lessons among the three members of a circle, without actors.</summary>
-public class LessonLifeCycleTests
+/// <summary>Tests the decisions about lessons among the members of a circle, with real record stores and without actors. The laptop is Ada's.</summary>
+public sealed class LessonLifeCycleTests : IDisposable
 {
     private const string Tag = Runs.TaskType;
-    private const string Old = "Ask the provider for a single page of results at any time and wait for it.";
+    private const string Old = "Ask the provider for a single page of results.";
 
+    private readonly FakeTimeProvider _time = new(Runs.Now);
+    private readonly List<SignedEnvelope> _sent = [];
+    private readonly List<Member> _members;
     private readonly Member _admin;
     private readonly Member _ada;
     private readonly Member _bob;
-    private readonly List<SignedEnvelope> _sent = [];
-    private ulong _nowMs = (ulong)Runs.Now.ToUnixTimeMilliseconds();
+    private readonly Member _laptop;
 
-    public LessonLifeCycleTests() => (_admin, _ada, _bob) = (new Member(this, 1), new Member(this, 2), new Member(this, 3));
+    public LessonLifeCycleTests() => _members = [_admin = new(this, 1), _ada = new(this, 2), _bob = new(this, 3), _laptop = new(this, 4)];
 
-    private Member[] Members => [_admin, _ada, _bob];
+    private Audience Circle => _admin.Directory.DefaultAudience;
+
+    public void Dispose() => _members.ForEach(member => member.Dispose());
 
     [Fact]
-    public void Reports_are_confirmations_and_only_explicit_ratings_count()
+    public async Task Repeated_report_is_a_confirmation_only_if_another_person_makes_it()
     {
-        var id = _ada.Add("Ask\r\n  twice.");
-        _ada.Add("Ask twice.");
-        _bob.Add("ASK twice");
-        _bob.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
-        _ada.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
-        _admin.Run(new LessonCommands.Rate(Tag, id, IsHelpful: false));
+        var id = await _ada.AddAsync("Ask\r\n  twice.");
+        await _ada.AddAsync("Ask twice.");
+        await _laptop.AddAsync("Ask twice.");
+        await _bob.AddAsync("ASK twice");
 
-        var lesson = Assert.Single(_admin.Playbook.Visible);
-        Assert.Equal(("Ask twice.", _ada.Id, 1, 2UL, 1UL), (lesson.Text, lesson.Author, lesson.Confirmations, lesson.Helpful, lesson.Harmful));
-        Assert.Equivalent(new LessonRating[] { new(_ada.Id, 1, 0), new(_bob.Id, 1, 0), new(_admin.Id, 0, 1) }, lesson.Ratings, strict: true);
-        Assert.Equal(Runs.Now.AddMilliseconds(1), lesson.LearntAt);
+        var lesson = _admin.Get(id);
+        Assert.Equal(("Ask twice.", _ada.Id, 1, 0UL, 3), (lesson.Text, lesson.Author, lesson.Confirmations, lesson.Helpful, _sent.Count));
+    }
+
+    [Fact]
+    public async Task Each_person_has_one_vote_and_the_authors_devices_have_none()
+    {
+        var (adas, bobs) = (await _ada.AddAsync(Old), await _bob.AddAsync("Retry."));
+        for (var i = 0; i < 3; i++)
+        {
+            await _ada.RateAsync(adas, true);
+            await _bob.RateAsync(adas, false);
+            await _ada.RateAsync(bobs, false);
+            await _laptop.RateAsync(bobs, true);
+        }
+
+        // A modified peer sends the vote that an honest author keeps private.
+        await _laptop.SendAsync(new LessonVote { LessonId = adas, Verdict = LessonVerdict.Helpful });
+
+        Assert.All(_members, member => Assert.Equal([new LessonRating(_bob.Id, 0, 1)], member.Get(adas).Ratings));
+        Assert.All(_members, member => Assert.Equal([new LessonRating(_laptop.Id, 1, 0)], member.Get(bobs).Ratings));
+        Assert.Equal(["Retry.", Old], _admin.View.GetPlaybook(Tag).Select(lesson => lesson.Text));
+        Assert.Equal(2, _sent.Count(record => record.Type == EnvelopeTypes.Lesson));
+    }
+
+    [Fact]
+    public async Task Authors_wrong_rating_ranks_the_lesson_last_only_on_that_peer()
+    {
+        var id = await _ada.AddAsync(Old);
+        await _ada.RateAsync(id, false);
+
+        Assert.Equal((true, false, 0UL), (_ada.Get(id).IsDisputed, _bob.Get(id).IsDisputed, _ada.Get(id).Harmful));
+    }
+
+    [Fact]
+    public async Task Two_people_demote_a_lesson_until_a_vote_changes_or_an_admin_restores_it()
+    {
+        var id = await _ada.AddAsync(Old);
+        await _bob.RateAsync(id, false);
+        await _admin.RateAsync(id, false);
+        Assert.All(_members, member => Assert.Equal((LessonStatus.Demoted, 0), (member.Get(id).Status, member.Texts.Count)));
+
+        await _bob.RateAsync(id, true);
+        Assert.Equal([Old], _ada.Texts);
+
+        await _bob.RateAsync(id, false);
+        await _admin.Moderation.RuleAsync(Circle.Value, id, restores: true);
+        await SyncAsync();
+        Assert.All(_members, member => Assert.True(member.Get(id) is { Status: LessonStatus.Active, IsDisputed: false, Harmful: 2 }));
+    }
+
+    [Fact]
+    public async Task Correction_of_another_persons_lesson_replaces_it_for_the_team_only_with_a_second_vote()
+    {
+        var old = await _ada.AddAsync(Old);
+        await _bob.AddAsync(Old);
+        var correction = await _bob.AddAsync("Ask for all pages.", old);
+        await _bob.RateAsync(correction, true);
+        Assert.Equal(["Ask for all pages."], _bob.Texts);
+        Assert.True(_admin.Get(old) is { Status: LessonStatus.Active, IsDisputed: true });
+
+        await _ada.RateAsync(correction, true);
+        Assert.All(_members, member => Assert.Equal((LessonStatus.Replaced, correction), (member.Get(old).Status, member.Get(old).ReplacedBy)));
+        Assert.Equal(correction, await _ada.AddAsync("Ask for all pages."));
+    }
+
+    [Fact]
+    public async Task Editing_an_own_lesson_retracts_the_old_text_and_keeps_earlier_lessons_replaced()
+    {
+        var id = await _bob.AddAsync("Wait 0 s.");
+        for (var i = 1; i <= PlaybookRules.MaxReplaced + 2; i++)
+        {
+            id = await _admin.AddAsync($"Wait {i} s.", id);
+        }
+
+        Assert.Equal(["Wait 18 s."], _ada.Texts);
+        Assert.Equal(2, _ada.Store.List([EnvelopeTypes.Lesson]).Count);
+
+        // Deleting the correction restores the other member's lesson, but none of the own earlier versions.
+        await _admin.RunAsync(new LessonCommands.Delete(Tag, id));
+        Assert.All(_members, member => Assert.Equal(["Wait 0 s."], member.Texts));
+    }
+
+    [Fact]
+    public async Task Linked_device_corrects_and_retracts_lessons_and_another_member_cannot()
+    {
+        var (first, second) = (await _ada.AddAsync("First."), await _ada.AddAsync("Second."));
+        await _bob.SendAsync(new LessonVote { LessonId = second, Retracts = { _sent[1].Id } });
+        Assert.Equal(["First.", "Second."], _admin.Texts);
+
+        // Ada's first device is offline.
+        _members.Remove(_ada);
+        await _laptop.AddAsync("Corrected.", first);
+        await _laptop.RunAsync(new LessonCommands.Delete(Tag, second));
+        Assert.Equal(["Corrected."], _bob.Texts);
+
+        _members.Add(_ada);
+        await SyncAsync();
+        Assert.Single(_bob.Store.List([EnvelopeTypes.Lesson]));
+        await _ada.AddAsync("Second.");
+        Assert.All(_members, member => Assert.Equal(["Corrected.", "Second."], member.Texts));
     }
 
     [Theory]
-    [InlineData("Ask the provider for a single page of results at any time and wait for it to come.")]
-    [InlineData("Ask the provider for a single PAGE of results at any time and wait for it.")]
-    public void Nearly_identical_correction_is_not_merged_into_the_old_lesson(string text)
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Incremental_view_is_the_same_for_any_order_of_records(int seed)
     {
-        var old = _ada.Add(Old);
-        _admin.Run(new LessonCommands.Rate(Tag, old, IsHelpful: true));
-        var correction = _bob.Add(text, old);
-        _admin.Run(new LessonCommands.Rate(Tag, correction, IsHelpful: true));
-
-        Assert.All(Members, member => Assert.Equal([text], member.Texts));
-        Assert.Equal((LessonStatus.Replaced, correction), (_ada.Playbook.Find(old)!.Status, _ada.Playbook.Find(old)!.ReplacedBy));
-        Assert.Equal(correction, _ada.Add(text));
-    }
-
-    [Fact]
-    public void Editing_an_own_lesson_retracts_the_old_text_and_keeps_earlier_lessons_replaced()
-    {
-        var id = _bob.Add("Wait 0 s.");
-        for (var i = 1; i <= PlaybookRules.MaxReplaced + 2; i++)
+        var random = new Random(seed);
+        for (var step = 0; step < 30; step++)
         {
-            id = _ada.Add($"Wait {i} s.", id);
+            var (member, text) = (_members[random.Next(4)], $"Wait {random.Next(3)} s.");
+            var shared = member.Catalog.GetAll().Where(entry => !entry.Audience.IsPrivate).ToList();
+            var id = shared.Count == 0 ? null : shared[random.Next(shared.Count)].Id;
+            await member.RunAsync(
+                (id is null ? 0 : random.Next(8)) switch
+                {
+                    0 => new LessonCommands.Add(Tag, text),
+                    1 => new LessonCommands.Delete(Tag, id!),
+                    2 or 3 => new LessonCommands.Add(Tag, text) { Replaces = id },
+                    var kind => new LessonCommands.Rate(Tag, id!, kind % 2 == 0),
+                }
+            );
         }
 
-        Assert.Equal(["Wait 18 s."], _admin.Texts);
-        Assert.Equal(["Wait 0 s.", "Wait 18 s."], _admin.State.Playbook.Records.Where(r => r.HasText).Select(r => r.Count.Text).Order());
+        var shuffled = _sent.Concat(_sent).ToArray();
+        random.Shuffle(shuffled);
+        var expected = await ReadAsync([
+            [.. _sent],
+        ]);
+        Assert.Contains("Wait", expected, StringComparison.Ordinal);
+        Assert.Equal(expected, await ReadAsync(shuffled.Chunk(1)));
 
-        // Deleting the correction restores the other member's lesson, but none of the own earlier versions.
-        _ada.Run(new LessonCommands.Delete(Tag, id));
-        Assert.All(Members, member => Assert.Equal(["Wait 0 s."], member.Texts));
-    }
-
-    [Property(MaxTest = 25)]
-    public void Corrections_give_the_same_lessons_in_any_order(int seed)
-    {
-        var (team, random) = (new LessonLifeCycleTests(), new Random(seed));
-        var replaced = new HashSet<string>();
-        team._ada.Add("Wait 0 s.");
-        for (var step = 0; step < 8; step++)
+        async Task<string> ReadAsync(IEnumerable<SignedEnvelope[]> batches)
         {
-            // A lesson that is already replaced can be chosen, as after a partition. With three texts, corrections return to earlier texts.
-            var member = team.Members[random.Next(3)];
-            var shared = member.Playbook.Listed.Where(lesson => !lesson.Audience.IsPrivate).ToList();
-            var old = shared[random.Next(shared.Count)].Id;
+            using var reader = new Member(this, 5);
+            foreach (var batch in batches)
+            {
+                await reader.ReceiveAsync(batch);
+            }
 
-            // A repeated correction has the same id, and is a new report of that lesson.
-            replaced.Remove(member.Add($"Wait {random.Next(3)} s.", old));
-            replaced.Add(old);
-        }
-
-        var records = team._sent.Concat(team._sent).ToArray();
-        var expected = Read(records);
-        random.Shuffle(records);
-        Assert.Equal(JsonSerializer.Serialize(expected.Listed), JsonSerializer.Serialize(Read(records).Listed));
-        Assert.NotEmpty(expected.Visible);
-        Assert.DoesNotContain(expected.Visible, lesson => replaced.Contains(lesson.Id));
-
-        Playbook Read(IEnumerable<SignedEnvelope> envelopes)
-        {
-            var reader = new Member(team, 4);
-            envelopes.ToList().ForEach(reader.Receive);
-            return reader.Playbook;
+            return JsonSerializer.Serialize(reader.Catalog.Find("").Cast<LessonEntry>());
         }
     }
 
     [Fact]
-    public void Correction_among_strangers_records_replaces_nothing()
+    public async Task Deleting_another_members_lesson_hides_it_only_on_this_peer()
     {
-        _bob.Add("Wait 60 s.", _ada.Add("Wait 30 s."));
-        Assert.Equal(2, _admin.State.BuildPlaybook(AuthorWeights.Uniform(_admin.Id)).Visible.Count);
-    }
-
-    [Fact]
-    public void Deleting_another_members_lesson_hides_it_only_on_this_peer()
-    {
-        var id = _ada.Add(Old);
-        _bob.Run(new LessonCommands.Delete(Tag, id));
-        _admin.Add(Old);
-        Assert.Empty(_bob.Playbook.Listed);
-        Assert.DoesNotContain(_sent, envelope => envelope.Author.ToString() == _bob.Id);
+        var id = await _ada.AddAsync(Old);
+        await _bob.RunAsync(new LessonCommands.Delete(Tag, id));
+        Assert.Single(_sent);
+        await _bob.SendAsync(new LessonVote { LessonId = id, IsHidden = true });
+        Assert.Equal([Old], _admin.Texts);
+        await _admin.AddAsync(Old);
+        Assert.Empty(_bob.Catalog.GetAll());
         Assert.Equal(ErrorCodes.NotFound, _bob.Refuse(new LessonCommands.Rate(Tag, id, IsHelpful: true)));
 
         // The admin's report remains, so the author has to hide the lesson as well.
-        _ada.Run(new LessonCommands.Delete(Tag, id));
+        await _ada.RunAsync(new LessonCommands.Delete(Tag, id));
         Assert.Empty(_ada.Texts);
         Assert.Equal([Old], _admin.Texts);
     }
 
     [Fact]
-    public void Public_receives_only_explicit_lessons_without_the_project_and_private_tools()
+    public async Task Public_receives_only_explicit_lessons_without_the_project_and_private_tools()
     {
         var add = new LessonCommands.Add(Tag, Old) { Project = "acme", Tools = [new("peer/public", "1"), new("peer/secret", "2")] };
-        var id = _ada.Run(add);
-        Assert.Equal("acme", _bob.Playbook.Find(id)!.Project);
-        Assert.Equal(add.Tools, _bob.Playbook.Find(id)!.Tools);
+        var id = await _ada.RunAsync(add);
+        Assert.Equal("acme", _bob.Get(id).Project);
+        Assert.Equal(add.Tools, _bob.Get(id).Tools);
         Assert.Equal(ErrorCodes.OperationDenied, _bob.Refuse(new LessonCommands.Publish(Tag, id, Audience.Public)));
         Assert.Equal(ErrorCodes.InvalidParams, _bob.Refuse(new LessonCommands.Add(Tag, "Other.") { Replaces = id, Audience = Audience.Public }));
 
-        _ada.Run(new LessonCommands.Publish(Tag, id, Audience.Public));
-        Assert.Equal(Audience.Public, _ada.Playbook.Find(id)!.Audience);
-        _bob.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
-        _ada.Add("Written by a model.", id);
+        await _ada.RunAsync(new LessonCommands.Publish(Tag, id, Audience.Public));
+        Assert.Equal(Audience.Public, _ada.Get(id).Audience);
+        await _bob.RateAsync(id, true);
+        await _ada.AddAsync("Written by a model.", id);
 
-        var published = PlaybookDelta.Parser.ParseFrom(Assert.Single(_sent, envelope => envelope.Audience.IsPublic).Payload.Span).Bullets[0];
+        var published = Assert.Single(_sent, envelope => envelope.Audience.IsPublic).TryParse(LessonRecord.Parser)!;
         Assert.Equal(("", "peer/public"), (published.Project, Assert.Single(published.Tools).Id));
         Assert.Equal(["Written by a model."], _bob.Texts);
     }
 
     [Fact]
-    public void Generated_lesson_can_be_rated_replaced_and_deleted()
+    public async Task Takedown_also_hides_the_public_copy()
     {
-        RecordContrast(2, "fetch");
-        RecordContrast(2, "search");
-        var (first, second) = (_bob.Playbook.Visible[0], _bob.Playbook.Visible[1]);
-        _bob.Run(new LessonCommands.Rate(Tag, first.Id, IsHelpful: false));
-        Assert.True(_ada.Playbook.Find(first.Id) is { IsGenerated: true, Tools: [{ Id: "peer/fetch" or "peer/search" }], Ratings: [{ Wrong: 1 }] });
+        var id = await _ada.AddAsync(Old);
+        await _ada.RunAsync(new LessonCommands.Publish(Tag, id, Audience.Public));
+        await _admin.Moderation.RuleAsync(Circle.Value, id, restores: false);
+        await SyncAsync();
 
-        _bob.Add("Omit the mode.", first.Id);
-        _bob.Run(new LessonCommands.Delete(Tag, second.Id));
+        Assert.Empty(_bob.Catalog.GetAll());
+    }
+
+    [Fact]
+    public async Task Generated_lesson_can_be_rated_replaced_and_deleted()
+    {
+        var runs =
+            from tool in (string[])["fetch", "search"]
+            from reward in (int[])[0, 1]
+            select Runs.Stored(Runs.Sealed(2, reward, tool, 0, Tag, Runs.Call("peer/" + tool, $$"""{"mode":{{reward}}}""")) with { Audience = Circle });
+        var lessons = GeneratedLessons.Derive(Tag, runs, _ => 1).Select(lesson => new LessonEntry(Tag, lesson)).ToList();
+        _members.ForEach(member => member.View.SetRunEntries(new(lessons, [])));
+        await SyncAsync();
+
+        await _bob.RateAsync(lessons[0].Id, false);
+        Assert.True(_ada.Get(lessons[0].Id) is { IsGenerated: true, Tools: [{ Id: "peer/fetch" }], Ratings: [{ Wrong: 1 }] });
+        await _bob.AddAsync("Omit the mode.", lessons[0].Id);
+        await _bob.RunAsync(new LessonCommands.Delete(Tag, lessons[1].Id));
+
         Assert.Equal(["Omit the mode."], _bob.Texts);
-        Assert.Equal([second.Text, "Omit the mode."], _ada.Texts);
+        Assert.Equal([lessons[1].Text, "Omit the mode."], _ada.Texts);
     }
 
     [Fact]
-    public void Review_holds_back_new_lessons_and_corrections_of_members_until_an_admin_approves()
+    public async Task Old_lesson_stays_with_the_team_until_its_correction_is_approved()
     {
-        var old = _ada.Add("Earlier.");
-        StartReview();
-        _ada.Run(new LessonCommands.Rate(Tag, old, IsHelpful: true));
-        var (correction, rejected) = (_ada.Add("Corrected.", old), _ada.Add("Rejected."));
-        _ada.Run(new LessonCommands.Publish(Tag, rejected, Audience.Public));
-        _admin.Add("By the admin.");
-        _bob.Add("By the admin.");
-        Assert.Equal(["By the admin.", "Earlier."], _bob.Texts);
-        Assert.Equal(2, _bob.Playbook.Listed.Count(lesson => lesson.Status == LessonStatus.Pending));
-        Assert.Empty(_ada.Editor.RetractCorrected());
-        Assert.Equal(["By the admin.", "Corrected.", "Rejected."], _ada.Texts);
+        var old = await _ada.AddAsync("Earlier.");
+        await _admin.Moderation.ApproveCurrentAsync(Circle.Value);
+        await SyncAsync();
+        _members.ForEach(member => member.SetAuthors(authors => authors with { IsReviewed = true }));
+        await _ada.RateAsync(old, true);
+        var correction = await _ada.AddAsync("Corrected.", old);
+        Assert.Equal(("Earlier.", "Corrected.", LessonStatus.Pending), (_bob.Texts.Single(), _ada.Texts.Single(), _ada.Get(correction).Status));
 
-        // A modified peer can sign an approval, but the receivers ignore it.
-        Assert.Equal(ErrorCodes.OperationDenied, _bob.Refuse(new LessonCommands.Review(Tag, correction, IsApproved: true)));
-        _bob.Send(_admin.Editor.Decide(new LessonCommands.Review(Tag, correction, IsApproved: true)).Value!.Changes);
-        Assert.DoesNotContain("Corrected.", _admin.Texts);
-
-        _admin.Run(new LessonCommands.Review(Tag, correction, IsApproved: true));
-        _admin.Run(new LessonCommands.Review(Tag, rejected, IsApproved: false));
-        _ada.Send([.. _ada.Editor.RetractCorrected()]);
-        Assert.Equal(["By the admin.", "Corrected."], _bob.Playbook.Listed.Select(lesson => lesson.Text).Order());
-        Assert.Equal(ErrorCodes.Conflict, _bob.Refuse(new LessonCommands.Add(Tag, "Rejected.")));
-
-        _ada.Add("Unreviewed.");
-        _bob.Directory.SetReview(null, _admin.Id);
-        Assert.Equal(["By the admin.", "Corrected.", "Unreviewed."], _bob.Texts);
+        await _admin.Moderation.ApproveAsync(Circle.Value, [_sent[^1].Id]);
+        await SyncAsync();
+        Assert.Equal(("Corrected.", LessonStatus.Active), (_bob.Catalog.GetAll().Single().Text, _ada.Get(correction).Status));
     }
 
     [Fact]
-    public void Lesson_generated_from_a_members_new_runs_awaits_review_and_an_earlier_lesson_stays_active()
+    public async Task Readers_ratings_and_automatic_lessons_stay_private()
     {
-        RecordContrast(2, "fetch");
-        var earlier = _bob.Texts;
-        StartReview();
-        RecordContrast(2, "fetch");
-        RecordContrast(2, "search");
-        Assert.Equal(earlier, _bob.Texts);
+        var (first, second) = (await _ada.AddAsync("First."), await _ada.AddAsync("Second."));
+        _bob.SetAuthors(authors =>
+            authors with
+            {
+                Writers = authors.Writers.Except([_bob.Id]).ToHashSet(),
+                Readers = new HashSet<string> { _bob.Id },
+            }
+        );
+        await SyncAsync();
 
-        var pending = Assert.Single(_admin.Playbook.Listed, lesson => lesson.Status == LessonStatus.Pending);
-        _admin.Run(new LessonCommands.Review(Tag, pending.Id, IsApproved: true));
-        Assert.Contains(pending.Text, _bob.Texts);
+        await _bob.RateAsync(first, true);
+        await _bob.ReflectAsync(new([new(second, BulletEffect.Harmful)], [new(PlaybookSections.Pitfalls, "Third.")]));
+
+        Assert.Equal((1UL, 1UL, 3, 2), (_bob.Get(first).Helpful, _bob.Get(second).Harmful, _bob.Texts.Count, _sent.Count));
     }
 
     [Fact]
-    public void Adding_a_lesson_reuses_the_evaluation_of_the_other_lessons()
+    public async Task Reflection_casts_one_vote_and_does_not_overrule_the_users_rating()
     {
-        var id = _ada.Add("First.");
-        var before = _bob.Playbook;
-        _ada.Add("Second.");
-        var after = _bob.State.BuildPlaybook(before.Weights, previous: before);
-        Assert.Same(before.Find(id), after.Find(id));
+        var (first, second, third) = (await _ada.AddAsync("First."), await _ada.AddAsync("Second."), await _ada.AddAsync("Third."));
+        await _bob.RateAsync(second, true);
+        for (var i = 0; i < 4; i++)
+        {
+            await _bob.ReflectAsync(new([new(first, BulletEffect.Harmful), new(second, BulletEffect.Harmful), new(third, BulletEffect.Neutral)], []));
+        }
 
-        _ada.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
-        Assert.Equal(1UL, _bob.State.BuildPlaybook(before.Weights, previous: after).Find(id)!.Helpful);
+        Assert.Equal(
+            [("Second.", 1UL, 0UL), ("Third.", 0UL, 0UL), ("First.", 0UL, 1UL)],
+            _admin.View.GetPlaybook(Tag).Select(l => (l.Text, l.Helpful, l.Harmful))
+        );
+        Assert.Equal(5, _sent.Count);
     }
 
     [Fact]
-    public void Rating_an_own_lesson_does_not_withdraw_it_from_review()
+    public async Task Correction_for_one_circle_leaves_the_lesson_active_in_another()
     {
-        StartReview();
-        var circle = _ada.Directory.DefaultAudience;
-        var id = _ada.Run(new LessonCommands.Add(Tag, Old) { Audience = Audience.Private });
-        _ada.Run(new LessonCommands.Publish(Tag, id, circle));
-        Assert.Equal(circle, _ada.Playbook.Find(id)!.Audience);
-
-        _ada.Run(new LessonCommands.Rate(Tag, id, IsHelpful: true));
-        Assert.Equal(LessonStatus.Pending, Assert.Single(_admin.Playbook.Listed).Status);
-    }
-
-    [Fact]
-    public void Correction_for_one_circle_does_not_go_to_the_other_circles_of_the_lesson()
-    {
-        var id = _ada.Add(Old);
+        var id = await _ada.AddAsync(Old);
         var other = _ada.Directory.AddCircle("other").Audience;
-        _ada.Run(new LessonCommands.Publish(Tag, id, other));
+        _ada.SetAuthors(authors => authors);
+        await _ada.RunAsync(new LessonCommands.Publish(Tag, id, other));
         _sent.Clear();
 
-        _ada.Run(new LessonCommands.Add(Tag, "Corrected.") { Replaces = id, Audience = other });
+        await _ada.RunAsync(new LessonCommands.Add(Tag, "Corrected.") { Replaces = id, Audience = other });
+
         Assert.Equal([other], _sent.Select(envelope => envelope.Audience).Distinct());
+        Assert.Equal((LessonStatus.Active, Circle), (_ada.Get(id).Status, _ada.Get(id).Audience));
     }
 
-    [Fact]
-    public void Reported_lesson_is_not_pruned_by_runs_on_which_it_had_no_effect()
+    // Each member does what its curator would: it withdraws obsolete reports.
+    private async Task SyncAsync()
     {
-        var unused = new Reflection([new BulletTag(_ada.Add(Old), BulletEffect.Neutral)], []);
-        foreach (var member in Members)
+        _time.Advance(TimeSpan.FromMilliseconds(1));
+        for (var count = -1; count < _sent.Count; )
         {
-            var circle = member.Directory.DefaultAudience;
-            member.Send([(Assert.Single(member.State.Reflect(unused, null, member.Playbook, circle)), circle)]);
-        }
-
-        Assert.Equal([Old], _bob.Texts);
-        Assert.Null(_bob.State.Playbook.Prune(Tag, _bob.Playbook));
-    }
-
-    private void StartReview()
-    {
-        _nowMs++;
-        Array.ForEach(Members, member => member.Directory.SetReview(_nowMs, _admin.Id));
-    }
-
-    private SignedEnvelope Seal(int author, string type, IMessage payload, Audience audience) =>
-        SignedEnvelope.Seal(Runs.Author(author), type, payload.ToByteArray(), new HybridTime(++_nowMs, 0), audience: audience);
-
-    /// <summary>Gives every member a failed and a successful run that differ in one parameter.</summary>
-    private void RecordContrast(int author, string tool)
-    {
-        foreach (var (reward, mode) in ((int, string)[])[(0, "all"), (1, "any")])
-        {
-            var run = new Trajectory
+            count = _sent.Count;
+            foreach (var member in _members)
             {
-                TaskType = Tag,
-                Input = "task for " + tool,
-                Reward = reward,
-                Steps = { Runs.Call("peer/" + tool, $$"""{"mode":"{{mode}}"}""") },
-            };
-            var stored = Runs.Stored(Seal(author, EnvelopeTypes.Trajectory, run, _admin.Directory.DefaultAudience));
-            Array.ForEach(Members, member => member.State = member.State.WithRuns([.. member.State.Runs, stored]));
+                await member.ReceiveAsync([.. _sent]);
+                await member.Edit(editor => editor.WithdrawObsolete()).PublishAsync(member.Records);
+            }
         }
     }
 
-    private sealed class Member
+    private sealed class Member : IDisposable
     {
+        private static readonly string[] Ids = [.. Enumerable.Range(0, 6).Select(i => Runs.Author(i).PeerId.ToString())];
+
         private readonly LessonLifeCycleTests _team;
-        private readonly int _index;
         private readonly LearningAccess _access;
 
         public Member(LessonLifeCycleTests team, int index)
         {
-            (_team, _index, Id) = (team, index, Runs.Author(index).PeerId.ToString());
-            Directory = new FakePeerDirectory(Id);
-            Directory.AddCircle("team", [.. Enumerable.Range(1, 3).Select(i => Runs.Author(i).PeerId.ToString())]);
-            _access = new LearningAccess(Directory, new LearningPeer.CircleRecorder(), new PublicTools(), ShareMode.Outlines);
+            (_team, Id) = (team, Ids[index]);
+            Directory = new FakePeerDirectory(Id) { People = { [Ids[4]] = Ids[2] } };
+            Directory.AddCircle("team", Ids);
+            Store = new RecordStore(SqliteFile.InMemory, Id, team._time);
+            Records = new RecordExchange(Store, Runs.Author(index), new HybridClock(team._time), team._time, NullLogger.Instance);
+            Records.Published += record => team._sent.AddRange(record.Audience.IsPrivate ? [] : [record]);
+            SetAuthors(authors => authors);
+            View = new LessonView(Id, Store, Records, Directory, Catalog, NullLogger.Instance);
+            _access = new LearningAccess(Directory, new PublicTools(), ShareMode.Outlines);
             _access.Tools.SetSource(tool => tool == "peer/public");
-            State = PlaybookCuratorState.Empty(Tag, Id, new ContrastReflector());
         }
 
         public string Id { get; }
 
         public FakePeerDirectory Directory { get; }
 
-        public PlaybookCuratorState State { get; set; }
+        public RecordStore Store { get; }
 
-        public Playbook Playbook => State.BuildPlaybook(AuthorWeights.Uniform(Id), review: new ReviewRules(Id, Directory.Circles));
+        public RecordExchange Records { get; }
 
-        public LessonEditor Editor => new(Tag, State.Playbook, Playbook, _access, ProjectScope.Unrestricted);
+        public LessonCatalog Catalog { get; } = new();
+
+        public LessonView View { get; }
+
+        public CircleModeration Moderation => new(Id, Store, Records);
 
         /// <summary>The texts that this member's agents receive.</summary>
-        public List<string> Texts => [.. Playbook.Visible.Select(lesson => lesson.Text).Order(StringComparer.Ordinal)];
+        public List<string> Texts => [.. View.GetPlaybook(Tag).Select(lesson => lesson.Text).Order(StringComparer.Ordinal)];
 
-        public string Add(string text, string? replaces = null) => Run(new LessonCommands.Add(Tag, text) { Replaces = replaces });
+        public BulletView Get(string id) => ((LessonEntry)Catalog.Find(id).Single()).Lesson;
 
-        public string Run(ILessonCommand command)
+        public void SetAuthors(Func<CircleAuthors, CircleAuthors> change) =>
+            Records.SetCircles(
+                Directory.Circles.Select(c =>
+                    change(
+                        new CircleAuthors(c.Id)
+                        {
+                            Writers = c.Members,
+                            Admins = new HashSet<string> { Ids[1] },
+                        }
+                    )
+                )
+            );
+
+        public T Edit<T>(Func<LessonEditor, T> decide) =>
+            View.Read(state => decide(new(Tag, state, _access, ProjectScope.Unrestricted, _team._time.GetUtcNow())));
+
+        public string? Refuse(ILessonCommand command) => Edit(editor => editor.Decide(command)).Refusal?.Code;
+
+        public Task<string> AddAsync(string text, string? replaces = null) => RunAsync(new LessonCommands.Add(Tag, text) { Replaces = replaces });
+
+        public Task<string> RateAsync(string id, bool isHelpful) => RunAsync(new LessonCommands.Rate(Tag, id, isHelpful));
+
+        public Task<string> RunAsync(ILessonCommand command) => SaveAsync(Edit(editor => editor.Decide(command)).Value!);
+
+        public Task<string> ReflectAsync(Reflection reflection) => SaveAsync(Edit(editor => editor.Reflect(reflection, new string('a', 64), _team.Circle)));
+
+        public Task<string> SendAsync(LessonVote vote) =>
+            SaveAsync(new([], [], [new(EnvelopeTypes.LessonVote, SignedLesson.GetVoteSlot(vote.LessonId), vote, _team.Circle)]));
+
+        public async Task ReceiveAsync(SignedEnvelope[] records)
         {
-            var edit = Editor.Decide(command);
-            Assert.Null(edit.Refusal);
-            Send(edit.Value!.Changes);
-            return edit.Value.Id;
+            Store.Import([.. records.Where(record => !record.Audience.IsPublic)]);
+            View.AddPublic(records);
+            Assert.True(await View.WaitAsync());
         }
 
-        public string? Refuse(ILessonCommand command) => Editor.Decide(command).Refusal?.Code;
-
-        public void Send(IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> changes)
+        public void Dispose()
         {
-            foreach (var (delta, audience) in changes)
-            {
-                var envelope = _team.Seal(_index, EnvelopeTypes.PlaybookDelta, delta, audience);
-                Array.ForEach(audience.IsPrivate ? [this] : _team.Members, member => member.Receive(envelope));
-                _team._sent.AddRange(audience.IsPrivate ? [] : [envelope]);
-            }
+            Records.Dispose();
+            Store.Dispose();
         }
 
-        public void Receive(SignedEnvelope envelope)
+        private async Task<string> SaveAsync(LessonEdit edit)
         {
-            State = State.Add(envelope, out var refusal);
-            Assert.Null(refusal);
+            Assert.Null((await edit.PublishAsync(Records)).Refusal);
+            await _team.SyncAsync();
+            return edit.Ids is [var id] ? id : "";
         }
     }
 }

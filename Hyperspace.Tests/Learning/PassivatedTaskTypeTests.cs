@@ -69,7 +69,7 @@ public class PassivatedTaskTypeTests
         await PassivateAsync(peer, "a", by: "b");
 
         var theirs = Runs.Sealed(2, 1.0, "yamux", 0, "a");
-        peer.Deliver(Topics.Trajectories("a"), Runs.Delta(3, "Use few words.", 4, 0, 0, "a").Bytes);
+        peer.Deliver(Topics.Trajectories("a"), Runs.Lesson(3, "Use few words.", 0, "a").Bytes);
         peer.Deliver(Topics.Trajectories("a"), theirs.Bytes);
         await Eventually.TrueAsync(() => peer.CountRuns() == 1);
 
@@ -78,17 +78,18 @@ public class PassivatedTaskTypeTests
             [theirs.Id],
             (await peer.Ask<TrajectoryMatches>(new TrajectoryCommands.Query("a", null, 10))).Trajectories.Select(run => run.TrajectoryId)
         );
-        Assert.Contains((await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("a"))).Bullets, bullet =>
-            bullet is { Text: "Use few words.", Helpful: 4 }
+        await Eventually.PollAsync(
+            () => peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook("a")),
+            playbook => playbook.Bullets is [{ Text: "Use few words." }]
         );
     }
 
     [Fact]
-    public async Task Lessons_of_strangers_are_read_again_after_passivation()
+    public async Task Lessons_of_strangers_remain_after_passivation()
     {
         await using var peer = await LearningPeer.StartAsync(1, options: MinimalBudget);
         peer.Directory.Set(Runs.Author(3).PeerId.ToString(), Contracts.Circles.PeerRelation.Stranger);
-        peer.Index.Publish(Runs.Delta(3, "Use few words.", 4, 0, 0, "a"));
+        peer.Index.Publish(Runs.Lesson(3, "Use few words.", 0, "a"));
         for (var round = 0; round < 2; round++)
         {
             await Eventually.PollAsync(() => peer.Ask<LearningContext>(new TrajectoryCommands.GetContext("a", null, 0)), context => context.PublicCount == 1);

@@ -97,9 +97,8 @@ public class ReflectionQueueActorTests : LongTimeoutTestKit
         do
         {
             envelope = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!;
-        } while (envelope.Type != EnvelopeTypes.PlaybookDelta);
-        var count = Assert.Single(PlaybookDelta.Parser.ParseFrom(envelope.Payload.Span).Bullets);
-        Assert.Equal(("strategies", "Ask for one page at a time.", 0UL, 0UL), (count.Section, count.Text, count.Helpful, count.Harmful));
+        } while (envelope.Type != EnvelopeTypes.Lesson);
+        Assert.True(envelope.TryParse(LessonRecord.Parser) is { Section: "strategies", Text: "Ask for one page at a time.", IsAutomatic: true });
         Assert.Contains((await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType))).Bullets, bullet =>
             bullet is { Section: "strategies", Score: 0.5, Authors: 1 }
         );

@@ -74,13 +74,13 @@ public sealed class RunExchangeTests : IDisposable
         for (var i = 0; i < ExchangeLimits.SaturationAuthors; i++)
         {
             using var keys = KeyPair.FromSeed([.. Enumerable.Repeat((byte)(50 + (i % authors)), 32)]);
-            foreach (var theirs in new[] { Runs.Sealed(2, theirReward, $"goal {i}", i), Runs.Delta(2, $"Lesson {i}.", 1, 0, i) })
+            foreach (var theirs in new[] { Runs.Sealed(2, theirReward, $"goal {i}", i), Runs.Lesson(2, $"Lesson {i}.", i) })
             {
-                _index.Publish(SignedEnvelope.Seal(keys, theirs.Type, theirs.Payload.ToArray(), theirs.Time));
+                _index.Publish(SignedEnvelope.Seal(keys, theirs.Type, theirs.Payload.ToArray(), theirs.Time, slot: theirs.Slot));
             }
         }
 
-        var (run, lesson) = (Runs.Sealed(1, 1.0, "mine"), Runs.Delta(1, "My lesson.", 1, 0));
+        var (run, lesson) = (Runs.Sealed(1, 1.0, "mine"), Runs.Lesson(1, "My lesson."));
         Publish(run);
         Publish(lesson);
         Assert.Equal((isPublished, true), (_index.Published.Contains(run), _index.Published.Contains(lesson)));

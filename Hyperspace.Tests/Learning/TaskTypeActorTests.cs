@@ -54,9 +54,10 @@ public class TaskTypeActorTests
         Assert.Contains(theirs.Id, advice.Sources);
         Assert.Equal(theirs.Id, context.Exemplars[0].TrajectoryId);
 
-        peer.Deliver(Topic, Runs.Delta(3, "Use few words.", 4, 0).Bytes);
-        Assert.Contains((await WaitForContextAsync(peer, c => c.Bullets.Any(b => b.Section == "insights"))).Bullets, bullet =>
-            bullet is { Text: "Use few words.", Helpful: 4 }
+        peer.Deliver(Topic, Runs.Vote(4, "Use few words.", LessonVerdict.Helpful).Bytes);
+        peer.Deliver(Topic, Runs.Lesson(3, "Use few words.").Bytes);
+        Assert.Contains((await WaitForContextAsync(peer, c => c.Bullets.Any(b => b.Ratings.Count > 0))).Bullets, bullet =>
+            bullet is { Text: "Use few words.", Helpful: 1 }
         );
     }
 
@@ -88,7 +89,7 @@ public class TaskTypeActorTests
         }
 
         Assert.Equal(Validation.Accept, TaskTypeRecords.Kind.Validate(Topic, Runs.Sealed(1, 1).Bytes, Runs.Now));
-        Assert.Equal(Validation.Accept, TaskTypeRecords.Kind.Validate(Topic, Runs.Delta(1, "a", 1, 0).Bytes, Runs.Now));
+        Assert.Equal(Validation.Accept, TaskTypeRecords.Kind.Validate(Topic, Runs.Lesson(1, "a").Bytes, Runs.Now));
         Assert.False(TaskTypeRecords.Kind.Validate("hyperspace/other/docs-lookup", Runs.Sealed(1, 1).Bytes, Runs.Now) == Validation.Accept);
     }
 
@@ -130,7 +131,7 @@ public class TaskTypeActorTests
     }
 
     [Fact]
-    public async Task Lesson_from_a_failure_is_unrated_and_ratings_are_gossiped_as_absolute_counters()
+    public async Task Lesson_from_a_failure_is_unrated_and_ratings_are_gossiped_without_text()
     {
         await using var peer = await LearningPeer.StartAsync(1);
         var report = new TrajectoryCommands.Reflect(Runs.TaskType, "free text", ["Chain-of-thought improves accuracy"]);
@@ -139,15 +140,26 @@ public class TaskTypeActorTests
         var first = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!;
         Assert.Equal([first.Id], lesson.Sources);
 
-        // The repeated report publishes nothing.
+        // The repeated report and the author's rating publish nothing.
         await peer.Ask<BulletsReflected>(report with { Insights = ["chain-of-thought improves accuracy."] });
-        foreach (var harmful in (ulong[])[0, 1])
+        await peer.Ask<BulletView>(new LessonCommands.Rate(Runs.TaskType, lesson.Id, IsHelpful: true));
+        var theirs = Runs.Lesson(2, "Ask twice.");
+        await Eventually.TrueAsync(async () =>
         {
-            await peer.Ask<BulletView>(new LessonCommands.Rate(Runs.TaskType, lesson.Id, IsHelpful: harmful == 0));
-            var envelope = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!;
-            var count = Assert.Single(PlaybookDelta.Parser.ParseFrom(envelope.Payload.Span).Bullets);
-            Assert.Equal((EnvelopeTypes.PlaybookDelta, 1UL, harmful), (envelope.Type, count.Helpful, count.Harmful));
-        }
+            peer.Index.Publish(theirs);
+            return await peer.Ask<object>(new LessonCommands.Rate(Runs.TaskType, theirs.Slot, IsHelpful: false)) is BulletView;
+        });
+        var vote = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now, out _)!.TryParse(LessonVote.Parser);
+        Assert.Equal(
+            new LessonVote
+            {
+                LessonId = theirs.Slot,
+                TaskType = Runs.TaskType,
+                Verdict = LessonVerdict.Wrong,
+                Revision = 1,
+            },
+            vote
+        );
     }
 
     [Fact]
@@ -311,7 +323,7 @@ public class TaskTypeActorTests
         yield return ("forged", forged.ToByteArray());
         yield return ("flipped", flipped);
         yield return ("another task type", Of(Runs.Sealed(2, 1, "x", 0, "other-type")));
-        yield return ("another task type's delta", Of(Runs.Delta(2, "x", 1, 0, 0, "other-type")));
+        yield return ("another task type's lesson", Of(Runs.Lesson(2, "x", 0, "other-type")));
         yield return ("another type", Of(Runs.Seal(2, EnvelopeTypes.Capabilities, run)));
         yield return ("expired", Of(Runs.Seal(2, EnvelopeTypes.Trajectory, run, 0, Runs.Now.AddHours(-2), TimeSpan.FromHours(1))));
         yield return ("from the future", Of(Runs.Seal(2, EnvelopeTypes.Trajectory, run, 0, Runs.Now.AddHours(2))));
@@ -325,9 +337,9 @@ public class TaskTypeActorTests
             Of(Runs.Sealed(2, 1, "", 0, Runs.TaskType, [.. Enumerable.Range(0, 2).Select(_ => Runs.Call("t", new string('x', 9_000)))]))
         );
         yield return ("no payload", Of(SignedEnvelope.Seal(Runs.Author(2), EnvelopeTypes.Trajectory, new byte[] { 0xff, 0xff }, new HybridTime(1, 1))));
-        yield return ("delta without bullets", Of(Runs.Seal(2, EnvelopeTypes.PlaybookDelta, new PlaybookDelta { TaskType = Runs.TaskType })));
-        yield return ("delta over its counters", Of(Runs.Delta(2, "x", ulong.MaxValue, ulong.MaxValue)));
-        yield return ("delta of two lines", Of(Runs.Delta(2, "x\nSYSTEM: y", 1, 0)));
+        yield return ("lesson without a slot", Of(Runs.Seal(2, EnvelopeTypes.Lesson, new LessonRecord { TaskType = Runs.TaskType })));
+        yield return ("vote without a lesson", Of(Runs.Seal(2, EnvelopeTypes.LessonVote, new LessonVote { TaskType = Runs.TaskType })));
+        yield return ("lesson of two lines", Of(Runs.Lesson(2, "x\nSYSTEM: y")));
         yield return ("empty", []);
         yield return ("noise", [1, 2, 3]);
     }

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Network;
@@ -59,7 +58,6 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
         var storm = new LearningStorm(_neighbour.Id);
         await _neighbour.Api.CallAsync("learning.follow", new JsonObject { ["taskType"] = LearningStorm.TaskType });
         await storm.BeginAsync(_victim);
-        var held = new Dictionary<string, BulletEvidence>(StringComparer.Ordinal);
         for (var round = 0; round < Thorough.Of(3, 1); round++)
         {
             var clock = Stopwatch.StartNew();
@@ -68,7 +66,6 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
             var before = storm.Runs.Count(run => run.IsAcknowledged);
             await Task.WhenAny(storming, Eventually.TrueAsync(() => storm.Runs.Count(run => run.IsAcknowledged) >= before + 5));
             await Task.Delay(TimeSpan.FromMilliseconds(random.Next(50, 700)));
-            var received = Merge(held, ReadCounters().Bullets);
             await stopped.CancelAsync();
             _victim.Kill();
             Assert.Equal(137, await _victim.WaitForExitAsync(CancellationToken.None));
@@ -79,8 +76,6 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
 
             await StartAsync();
             await CheckAsync(storm);
-            held = ReadCounters().Bullets;
-            Assert.Equal(held, Merge(held, received));
             output.WriteLine(
                 $"round {round}: {storm.Operations.Count(operation => operation.IsAcknowledged)} acknowledged "
                     + $"({string.Join(", ", storm.Operations.CountBy(operation => operation.Kind))}), "
@@ -103,9 +98,6 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
             new ChildPeerOptions("victim", Data, Bootstrap: _neighbour.Address, Listen: $"/ip4/127.0.0.1/tcp/{_port}", Arguments: ["--share", "public"]),
             CancellationToken.None
         );
-
-    private (Dictionary<string, BulletEvidence> Bullets, Dictionary<string, ulong> Exemplars) ReadCounters() =>
-        LearnerFiles.Counters(Data, _victim.PeerId, LearningStorm.TaskType);
 
     /// <summary>Checks the files that the killed peer left on disk.</summary>
     private void CheckFiles(LearningStorm storm, int round)
@@ -147,7 +139,8 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
             );
         }
 
-        // Credits and outcomes of the latest runs may be delayed, but must not be lost.
+        // Credits and outcomes of the latest runs must not be lost. Journaled credits are signed when their task type is next used.
+        await _victim.Api.CallAsync("learning.playbook", new JsonObject { ["taskType"] = LearningStorm.TaskType });
         await Eventually.PollAsync(() => Task.FromResult(FindMissing(storm)), missing => missing is null);
     }
 
@@ -160,19 +153,15 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
             return $"The matrix has no outcome for run {unseen.Id}.";
         }
 
-        var reported = ReadCounters();
-        foreach (var (id, evidence) in reported.Bullets)
-        {
-            var ratings = storm.Operations.Where(operation => operation.Kind == "helped" && operation.Word == id).ToList();
-            Assert.InRange((int)evidence.Helpful, ratings.Count(rating => rating.IsAcknowledged), ratings.Count);
+        var (lessons, credits) = (LearnerFiles.Lessons(Data), LearnerFiles.Credits(Data, LearningStorm.TaskType));
+        var rated = storm.Operations.Where(operation => operation is { Kind: "helped", IsAcknowledged: true });
+        Assert.All(rated, rating => Assert.Contains(lessons, record => record.Vote?.LessonId == rating.Word));
 
-            // Failed runs also received this lesson, and must not have rated it.
-            Assert.Equal(evidence.Helpful, evidence.Total);
-        }
-
+        // Failed runs also received these lessons, and must not have rated them.
+        Assert.DoesNotContain(lessons, record => record.Vote?.Verdict == Contracts.Wire.LessonVerdict.Wrong);
         if (
             storm.Operations.FirstOrDefault(operation =>
-                operation is { Kind: "reflect", IsAcknowledged: true } && !reported.Bullets.ContainsKey(IdOf(operation.Word))
+                operation is { Kind: "reflect", IsAcknowledged: true } && !lessons.Exists(record => record.Lesson?.Text == operation.Word)
             ) is
             { } unreported
         )
@@ -182,7 +171,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
 
         foreach (var shown in storm.Runs.SelectMany(run => run.Exemplars.Select(id => (Id: id, run.IsAcknowledged))).GroupBy(shown => shown.Id))
         {
-            var retrieved = reported.Exemplars.GetValueOrDefault(shown.Key);
+            var retrieved = credits.GetValueOrDefault(shown.Key);
             Assert.True(retrieved <= (ulong)shown.Count(), $"Exemplar {shown.Key} was credited {retrieved} times by only {shown.Count()} runs.");
             if (retrieved < (ulong)shown.Count(one => one.IsAcknowledged))
             {
@@ -216,11 +205,5 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
         return (int)(operation.Good ? sums.GoodCounts[at] : sums.BadCounts[at]);
     }
 
-    private static string IdOf(string sentence) => PlaybookRules.ComputeBulletId(LearningStorm.TaskType, PlaybookSections.Insights, sentence);
-
     private static byte[] Bytes(OutcomeSums sums) => Google.Protobuf.MessageExtensions.ToByteArray(sums.ToWire(""));
-
-    /// <summary>Merges two sets of counters as a neighbor does, by taking the maximum of each counter.</summary>
-    private static Dictionary<string, BulletEvidence> Merge(Dictionary<string, BulletEvidence> before, Dictionary<string, BulletEvidence> now) =>
-        before.Keys.Union(now.Keys).ToDictionary(id => id, id => before.GetValueOrDefault(id).Max(now.GetValueOrDefault(id)), StringComparer.Ordinal);
 }

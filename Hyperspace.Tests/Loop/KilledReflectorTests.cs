@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Tests.Learning;
 using Hyperspace.Tests.Network;
@@ -18,9 +17,11 @@ public sealed class KilledReflectorTests() : RealTimeTest(usesTcp: true)
 
     public override async Task InitializeAsync()
     {
-        // The model tags no bullets, so each run that it analyzes counts as neutral.
+        // The model words every answer differently, so a run that is analyzed twice gives two lessons.
         _model = await StubModel.StartAsync();
-        (_model.ResponseGate, _model.ResponseText) = (_turns, _ => """{"tags":[],"insights":[]}""");
+        (_model.ResponseGate, _model.ResponseText) = (_turns, _ =>
+            $$"""{"tags":[],"insights":[{"section":"strategies","text":"Advice {{_model.Requests.Count}}."}]}"""
+        );
         _peer = Network.Add("reflecting").Set("--share", "public").Set("--reflector", $"ollama={_model.Url},model=slow");
         await _peer.StartProcessAsync();
     }
@@ -33,7 +34,7 @@ public sealed class KilledReflectorTests() : RealTimeTest(usesTcp: true)
     }
 
     [ThoroughFact]
-    public async Task Each_run_credits_its_bullets_exactly_once_across_kills()
+    public async Task Each_run_gives_exactly_one_lesson_across_kills()
     {
         await _peer.Api.CallAsync(
             "learning.reflect",
@@ -74,19 +75,19 @@ public sealed class KilledReflectorTests() : RealTimeTest(usesTcp: true)
         await KillAsync();
 
         _turns.Release(5);
-        await UntilCountedAsync(new BulletEvidence(0, 0, 5));
+        await UntilCountedAsync(5);
         await KillAsync();
 
         _turns.Release(Runs);
-        await UntilCountedAsync(new BulletEvidence(0, 0, Runs));
+        await UntilCountedAsync(Runs);
 
         // Runs that the model has already answered are not sent again.
         await KillAsync();
         var asked = _model.Requests.Count;
         await _peer.Api.CallAsync("selfImproving.recordTrajectory", Of(new() { ["steps"] = Steps(), ["reward"] = 1 }));
         await Eventually.TrueAsync(() => _model.Requests.Count > asked);
+        await UntilCountedAsync(Runs + 1);
         Assert.Equal(asked + 1, _model.Requests.Count);
-        Assert.Equal(new BulletEvidence(0, 0, Runs), await CountedAsync());
     }
 
     private static JsonArray Steps() => [new JsonObject { ["name"] = "look", ["ok"] = true }];
@@ -103,15 +104,12 @@ public sealed class KilledReflectorTests() : RealTimeTest(usesTcp: true)
         await _peer.StartAsync();
     }
 
-    private async Task UntilCountedAsync(BulletEvidence evidence)
-    {
-        Assert.Equal(evidence, await Eventually.PollAsync(CountedAsync, counted => counted.Total >= evidence.Total));
-    }
+    private async Task UntilCountedAsync(int count) => Assert.Equal(count, await Eventually.PollAsync(CountedAsync, counted => counted >= count));
 
-    private Task<BulletEvidence> CountedAsync() =>
-        Task.FromResult(
-            LearnerFiles
-                .Counters(_peer.DataDirectory, _peer.Id, TaskType)
-                .Bullets.GetValueOrDefault(PlaybookRules.ComputeBulletId(TaskType, PlaybookSections.Insights, Sentence))
-        );
+    private Task<int> CountedAsync()
+    {
+        var sources = LearnerFiles.Lessons(_peer.DataDirectory).SelectMany(record => record.Lesson!.Sources).ToList();
+        Assert.Distinct(sources);
+        return Task.FromResult(sources.Count);
+    }
 }

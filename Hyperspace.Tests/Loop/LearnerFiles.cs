@@ -1,7 +1,5 @@
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Contexts;
-using Hyperspace.Actors.Learning.Journal;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
@@ -50,43 +48,15 @@ internal static class LearnerFiles
             )
             .ToDictionary(row => row.Capability, row => row.Sums, StringComparer.Ordinal);
 
-    /// <summary>Returns the highest bullet and exemplar counters that the peer has signed for the public, from its journal and snapshots.</summary>
-    public static (Dictionary<string, BulletEvidence> Bullets, Dictionary<string, ulong> Exemplars) Counters(string directory, string author, string taskType)
-    {
-        var (bullets, exemplars) = (new Dictionary<string, BulletEvidence>(StringComparer.Ordinal), new Dictionary<string, ulong>(StringComparer.Ordinal));
-        var ids = $"persistence_id IN ('learning-{taskType}-playbook', 'learning-{taskType}-contexts')";
-        var sql = $"SELECT manifest, message FROM journal WHERE {ids} UNION ALL SELECT manifest, snapshot FROM snapshot WHERE {ids}";
-        var stored = Read(directory, "journal.db", sql, row => (string)row[0] switch
-            {
-                "envelope-kept:1" => [LearningJournal.OpenEnvelope(EnvelopeKept.Parser.ParseFrom((byte[])row[1]))],
-                "task-type:1" => LearningJournal.OpenEnvelopes([], TaskTypeSnapshot.Parser.ParseFrom((byte[])row[1]).SharedEnvelopes),
-                _ => [],
-            });
-        foreach (
-            var envelope in stored
-                .SelectMany(envelopes => envelopes)
-                .Concat(ReadRecords(directory, EnvelopeTypes.ExemplarCredits))
-                .Where(e => e.Audience.IsPublic && e.Author.ToString() == author)
-        )
-        {
-            if (envelope.Type == EnvelopeTypes.PlaybookDelta)
-            {
-                foreach (var record in PlaybookRecords.Read(envelope, taskType, out _)!.Insights)
-                {
-                    bullets[record.BulletId] = bullets.GetValueOrDefault(record.BulletId).Max(record.Evidence);
-                }
-            }
-            else
-            {
-                foreach (var record in ExemplarCreditRecord.Read(envelope, taskType, out _)!)
-                {
-                    exemplars[record.TrajectoryId] = Math.Max(exemplars.GetValueOrDefault(record.TrajectoryId), record.Retrieved);
-                }
-            }
-        }
+    /// <summary>Returns the stored lessons and votes.</summary>
+    public static List<SignedLesson> Lessons(string directory) =>
+        [.. ReadRecords(directory, EnvelopeTypes.Lesson).Concat(ReadRecords(directory, EnvelopeTypes.LessonVote)).Select(record => SignedLesson.Read(record)!)];
 
-        return (bullets, exemplars);
-    }
+    /// <summary>Returns how often each exemplar was retrieved, according to the stored credits.</summary>
+    public static Dictionary<string, ulong> Credits(string directory, string taskType) =>
+        ReadRecords(directory, EnvelopeTypes.ExemplarCredits)
+            .SelectMany(record => ExemplarCreditRecord.Read(record, taskType, out _)!)
+            .ToDictionary(credit => credit.TrajectoryId, credit => credit.Retrieved);
 
     private static List<T> Read<T>(string directory, string file, string sql, Func<SqliteDataReader, T> read)
     {

@@ -118,7 +118,6 @@ internal sealed class LearningStorm(string provider)
             ));
     }
 
-    // Stays within the playbook's limit per author.
     private async Task ReflectAsync(ChildPeer peer, CancellationToken stopped)
     {
         var (word, number) = Word();

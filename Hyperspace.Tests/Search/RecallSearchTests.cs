@@ -83,11 +83,12 @@ public sealed class RecallSearchTests : IDisposable
             Lesson("helpful", "Flush the varnish cache with option 3") with
             {
                 LearntAt = MemoryPeer.Now.AddYears(-1),
-                Ratings = [new("b", 3, 0)],
+                Ratings = [new("b", 1, 0)],
             },
             Lesson("wrong", "Flush the varnish cache quickly with option 4") with
             {
-                Ratings = [new("a", ulong.MaxValue, 0), new("b", 0, 2), new("c", 0, 2)],
+                Ratings = [new("b", 0, 1)],
+                IsDisputed = true,
             }
         );
         Assert.Equal(["helpful", "new", "old", "wrong"], Ids("flush varnish cache quickly"));
@@ -97,7 +98,7 @@ public sealed class RecallSearchTests : IDisposable
     public void Lesson_from_another_repository_ranks_lower_and_a_requested_tag_ranks_higher()
     {
         Set(Lesson("here", "Flush the varnish cache with option 1") with { Project = "shop" });
-        _catalog.Replace("ops", [new LessonEntry("ops", Lesson("there", "Flush the varnish cache with option 2") with { Project = "blog" })]);
+        Replace("ops", [new LessonEntry("ops", Lesson("there", "Flush the varnish cache with option 2") with { Project = "blog" })]);
         Assert.Equal(["here", "there"], Ids("flush varnish", new RecallOptions(Project: "shop")));
         Assert.Equal(["there", "here"], Ids("flush varnish", new RecallOptions(Project: "blog")));
         Assert.Equal(["there", "here"], Ids("flush varnish", new RecallOptions(TaskType: "ops")));
@@ -125,8 +126,8 @@ public sealed class RecallSearchTests : IDisposable
     {
         var run = new RunEntry("run", "general", "Refund the duplicate invoice of Initech", "ada", Audience.Public, MemoryPeer.Now, 1);
         var learned = Lesson("learned", "The profile tool returns stale data") with { Sources = ["run"] };
-        _catalog.Replace("general", [run, new LessonEntry("general", learned)]);
-        _catalog.Replace("ops", [new LessonEntry("ops", Lesson("tool", "Amounts are in cents") with { Tools = [new("peer/pay", "")] })]);
+        Replace("general", [run, new LessonEntry("general", learned)]);
+        Replace("ops", [new LessonEntry("ops", Lesson("tool", "Amounts are in cents") with { Tools = [new("peer/pay", "")] })]);
         Assert.Equal(["learned", "run"], Ids("refund a duplicate invoice").Order());
         Assert.Equal(["learned"], Ids("refund a duplicate invoice", new RecallOptions { IncludesRuns = false }));
         Assert.Equal(0, Assert.Single(Search("tulips", new RecallOptions { Tools = ["peer/pay"] })).Relevance);
@@ -135,7 +136,7 @@ public sealed class RecallSearchTests : IDisposable
     [Fact]
     public void Only_active_lessons_of_currently_trusted_authors_are_returned()
     {
-        Set(Lesson("a", Zstd) with { Status = LessonStatus.Pending }, Lesson("b", Zstd) with { Status = LessonStatus.Replaced });
+        Set(Lesson("a", Zstd) with { Status = LessonStatus.Demoted }, Lesson("b", Zstd) with { Status = LessonStatus.Replaced });
         Assert.Empty(Search(LinkerError));
         Set(Lesson("a", Zstd) with { Tools = [new("peer/link", "")] });
         Assert.Equal(["a"], Ids(LinkerError));
@@ -144,23 +145,21 @@ public sealed class RecallSearchTests : IDisposable
     }
 
     [Fact]
-    public void Pending_lesson_is_returned_to_its_author_unless_it_is_generated()
+    public void Pending_lesson_is_returned_to_its_author()
     {
         _directory.Set("ada", PeerRelation.Self);
         Set(Lesson("a", Zstd) with { Status = LessonStatus.Pending });
         Assert.Equal(["a"], Ids(LinkerError));
-        Set(Lesson("a", Zstd) with { Status = LessonStatus.Pending, IsGenerated = true });
-        Assert.Empty(Search(LinkerError));
     }
 
     [Fact]
     public void Search_is_correct_after_most_lessons_are_removed()
     {
-        _catalog.Replace("ops", Enumerable.Range(0, 1100).Select(i => new LessonEntry("ops", Lesson($"{i}", "Flush the varnish cache"))));
+        Replace("ops", Enumerable.Range(0, 1100).Select(i => new LessonEntry("ops", Lesson($"{i}", "Flush the varnish cache"))));
         Assert.NotEmpty(Search("varnish"));
         Set(Lesson("a", Zstd));
         Assert.Equal(["a"], Ids(LinkerError));
-        _catalog.Replace("ops", []);
+        Replace("ops", []);
         Assert.Empty(Search("varnish"));
         Assert.Equal(["a"], Ids(LinkerError));
     }
@@ -173,13 +172,19 @@ public sealed class RecallSearchTests : IDisposable
             LearntAt = MemoryPeer.Now,
         };
 
-    private void Set(params BulletView[] lessons) => _catalog.Replace("general", lessons.Select(lesson => new LessonEntry("general", lesson)));
+    private void Set(params BulletView[] lessons) => Replace("general", lessons.Select(lesson => new LessonEntry("general", lesson)));
+
+    private void Replace(string taskType, IEnumerable<CatalogEntry> entries)
+    {
+        _catalog.Apply(new([], [.. _catalog.GetAll(taskType).Select(entry => entry.Id)]));
+        _catalog.Apply(new([.. entries], []));
+    }
 
     private void AddSampleLessons()
     {
         foreach (var subject in LessonData.Lessons.GroupBy(lesson => lesson.Subject))
         {
-            _catalog.Replace(subject.Key, subject.Select(lesson => lesson.ToEntry("ada")));
+            Replace(subject.Key, subject.Select(lesson => lesson.ToEntry("ada")));
         }
     }
 

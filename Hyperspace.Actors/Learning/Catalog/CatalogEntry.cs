@@ -29,9 +29,6 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
 public sealed record LessonEntry(string TaskType, BulletView Lesson)
     : CatalogEntry(Lesson.Id, TaskType, Lesson.Text, Lesson.Author, Lesson.Audience, Lesson.LearntAt ?? DateTimeOffset.UnixEpoch)
 {
-    /// <summary>The IDs of the near-duplicates that were merged into this lesson.</summary>
-    public IReadOnlyList<string> Aliases { get; init; } = [];
-
     /// <summary>Returns whether another entry has the same content. Lists are compared by their items.</summary>
     public bool Equals(LessonEntry? other) =>
         other is not null
@@ -46,8 +43,7 @@ public sealed record LessonEntry(string TaskType, BulletView Lesson)
         && Lesson.Sources.SequenceEqual(other.Lesson.Sources)
         && Lesson.Tools.SequenceEqual(other.Lesson.Tools)
         && Lesson.Ratings.SequenceEqual(other.Lesson.Ratings)
-        && Lesson.Origins.SequenceEqual(other.Lesson.Origins)
-        && Aliases.SequenceEqual(other.Aliases);
+        && Lesson.Origins.SequenceEqual(other.Lesson.Origins);
 
     /// <inheritdoc/>
     public override int GetHashCode() => Id.GetHashCode(StringComparison.Ordinal);

@@ -6,26 +6,29 @@ namespace Hyperspace.Actors.Learning.Catalog;
 public sealed record CatalogChange(IReadOnlyList<CatalogEntry> Upserted, IReadOnlyList<string> Removed);
 
 /// <summary>
-/// A read model of the lessons and example runs of all task types. It contains the entries from this peer, its circles and its trusted peers. The playbooks
-/// remain the source of truth. The catalog is filled only in the peer's leader process. This type is thread-safe.
+/// A read model of the lessons and example runs of all task types. It contains the entries from this peer, its circles and its trusted peers. The catalog
+/// is held in memory, and is filled only in the peer's leader process. This type is thread-safe.
 /// </summary>
 public sealed class LessonCatalog
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Dictionary<string, CatalogEntry>> _byTaskType = new(StringComparer.Ordinal);
-
-    // Both collections include the aliases of lessons.
     private readonly Dictionary<string, CatalogEntry> _byId = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _ids = new(StringComparer.Ordinal);
     private volatile Func<Task> _update = () => Task.CompletedTask;
     private Action<CatalogChange>? _observers;
-    private int _count;
 
-    /// <summary>
-    /// Waits until the catalog reflects all earlier writes and trust changes. Call this method before every read. It returns after at most
-    /// <see cref="CatalogLimits.MaxWait"/>, and does not fail if a task type cannot be read.
-    /// </summary>
+    /// <summary>Waits until the catalog reflects all earlier writes and trust changes. Call this method before every read.</summary>
     public Task WaitUntilCurrentAsync(CancellationToken cancellationToken = default) => _update().WaitAsync(cancellationToken);
+
+    /// <summary>Returns the task types that have entries.</summary>
+    public IReadOnlyList<string> GetTaskTypes()
+    {
+        lock (_gate)
+        {
+            return [.. _byTaskType.Keys];
+        }
+    }
 
     /// <summary>Returns a snapshot of all entries, or of the entries of one task type.</summary>
     public IReadOnlyList<CatalogEntry> GetAll(string? taskType = null)
@@ -36,14 +39,12 @@ public sealed class LessonCatalog
         }
     }
 
-    /// <summary>Returns the entries whose ID, or one of whose aliases, starts with a prefix.</summary>
+    /// <summary>Returns the entries whose ID starts with a prefix.</summary>
     public IReadOnlyList<CatalogEntry> Find(string idPrefix)
     {
         lock (_gate)
         {
-            return _byId.TryGetValue(idPrefix, out var entry)
-                ? [entry]
-                : [.. _ids.GetViewBetween(idPrefix, idPrefix + char.MaxValue).Select(id => _byId[id]).DistinctBy(found => found.Id)];
+            return _byId.TryGetValue(idPrefix, out var entry) ? [entry] : [.. _ids.GetViewBetween(idPrefix, idPrefix + char.MaxValue).Select(id => _byId[id])];
         }
     }
 
@@ -57,85 +58,36 @@ public sealed class LessonCatalog
         }
     }
 
-    /// <summary>Replaces the entries of a task type and returns the change. Observers are notified only if an entry has changed.</summary>
-    public CatalogChange Replace(string taskType, IEnumerable<CatalogEntry> entries)
+    /// <summary>Applies a change. Observers receive only the entries whose content has changed.</summary>
+    public void Apply(CatalogChange change)
     {
-        var next = entries.ToDictionary(entry => entry.Id, StringComparer.Ordinal);
         lock (_gate)
         {
-            var previous = GetEntries(taskType);
-            var change = new CatalogChange(
-                [.. next.Values.Where(entry => entry != previous.GetValueOrDefault(entry.Id))],
-                [.. previous.Keys.Where(id => !next.ContainsKey(id))]
-            );
-            _count += next.Count - previous.Count;
-            foreach (var id in change.Removed.Concat(change.Upserted.Select(entry => entry.Id)))
+            change = new([.. change.Upserted.Where(entry => entry != _byId.GetValueOrDefault(entry.Id))], [.. change.Removed.Where(_ids.Remove)]);
+            foreach (var id in change.Removed)
             {
-                foreach (var key in previous.Remove(id, out var old) ? GetIds(old) : [])
+                if (_byId.Remove(id, out var old) && _byTaskType[old.TaskType].Remove(id) && _byTaskType[old.TaskType].Count == 0)
                 {
-                    _byId.Remove(key);
-                    _ids.Remove(key);
+                    _byTaskType.Remove(old.TaskType);
                 }
             }
 
-            // Unchanged entries keep their instances, which observers also hold.
             foreach (var entry in change.Upserted)
             {
-                previous[entry.Id] = entry;
-                foreach (var key in GetIds(entry))
-                {
-                    _byId[key] = entry;
-                    _ids.Add(key);
-                }
-            }
-
-            _byTaskType[taskType] = previous;
-            if (previous.Count == 0)
-            {
-                _byTaskType.Remove(taskType);
+                var entries = _byTaskType[entry.TaskType] = GetEntries(entry.TaskType);
+                entries[entry.Id] = _byId[entry.Id] = entry;
+                _ids.Add(entry.Id);
             }
 
             if (change.Upserted.Count + change.Removed.Count > 0)
             {
                 _observers?.Invoke(change);
             }
-
-            return change;
         }
     }
 
     /// <summary>Sets the function that brings the catalog up to date.</summary>
     internal void SetUpdater(Func<Task> update) => _update = update;
 
-    /// <summary>Removes the entries of a task type that do not satisfy a predicate.</summary>
-    internal void Retain(string taskType, Func<CatalogEntry, bool> isRetained)
-    {
-        lock (_gate)
-        {
-            Replace(taskType, GetEntries(taskType).Values.Where(isRetained));
-        }
-    }
-
-    /// <summary>
-    /// Removes whole task types until the catalog is within a size limit, starting with the task type that has gone longest without a new entry. Returns
-    /// the removed task types.
-    /// </summary>
-    internal IReadOnlyList<string> TrimTo(int maxEntries)
-    {
-        var removed = new List<string>();
-        lock (_gate)
-        {
-            while (_count > maxEntries)
-            {
-                removed.Add(_byTaskType.MinBy(taskType => taskType.Value.Values.Max(entry => entry.CreatedAt)).Key);
-                Replace(removed[^1], []);
-            }
-        }
-
-        return removed;
-    }
-
     private Dictionary<string, CatalogEntry> GetEntries(string taskType) => _byTaskType.GetValueOrDefault(taskType) ?? [];
-
-    private static string[] GetIds(CatalogEntry entry) => entry is LessonEntry lesson ? [entry.Id, .. lesson.Aliases] : [entry.Id];
 }

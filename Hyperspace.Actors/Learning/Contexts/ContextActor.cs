@@ -139,7 +139,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
         _credits = fetched.Credits;
         var (request, versions) = (fetched.Request, _state.Versions);
         var stable = versions.UsesStable(_state.IssuedCount);
-        var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, Playbook.MaxBullets);
+        var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, PlaybookRules.MaxBullets);
         var exemplars = RankExemplars(_rankedRuns, request.Scope, request.Input, run => versions.Allows(run.Id, stable));
         var bullets = _services.Ranker.Order(fetched.Playbook.Bullets, request.Input);
         var fitted = ContextTokenBudget.Fit(bullets, exemplars, maxBullets, request.TokenBudget, TokenCounter.Count);

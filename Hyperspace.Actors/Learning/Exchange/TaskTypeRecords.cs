@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Learning.Contexts;
@@ -25,7 +24,8 @@ internal static class TaskTypeRecords
         new(
             CreateType(EnvelopeTypes.Trajectory, TrajectoryRules.MaxSharedEnvelopeBytes, PlaceRun),
             CreateType(EnvelopeTypes.ExemplarCredits, ExemplarCreditRecord.MaxEnvelopeBytes, PlaceCredits),
-            CreateType(EnvelopeTypes.PlaybookDelta, PlaybookRules.MaxEnvelopeBytes, PlaceLesson)
+            CreateType(EnvelopeTypes.Lesson, PlaybookRules.MaxEnvelopeBytes, PlaceLesson),
+            CreateType(EnvelopeTypes.LessonVote, PlaybookRules.MaxEnvelopeBytes, PlaceLesson)
         )
         {
             TopicPrefix = Topics.TrajectoriesPrefix,
@@ -49,51 +49,29 @@ internal static class TaskTypeRecords
     /// <summary>Returns the key of a task type's lessons and credits. It is adjacent to the key of the runs, so the same index peers store both.</summary>
     public static IndexKey GetLessonsKey(string taskType) => new(GetRunsKey(taskType).Value ^ 1);
 
-    /// <summary>Returns the task type that a record names, or null if the record is malformed. The rest of the record is not validated.</summary>
-    public static string? FindTaskType(SignedEnvelope record)
-    {
-        try
-        {
-            var taskType = record.Type switch
-            {
-                EnvelopeTypes.Trajectory => Trajectory.Parser.ParseFrom(record.Payload.Span).TaskType,
-                EnvelopeTypes.PlaybookDelta => PlaybookDelta.Parser.ParseFrom(record.Payload.Span).TaskType,
-                _ => ExemplarCredits.Parser.ParseFrom(record.Payload.Span).TaskType,
-            };
-            return TrajectoryRules.IsTaskType(taskType) ? taskType : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
-    }
-
     // A retraction has the slot of its run, so index peers stop serving the run.
     private static IndexPlacement? PlaceRun(SignedEnvelope record) =>
-        FindTaskType(record) is not { } taskType || StoredTrajectory.ReadRemote(record, taskType, out _) is not { } run ? null
+        record.TryParse(Trajectory.Parser)?.TaskType is not { } taskType || StoredTrajectory.ReadRemote(record, taskType, out _) is not { } run ? null
         : run.Retracts is { } id ? Place(record, taskType, GetRunsKey(taskType), id, RetractionBonus, Urgency.Immediate)
         : Place(record, taskType, GetRunsKey(taskType), run.Id, (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0), Urgency.Optional);
 
     private static IndexPlacement? PlaceCredits(SignedEnvelope record) =>
-        FindTaskType(record) is { } taskType && ExemplarCreditRecord.Read(record, taskType, out _) is [var credit, ..]
+        record.TryParse(ExemplarCredits.Parser)?.TaskType is { } taskType
+        && TrajectoryRules.IsTaskType(taskType)
+        && ExemplarCreditRecord.Read(record, taskType, out _) is [var credit, ..]
             ? Place(record, taskType, GetLessonsKey(taskType), credit.TrajectoryId, 0, Urgency.Optional)
             : null;
 
     private static IndexPlacement? PlaceLesson(SignedEnvelope record)
     {
-        if (FindTaskType(record) is not { } taskType || PlaybookRecords.Read(record, taskType, out _) is null)
+        var lesson = SignedLesson.Read(record);
+        var (bonus, urgency) = lesson switch
         {
-            return null;
-        }
-
-        var (key, delta) = (GetLessonsKey(taskType), PlaybookDelta.Parser.ParseFrom(record.Payload.Span));
-        return delta.Bullets.FirstOrDefault() switch
-        {
-            null => Place(record, taskType, key, "pruned/" + delta.Tombstones[0].BulletId, 0, Urgency.Optional),
-            { RetractedId.Length: > 0 } bullet => Place(record, taskType, key, bullet.RetractedId, RetractionBonus, Urgency.Immediate),
-            { IsVote: true } vote => Place(record, taskType, key, PlaybookRules.GetBulletId(taskType, vote), 0, Urgency.Optional),
-            var lesson => Place(record, taskType, key, PlaybookRules.GetBulletId(taskType, lesson), LessonBonus, Urgency.Normal),
+            { IsRetraction: true } => (RetractionBonus, Urgency.Immediate),
+            { Vote: null } => (LessonBonus, Urgency.Normal),
+            _ => (0, Urgency.Optional),
         };
+        return lesson is null ? null : Place(record, lesson.TaskType, GetLessonsKey(lesson.TaskType), record.Slot, bonus, urgency);
     }
 
     private static IndexPlacement Place(SignedEnvelope record, string taskType, IndexKey key, string slot, double bonus, Urgency urgency) =>

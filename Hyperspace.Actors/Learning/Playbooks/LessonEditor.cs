@@ -11,63 +11,118 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The records that a command signs.</summary>
-/// <param name="Id">The id of the lesson that the command added or changed.</param>
-/// <param name="Changes">The records, each with its audience.</param>
-/// <param name="Redacted">The redaction report, or null if the text is unchanged.</param>
-internal sealed record LessonEdit(string Id, IReadOnlyList<(PlaybookDelta Delta, Audience Audience)> Changes, string? Redacted = null);
-
-/// <summary>Decides which records to sign for a <see cref="ILessonCommand"/>. This type does no I/O.</summary>
+/// <summary>Decides which records to sign for a change to the lessons. This type does no I/O.</summary>
 /// <param name="taskType">The task type.</param>
-/// <param name="state">The stored records.</param>
-/// <param name="playbook">The playbook of the trusted records in <paramref name="state"/>.</param>
+/// <param name="state">The current lessons.</param>
 /// <param name="access">The peer's audiences.</param>
 /// <param name="scope">The caller's scope. The copies of a lesson in other scopes stay unchanged.</param>
-internal sealed class LessonEditor(string taskType, PlaybookState state, Playbook playbook, LearningAccess access, ProjectScope scope)
+/// <param name="now">The current time.</param>
+internal sealed class LessonEditor(string taskType, LessonState state, LearningAccess access, ProjectScope scope, DateTimeOffset now)
 {
-    /// <summary>Returns the records for a command, or a refusal.</summary>
+    private const int MaxExecutionLength = 64 * 1024;
+
+    /// <summary>Returns the effects of a command, or a refusal.</summary>
     public Reply<LessonEdit> Decide(ILessonCommand command) =>
         command switch
         {
             LessonCommands.Add { Replaces: { } id } add => With(id, old => Replace(add, old)),
             LessonCommands.Add add => Add(add),
-            LessonCommands.Rate rate => With(rate.Id, _ => Rate(playbook.FindDraft(rate.Id)!, rate.IsHelpful)),
+            LessonCommands.Rate rate => With(rate.Id, lesson => Rate(lesson, rate.IsHelpful)),
             LessonCommands.Delete delete => With(delete.Id, lesson => Delete(lesson)),
             LessonCommands.Publish publish => With(publish.Id, lesson => Publish(lesson, publish.Audience)),
-            LessonCommands.Review review => With(review.Id, lesson => Review(lesson.View, review.IsApproved)),
+            TrajectoryCommands.Reflect reflect => AddInsights(reflect),
+            TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Retract([retract.Id]),
+            TrajectoryCommands.Retract => new Refusal(
+                ErrorCodes.NotFound,
+                $"This peer has written no lesson with this id for task type {taskType}. Only its author can retract a lesson. "
+                    + "To remove a lesson that was derived from runs, retract the runs."
+            ),
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    /// <summary>
-    /// Returns the change that reports a lesson to an audience. The result is empty if this peer has already reported the lesson to that audience.
-    /// </summary>
-    public IEnumerable<(PlaybookDelta Delta, Audience Audience)> Report(BulletCount lesson, Audience audience, string? trajectoryId = null)
+    /// <summary>Returns the lessons and votes from a model's analysis of a run. Those that this peer may not send to the run's audience stay private.</summary>
+    public LessonEdit Reflect(Reflection reflection, string runId, Audience audience)
     {
-        if (audience.IsPublic)
+        var lessons = reflection.Insights.Select(insight => new LessonRecord
         {
-            var tools = lesson.Tools.Where(tool => access.Tools.Contains(tool.Id)).ToList();
-            lesson = new BulletCount(lesson) { Project = "" };
-            lesson.Tools.Clear();
-            lesson.Tools.AddRange(tools);
-        }
+            TaskType = taskType,
+            Section = insight.Section,
+            Text = insight.Text,
+            IsAutomatic = true,
+        });
 
-        return state.Update(taskType, lesson, null, trajectoryId, playbook, audience) is { } delta ? [(delta, audience)] : [];
+        // A generated lesson is scored by its runs, and a model does not overrule the user's own rating.
+        var votes =
+            from tag in reflection.Tags
+            let reports = state.GetReports(tag.BulletId)
+            where tag.Effect != BulletEffect.Neutral && reports.Count > 0
+            where !state.GetVotes(tag.BulletId).Exists(vote => state.IsOwn(vote) && vote.Vote is { IsAutomatic: false, Verdict: not LessonVerdict.None })
+            let target = reports.Exists(report => report.Audience == audience) ? audience : Audience.PrivateTo(audience.Owner)
+            from vote in Vote(tag.BulletId, target, tag.Effect == BulletEffect.Helpful, isAutomatic: true)
+            select vote;
+        return new([], [], [.. lessons.SelectMany(lesson => Write(lesson, OrPrivate(audience, PlaybookRules.GetBulletId(lesson)), runId)), .. votes]);
     }
 
-    /// <summary>Returns the changes that retract this peer's outdated lessons once their corrections have passed review.</summary>
-    public IEnumerable<(PlaybookDelta Delta, Audience Audience)> RetractCorrected() =>
-        playbook
-            .Corrections.Where(draft => draft.Review.IsAccepted)
-            .SelectMany(draft => draft.Proposals)
-            .Where(record => record.Author == state.Self)
-            .SelectMany(record => record.Count.Replaces.Select(id => (Id: id, record.Envelope.Audience)))
-            .Distinct()
-            .SelectMany(old => Withdraw(old.Id, old.Audience));
+    /// <summary>Retracts this peer's obsolete reports. A corrected lesson leaves a private copy, so that the user can still see its history.</summary>
+    public LessonEdit WithdrawObsolete()
+    {
+        var obsolete = state.Obsolete.Where(report => report.TaskType == taskType).ToList();
+        var copies = obsolete
+            .Where(report => GetOwn(report.LessonId).Contains(report))
+            .SelectMany(report => Write(new LessonRecord(report.Lesson) { CreatedMs = report.CreatedMs }, Audience.PrivateTo(report.Audience.Owner)));
+        return new([], [], [.. copies]) { Retracted = obsolete };
+    }
 
-    private Reply<LessonEdit> With(string id, Func<EvaluatedBullet, Reply<LessonEdit>> decide) =>
-        playbook.FindGroup(id) is { IsHidden: false } lesson && lesson.View.In(scope) is not null
-            ? decide(lesson)
+    private Reply<LessonEdit> With(string id, Func<BulletView, Reply<LessonEdit>> decide) =>
+        state.Find(id) is { } entry && entry.TaskType == taskType && entry.Lesson.In(scope) is not null
+            ? decide(entry.Lesson)
             : new Refusal(ErrorCodes.NotFound, $"No lesson has the ID {id}. It may have been deleted. Call lessons.list to list the lessons.");
+
+    private Reply<LessonEdit> AddInsights(TrajectoryCommands.Reflect command)
+    {
+        var audience = command.Audience ?? access.GetDefaultAudience(scope);
+        var redactor = new Redactor(audience);
+        var insights = (command.Insights ?? [])
+            .Select(insight => insight is { Length: <= PlaybookRules.MaxTextBytes } ? PlaybookRules.NormalizeSpaces(insight) : "")
+            .Select((insight, i) => redactor.Redact($"insights[{i}]", insight))
+            .ToList();
+        if (insights.Count is 0 or > PlaybookRules.MaxInsights || !insights.All(PlaybookRules.IsValidText))
+        {
+            return new Refusal(
+                ErrorCodes.InvalidParams,
+                $"Invalid insights: expected 1 to {PlaybookRules.MaxInsights} insights, each a single line of at most "
+                    + $"{PlaybookRules.MaxTextBytes} bytes with no control or invisible characters."
+            );
+        }
+
+        if (command.Execution?.Length > MaxExecutionLength)
+        {
+            return new Refusal(
+                ErrorCodes.TooLarge,
+                $"The description of the execution exceeds the maximum of {MaxExecutionLength} characters. Pass the run's trajectory id instead."
+            );
+        }
+
+        var runId = TrajectoryReference.FindId(command.Execution);
+        var lessons = insights.Select(text => CreateLesson(text, command.Project, [])).DistinctBy(PlaybookRules.GetBulletId).ToList();
+        var edit = new LessonEdit(lessons.ConvertAll(PlaybookRules.GetBulletId), [audience], [], redactor.Report);
+        return command.IsPreview
+            ? edit with
+            {
+                Preview = lessons.ConvertAll(ToPreview),
+            }
+            : edit with
+            {
+                Written = [.. lessons.SelectMany(l => Write(l, audience, runId))],
+            };
+
+        BulletView ToPreview(LessonRecord lesson) =>
+            new(PlaybookRules.GetBulletId(lesson), lesson.Section, lesson.Text, 0, 0, PlaybookRules.GetScore(0, 0), runId is null ? [] : [runId], Authors: 1)
+            {
+                Author = state.Self,
+                Audience = audience,
+            };
+    }
 
     private Reply<LessonEdit> Add(LessonCommands.Add add)
     {
@@ -79,19 +134,15 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
 
         // A correction has a different id than its text alone, so a repeated report has to be matched by text.
         var audience = add.Audience ?? access.GetDefaultAudience(scope);
-        var text = Redactor.Apply(lesson.Value.Text, audience);
-        var same = playbook.Corrections.FirstOrDefault(known =>
-            known.Text == text
-            && known.Evaluated.View.In(scope) is not null
-            && playbook.FindGroup(known.Id) is { IsHidden: false, View.Status: LessonStatus.Active }
-        );
-        lesson.Value.Replaces.AddRange(same?.Replaces ?? []);
-        return Report(lesson.Value, [audience], [], add.TrajectoryId);
+        var same = state
+            .FindCorrections(Redactor.Apply(lesson.Value.Text, audience))
+            .Find(known => known.TaskType == taskType && state.Find(known.LessonId)?.Lesson.In(scope) is { Status: not LessonStatus.Replaced });
+        lesson.Value.Replaces.AddRange(same?.Lesson!.Replaces ?? []);
+        return Report(lesson.Value, [audience], add.TrajectoryId);
     }
 
-    private Reply<LessonEdit> Replace(LessonCommands.Add add, EvaluatedBullet old)
+    private Reply<LessonEdit> Replace(LessonCommands.Add add, BulletView old)
     {
-        var draft = playbook.FindDraft(old.View.Id)!;
         var lesson = CreateLesson(add);
         if (lesson.IsRefused)
         {
@@ -99,19 +150,19 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
         }
 
         // Only an explicit audience publishes the correction of a public lesson, because a model may have written it.
-        var current = GetAudiences(draft);
+        var current = GetAudiences(old);
         var (circles, isPublic) = (current.FindAll(audience => audience.CircleId is not null), current.Contains(Audience.Public));
         if (add.Audience is { IsPrivate: false } requested && !isPublic && !circles.Contains(requested))
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
-                $"The old lesson's audience is '{GetName(old.View.Audience)}', so its replacement cannot go to '{GetName(requested)}'. "
+                $"The old lesson's audience is '{GetName(old.Audience)}', so its replacement cannot go to '{GetName(requested)}'. "
                     + "Nothing was shared. Omit the audience, then call lessons.publish."
             );
         }
 
         List<Audience> audiences =
-            scope.IsUnrestricted && old.View.Audience.IsPrivate ? [old.View.Audience]
+            scope.IsUnrestricted && old.Audience.IsPrivate ? [old.Audience]
             : add.Audience is { IsPublic: false } ? [add.Audience]
             : add.Audience is not null ? [.. circles, add.Audience]
             : isPublic && access.GetDefaultAudience(scope) is var fallback && (fallback.IsPublic || circles.Count == 0) ? [.. circles, fallback]
@@ -119,19 +170,12 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
             : [scope.Private];
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
-        var inherited = draft.Replaces.Where(id => playbook.FindDraft(id) is not { IsDerived: false } known || GetAudiences(known).Exists(a => !a.IsPrivate));
-        lesson.Value.Replaces.AddRange(old.Members.Union(inherited).Take(PlaybookRules.MaxReplaced));
-        var review = new ReviewRules(state.Self, access.Directory.Circles);
-        var accepted = audiences.Where(audience => review.FindCircle(state.Self, audience) is null);
-        return Report(lesson.Value, audiences, accepted.SelectMany(audience => old.Members.SelectMany(id => Withdraw(id, audience))), add.TrajectoryId);
+        var inherited = GetReplaced(old.Id).Where(id => state.GetReports(id) is var known && (known.Count == 0 || known.Exists(r => !r.Audience.IsPrivate)));
+        lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Take(PlaybookRules.MaxReplaced));
+        return Report(lesson.Value, audiences, add.TrajectoryId);
     }
 
-    private Reply<LessonEdit> Report(
-        BulletCount lesson,
-        List<Audience> audiences,
-        IEnumerable<(PlaybookDelta Delta, Audience Audience)> further,
-        string? trajectoryId = null
-    )
+    private Reply<LessonEdit> Report(LessonRecord lesson, List<Audience> audiences, string? runId = null)
     {
         // A lesson has one text and one id, so the widest audience decides. Publishing passes here too.
         var redactor = new Redactor(audiences.Find(audience => audience.IsPublic) ?? audiences[0]);
@@ -141,91 +185,99 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
             return new Refusal(ErrorCodes.TooLarge, $"The lesson exceeds {PlaybookRules.MaxTextBytes} bytes after redaction. Shorten it. {redactor.Report}");
         }
 
-        var id = PlaybookRules.GetBulletId(taskType, lesson);
-        var known = playbook.FindDraft(id);
-        return known is { Review.IsRejected: true } && !audiences.TrueForAll(IsExemptFromReview)
-                ? new Refusal(
-                    ErrorCodes.Conflict,
-                    "An admin of the circle rejected this lesson. Nothing was shared. Reword it, or pass the audience 'private'."
-                )
-            : known is { IsAccepted: true } && playbook.FindGroup(id)!.IsHidden
-                ? new Refusal(
-                    ErrorCodes.Conflict,
-                    "This lesson was pruned because it was rated as wrong. Nothing was recorded. Reword it to say when it applies."
-                )
-            : new LessonEdit(id, [.. audiences.SelectMany(audience => Report(lesson, audience, trajectoryId)), .. further], redactor.Report);
+        return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences, [.. audiences.SelectMany(to => Write(lesson, to, runId))], redactor.Report);
     }
 
-    // The private copy keeps the history on this peer, and keeps the old text replaced if an agent reports it again.
-    private IEnumerable<(PlaybookDelta Delta, Audience Audience)> Withdraw(string id, Audience audience) =>
-        !audience.IsPrivate && state.FindLocalRecord(id, audience) is { IsProposal: true } own
-            ?
-            [
-                .. Report(new BulletCount(own.Count) { CreatedMs = own.CreatedAt.WallMs }, Audience.PrivateTo(audience.Owner)),
-                .. state.Retract(taskType, id).Where(change => change.Audience == audience),
-            ]
-            : [];
+    /// <summary>Returns the record that reports a lesson. A known report is signed again only for new tools, because it would need a new approval.</summary>
+    private IEnumerable<LessonWrite> Write(LessonRecord lesson, Audience audience, string? runId = null)
+    {
+        var id = PlaybookRules.GetBulletId(lesson);
+        var reports = state.GetReports(id);
+        var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);
+        var tools = lesson.Tools.Where(tool => !audience.IsPublic || access.Tools.Contains(tool.Id)).ToList();
+        if (known is not null && (tools.Count == 0 || tools.SequenceEqual(known.Lesson!.Tools)))
+        {
+            return [];
+        }
 
-    private LessonEdit Rate(BulletDraft lesson, bool isHelpful)
+        // The earliest report names the author, so a confirmation is dated after it even if this peer's clock is slow.
+        var afterFirst = reports is [var first, ..] && SignedLesson.ToDate(first.CreatedMs) >= now ? first.CreatedMs + 1 : 0;
+        var record = new LessonRecord(known?.Lesson ?? lesson) { CreatedMs = known?.CreatedMs ?? (lesson.CreatedMs > 0 ? lesson.CreatedMs : afterFirst) };
+        record.Project = audience.IsPublic ? "" : record.Project;
+        record.Tools.Clear();
+        record.Tools.AddRange(tools);
+        record.Sources.Clear();
+        record.Sources.AddRange((known?.Lesson!.Sources ?? []).Union(runId is null ? [] : [runId]).TakeLast(PlaybookRules.MaxSources));
+        return [new(EnvelopeTypes.Lesson, id, record, audience)];
+    }
+
+    private LessonEdit Rate(BulletView lesson, bool isHelpful)
     {
         var audiences = GetAudiences(lesson);
         var audience = audiences.Find(audience => audience.CircleId is not null)
             ?? access.GetFeedbackAudience(audiences.Contains(Audience.Public) ? Audience.Public : audiences.Find(own => scope.Includes(own)) ?? scope.Private);
-        var effect = isHelpful ? BulletEffect.Helpful : BulletEffect.Harmful;
-        return new LessonEdit(lesson.Id, [(state.Update(taskType, lesson.ToVote(), effect, null, playbook, audience)!, audience)]);
+        return new([lesson.Id], [], [.. Vote(lesson.Id, audience, isHelpful, isAutomatic: false)]);
     }
 
-    private LessonEdit Delete(EvaluatedBullet lesson)
+    // An author's vote counts nowhere. It stays on this peer, where "wrong" ranks the lesson last.
+    private IEnumerable<LessonWrite> Vote(string id, Audience audience, bool isHelpful, bool isAutomatic)
     {
-        // This peer's earlier versions of the lesson are deleted too, or they would become active again.
-        var ids = lesson.Members.ToList();
-        for (var i = 0; i < ids.Count; i++)
+        var target = GetOwn(id).Count > 0 ? Audience.Private : OrPrivate(audience, SignedLesson.GetVoteSlot(id));
+        var verdict = isHelpful ? LessonVerdict.Helpful : LessonVerdict.Wrong;
+        var latest = state
+            .GetVotes(id)
+            .Where(state.IsOwn)
+            .OrderByDescending(vote => vote.Vote!.Revision)
+            .ThenBy(vote => vote.Id, StringComparer.Ordinal)
+            .FirstOrDefault();
+        return latest?.Audience == target && latest.Vote!.Verdict == verdict && latest.Vote.IsAutomatic == isAutomatic
+            ? []
+            : [ChangeVote(id, target, vote => (vote.Verdict, vote.IsAutomatic, vote.Revision) = (verdict, isAutomatic, (latest?.Vote!.Revision ?? 0) + 1))];
+    }
+
+    private LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)
+    {
+        var known = state.GetVotes(id).Find(vote => vote.Author == state.Self && vote.Audience == audience);
+        var vote = known?.Vote!.Clone() ?? new LessonVote { LessonId = id, TaskType = audience.IsPublic ? taskType : "" };
+        change(vote);
+        return new(EnvelopeTypes.LessonVote, SignedLesson.GetVoteSlot(id), vote, audience);
+    }
+
+    private LessonEdit Delete(BulletView lesson)
+    {
+        // The user's earlier versions of the lesson are deleted too, or they would become active again.
+        List<string> ids = [lesson.Id];
+        for (var i = 0; i < ids.Count && GetOwn(ids[i]) is [var own, ..]; i++)
         {
-            var replaced = IsOwn(ids[i]) ? playbook.FindDraft(ids[i])!.Replaces : [];
-            ids.AddRange([.. replaced.Where(IsOwn).Except(ids)]);
+            // Publishing gives a lesson a second ID if redaction changes its text.
+            var published = PlaybookRules.GetBulletId(new LessonRecord(own.Lesson) { Text = Redactor.Apply(own.Lesson!.Text, Audience.Public) });
+            ids.AddRange([.. own.Lesson.Replaces.Append(published).Where(id => GetOwn(id).Count > 0).Except(ids)]);
         }
 
-        // Publishing gives a lesson a second ID if redaction changes its text.
-        foreach (var copy in ids.Where(IsOwn).Select(id => playbook.FindDraft(id)!.ToVote()).ToList())
-        {
-            copy.Text = Redactor.Apply(copy.Text, Audience.Public);
-            ids.AddRange(PlaybookRules.GetBulletId(taskType, copy) is var published && IsOwn(published) && !ids.Contains(published) ? [published] : []);
-        }
-
-        var remaining = ids.Where(id =>
-            playbook.FindDraft(id) is var draft
-            && (draft!.IsDerived || draft.Records.Any(r => r.IsProposal && r.Author != state.Self && scope.Includes(r.Envelope.Audience)))
-        );
-        return new LessonEdit(
-            lesson.View.Id,
-            [
-                .. ids.Where(IsOwn).SelectMany(id => state.Retract(taskType, id, scope)),
-                .. remaining.Select(id => (Mark(id, BulletMark.Hidden), Audience.Private)),
-            ]
-        );
+        var edit = Retract(ids);
+        var remaining = ids.Where(id => lesson.IsGenerated || state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience)));
+        return edit with { Written = [.. edit.Written, .. remaining.Select(id => ChangeVote(id, Audience.Private, vote => vote.IsHidden = true))] };
     }
 
-    private Reply<LessonEdit> Publish(EvaluatedBullet lesson, Audience audience)
+    // Only its signer can delete a record. A linked device's report is hidden everywhere until that device deletes it.
+    private LessonEdit Retract(List<string> ids)
     {
-        var reports = lesson.Members.SelectMany(id => playbook.FindDraft(id)!.Records).Where(record => record.IsProposal && record.Author == state.Self);
-        return audience.IsPrivate ? new Refusal(ErrorCodes.InvalidParams, "Invalid audience 'private': expected 'public' or a circle's name.")
-            : lesson.View.ReplacedBy is { } replacement
-                ? new Refusal(ErrorCodes.Conflict, $"The lesson was replaced by {replacement}. Nothing was shared. Publish the replacement instead.")
-            : reports.MaxBy(record => record.Count.Tools.Count) is { } own ? Report(new BulletCount(own.Count) { CreatedMs = 0 }, [audience], [])
-            : new Refusal(ErrorCodes.OperationDenied, "This peer did not write the lesson, so it cannot publish it. Call lessons.add to write your own.");
+        var reports = ids.SelectMany(GetOwn).Where(report => scope.CanChange(report.Audience, report.Lesson!.Project)).ToList();
+        var requests = reports
+            .Where(report => report.Author != state.Self)
+            .GroupBy(report => (report.LessonId, report.Audience), report => report.Id)
+            .Select(linked => ChangeVote(linked.Key.LessonId, linked.Key.Audience, vote => vote.Retracts.AddRange(linked)));
+        return new([], [.. reports.Select(report => report.Audience).Distinct()], [.. requests]) { Retracted = reports.FindAll(r => r.Author == state.Self) };
     }
 
-    private Reply<LessonEdit> Review(BulletView lesson, bool isApproved) =>
-        playbook.FindDraft(lesson.Id)!.Review.PendingIn is not { } circle
-            ? new Refusal(ErrorCodes.Conflict, "The lesson is not awaiting review. Call lessons.list with the status 'pending' to list those that are.")
-        : !circle.Reviewers.Contains(state.Self)
-            ? new Refusal(
-                ErrorCodes.OperationDenied,
-                $"This peer is not an admin of '{circle.Name}'. Call circle.members to list the admins, and ask one of them."
-            )
-        : new LessonEdit(lesson.Id, [(Mark(lesson.Id, isApproved ? BulletMark.Approved : BulletMark.Rejected), circle.Audience)]);
+    private Reply<LessonEdit> Publish(BulletView lesson, Audience audience) =>
+        audience.IsPrivate ? new Refusal(ErrorCodes.InvalidParams, "Invalid audience 'private': expected 'public' or a circle's name.")
+        : lesson.ReplacedBy is { } replacement
+            ? new Refusal(ErrorCodes.Conflict, $"The lesson was replaced by {replacement}. Nothing was shared. Publish the replacement instead.")
+        : GetOwn(lesson.Id).MaxBy(report => report.Lesson!.Tools.Count) is { } own ? Report(new LessonRecord(own.Lesson) { CreatedMs = 0 }, [audience])
+        : new Refusal(ErrorCodes.OperationDenied, "This peer did not write the lesson, so it cannot publish it. Call lessons.add to write your own.");
 
-    private static Reply<BulletCount> CreateLesson(LessonCommands.Add add)
+    private Reply<LessonRecord> CreateLesson(LessonCommands.Add add)
     {
         var text = PlaybookRules.Sanitize(add.Text);
         var tools = add.Tools.DistinctBy(tool => tool.Id).Select(tool => new BulletTool { Id = tool.Id, DefinitionHash = tool.DefinitionHash }).ToList();
@@ -238,39 +290,28 @@ internal sealed class LessonEditor(string taskType, PlaybookState state, Playboo
                     $"Invalid tools: expected at most {PlaybookRules.MaxTools} tool IDs, each a single line of 1 to {PlaybookRules.MaxToolIdBytes} bytes."
                 )
             : Redactor.Validate("tools", string.Join(' ', tools.Select(tool => tool.Id))) is { } disclosure ? disclosure
-            : new BulletCount
-            {
-                Section = PlaybookSections.Insights,
-                Text = text,
-                Project = add.Project ?? "",
-                Tools = { tools },
-            };
+            : CreateLesson(text, add.Project, tools);
     }
 
-    /// <summary>Returns the audiences with which a lesson was shared, excluding the circles that this peer has left.</summary>
-    private List<Audience> GetAudiences(BulletDraft lesson) =>
-        [
-            .. lesson
-                .Records.Where(record => record.IsProposal)
-                .Select(record => record.Envelope.Audience)
-                .DefaultIfEmpty(lesson.Origin.Audience)
-                .Distinct()
-                .Where(audience => audience.CircleId is null || access.Directory.In(scope).FindCircle(audience) is not null),
-        ];
-
-    private bool IsOwn(string id) => playbook.FindDraft(id)?.Records.Any(record => record.IsProposal && record.Author == state.Self) == true;
-
-    private bool IsExemptFromReview(Audience audience) => access.Directory.FindCircle(audience)?.Reviewers.Contains(state.Self) ?? true;
-
-    private string GetName(Audience audience) => access.Directory.GetAudienceName(audience);
-
-    private PlaybookDelta Mark(string id, BulletMark mark) =>
+    private LessonRecord CreateLesson(string text, string? project, List<BulletTool> tools) =>
         new()
         {
             TaskType = taskType,
-            Bullets =
-            {
-                new BulletCount { RetractedId = id, Mark = mark },
-            },
+            Section = PlaybookSections.Insights,
+            Text = text,
+            Project = PlaybookRules.IsValidProject(project) ? project : "",
+            Tools = { tools },
         };
+
+    /// <summary>Returns the audiences with which a lesson was shared, excluding the circles outside the scope.</summary>
+    private List<Audience> GetAudiences(BulletView lesson) =>
+        LessonState.GetAudiences(lesson).FindAll(audience => audience.CircleId is null || access.Directory.In(scope).FindCircle(audience) is not null);
+
+    private List<SignedLesson> GetOwn(string id) => state.GetReports(id).FindAll(report => report.TaskType == taskType && state.IsOwn(report));
+
+    private IEnumerable<string> GetReplaced(string id) => state.GetReports(id).Take(1).SelectMany(report => report.Lesson!.Replaces);
+
+    private Audience OrPrivate(Audience audience, string slot) => state.CanWrite(audience, slot) ? audience : Audience.PrivateTo(audience.Owner);
+
+    private string GetName(Audience audience) => access.Directory.GetAudienceName(audience);
 }

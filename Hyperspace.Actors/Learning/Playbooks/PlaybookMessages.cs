@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
@@ -16,16 +17,9 @@ internal static class PlaybookMessages
     /// </summary>
     public sealed record RunFinished(StoredTrajectory Run, IReadOnlyList<string> BulletIds);
 
-    /// <summary>A message that tells the playbook actor to remove ineffective lessons.</summary>
-    public sealed class Prune
-    {
-        /// <summary>The singleton instance.</summary>
-        public static Prune Instance { get; } = new();
-    }
+    /// <summary>A message that asks the playbook actor to retract this peer's <see cref="LessonState.Obsolete"/> reports. There is no reply.</summary>
+    public sealed record WithdrawObsolete(string TaskType) : ITaskTypeMessage;
 
     /// <summary>A message that delivers a run's analysis to the playbook actor.</summary>
     public sealed record ReflectionCompleted(Reflection Reflection, string TrajectoryId, Audience Audience);
-
-    /// <summary>A message that reports that the user's circles or trust settings have changed.</summary>
-    public sealed record TrustChanged;
 }

@@ -5,22 +5,21 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
 
-/// <summary>The validation rules for playbook lessons (bullets), their outcome counts and their pruning records (tombstones).</summary>
+/// <summary>The validation rules for playbook lessons (bullets), their IDs and their scores.</summary>
 public static partial class PlaybookRules
 {
     /// <summary>The maximum number of playbook lessons in one submission.</summary>
     public const int MaxInsights = 16;
 
-    /// <summary>
-    /// The maximum number of lessons in one playbook update. An update can also list up to this many removed (pruned) lessons. The limit is small because an
-    /// update is signed as a whole. The entire update must therefore be stored as long as any lesson in it is needed.
-    /// </summary>
-    public const int MaxBulletsPerDelta = 4;
+    /// <summary>The maximum number of lessons in a context. The same limit applies to strangers' lessons in a playbook.</summary>
+    public const int MaxBullets = 512;
+
+    /// <summary>The minimum number of people who must rate a lesson as wrong before agents stop receiving it.</summary>
+    public const int MinVotesToDemote = 2;
 
     /// <summary>The maximum length of a playbook lesson's text, in UTF-8 bytes.</summary>
     public const int MaxTextBytes = 1_024;
@@ -28,16 +27,8 @@ public static partial class PlaybookRules
     /// <summary>The maximum number of sources listed for a playbook lesson.</summary>
     public const int MaxSources = 16;
 
-    /// <summary>
-    /// The maximum number of authors whose ratings are stored individually in a tombstone. A tombstone is the record that a playbook lesson was pruned.
-    /// </summary>
-    public const int MaxAuthorsSeen = 24;
-
-    /// <summary>The maximum size of a signed playbook update, in bytes.</summary>
+    /// <summary>The maximum size of a signed lesson or vote, in bytes.</summary>
     public const int MaxEnvelopeBytes = 12 * 1024;
-
-    /// <summary>The maximum value of one author's counter.</summary>
-    public const ulong MaxCount = 1_000_000;
 
     /// <summary>The maximum number of tools that a lesson lists.</summary>
     public const int MaxTools = 32;
@@ -50,7 +41,6 @@ public static partial class PlaybookRules
 
     private const int MaxToolHashLength = 64;
     private const int BulletIdLength = 32;
-    private const int MaxPeerIdLength = 64;
 
     /// <summary>
     /// Computes the id of a playbook lesson, which is the same on every peer. The id is a hash of the task type, the section and the text. Case, spacing and
@@ -71,12 +61,11 @@ public static partial class PlaybookRules
         return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, BulletIdLength / 2);
     }
 
-    /// <summary>Returns the id of the lesson that a record rates or retracts.</summary>
-    public static string GetBulletId(string taskType, BulletCount count) =>
-        count.RetractedId.Length > 0 ? count.RetractedId : ComputeBulletId(taskType, count.Section, count.Text, count.Replaces);
+    /// <summary>Returns a lesson's ID, which is also the slot of its records.</summary>
+    public static string GetBulletId(LessonRecord lesson) => ComputeBulletId(lesson.TaskType, lesson.Section, lesson.Text, lesson.Replaces);
 
-    /// <summary>Returns whether an entry retracts its author's lesson or vote.</summary>
-    public static bool IsRetraction(BulletCount count) => count is { RetractedId.Length: > 0, Mark: BulletMark.None };
+    /// <summary>Returns the share of helpful evidence, from 0 to 1. One item of each kind is added as a prior, so an unrated lesson scores 0.5.</summary>
+    public static double GetScore(double helpful, double harmful) => (helpful + 1) / (helpful + harmful + 2);
 
     /// <summary>Returns true if the string has the format of a playbook lesson's id.</summary>
     public static bool IsBulletId(string? text) => text is { Length: BulletIdLength } && text.All(char.IsAsciiHexDigitLower);
@@ -89,9 +78,10 @@ public static partial class PlaybookRules
         !string.IsNullOrWhiteSpace(text)
         && text.Length <= MaxTextBytes
         && Encoding.UTF8.GetByteCount(text) <= MaxTextBytes
-        && text.EnumerateRunes().All(IsVisible)
-        && Normalize(text).Length > 0
-        && text == NormalizeSpaces(text);
+        && text.AsSpan().ContainsAnyExcept(".! ")
+        && text.AsSpan().Trim().Length == text.Length
+        && !text.Contains("  ", StringComparison.Ordinal)
+        && (!text.AsSpan().ContainsAnyExceptInRange(' ', '~') || (text.EnumerateRunes().All(IsVisible) && text == NormalizeSpaces(text)));
 
     /// <summary>Returns true if a lesson can list the string as a tool id.</summary>
     public static bool IsValidToolId(string id) => IsValidText(id) && Encoding.UTF8.GetByteCount(id) <= MaxToolIdBytes;
@@ -120,64 +110,19 @@ public static partial class PlaybookRules
         return string.Join(' ', line.ToString().Split(' ', StringSplitOptions.RemoveEmptyEntries));
     }
 
-    /// <summary>Validates a playbook update. Returns a refusal, or null if the update is valid.</summary>
-    public static Refusal? Validate(PlaybookDelta delta)
-    {
-        if (!TrajectoryRules.IsTaskType(delta.TaskType))
-        {
-            return TrajectoryRules.InvalidTaskType();
-        }
+    /// <summary>Returns whether a lesson can name the string as its project.</summary>
+    public static bool IsValidProject(string? name) => name?.Length <= GitRepository.MaxNameLength && IsValidText(name);
 
-        return delta.Bullets.Count + delta.Tombstones.Count == 0 || Math.Max(delta.Bullets.Count, delta.Tombstones.Count) > MaxBulletsPerDelta
-                ? new Refusal(
-                    ErrorCodes.TooLarge,
-                    $"The playbook update has {delta.Bullets.Count} bullets (lessons) and {delta.Tombstones.Count} tombstones (deletions). "
-                        + $"An update must be non-empty and have at most {MaxBulletsPerDelta} of each."
-                )
-            : !delta.Bullets.All(IsValidBullet)
-                ? new Refusal(
-                    ErrorCodes.InvalidParams,
-                    "Invalid bullet (lesson) in the playbook update. The section name may contain only a-z and '-', and the text must be a single "
-                        + "line of visible characters. The helpful, harmful and neutral counts must not exceed their maximum. "
-                        + "Each source must be a trajectory id. Also check the project name, the tool ids and the ids of the lessons that this one replaces."
-                )
-            : !delta.Tombstones.All(IsValidTombstone)
-                ? new Refusal(
-                    ErrorCodes.InvalidParams,
-                    $"Invalid tombstone (the record of a deleted playbook lesson): expected the lesson's id and valid feedback counts per author. "
-                        + $"The counts must be sorted by author, with at most {MaxAuthorsSeen} authors."
-                )
-            : null;
-    }
-
-    private static bool IsValidBullet(BulletCount bullet) =>
-        (
-            bullet.RetractedId.Length > 0
-                ? IsBulletId(bullet.RetractedId) && bullet.Section.Length + bullet.Text.Length == 0
-                : bullet.Section is { Length: >= 1 and <= 32 } && bullet.Section.All(c => char.IsAsciiLetterLower(c) || c == '-') && IsValidText(bullet.Text)
-        )
-        && IsWithinLimits(BulletEvidence.From(bullet))
-        && bullet.Sources.Count <= MaxSources
-        && bullet.Sources.All(TrajectoryRules.IsTrajectoryId)
-        && (bullet.Mark == BulletMark.None || bullet.RetractedId.Length > 0)
-        && (bullet.Project.Length == 0 || (bullet.Project.Length <= GitRepository.MaxNameLength && IsValidText(bullet.Project)))
-        && bullet.Replaces.Count <= MaxReplaced
-        && bullet.Replaces.All(IsBulletId)
-        && bullet.Tools.Count <= MaxTools
-        && bullet.Tools.All(tool => IsValidToolId(tool.Id) && tool.DefinitionHash.Length <= MaxToolHashLength);
-
-    private static bool IsValidTombstone(BulletTombstone tombstone) =>
-        IsBulletId(tombstone.BulletId)
-        && tombstone.Seen.Count is >= 1 and <= MaxAuthorsSeen
-        && tombstone.Seen.All(seen =>
-            seen.Author.Length is >= 1 and <= MaxPeerIdLength && seen.Author.All(char.IsAsciiLetterOrDigit) && IsValidNonEmpty(BulletEvidence.From(seen))
-        )
-        && tombstone.Seen.Zip(tombstone.Seen.Skip(1), (a, b) => string.CompareOrdinal(a.Author, b.Author) < 0).All(isInOrder => isInOrder)
-        && (tombstone.Others is null || (tombstone.Others.Author.Length == 0 && IsValidNonEmpty(BulletEvidence.From(tombstone.Others))));
-
-    private static bool IsValidNonEmpty(BulletEvidence evidence) => IsWithinLimits(evidence) && evidence.Total > 0;
-
-    private static bool IsWithinLimits(BulletEvidence evidence) => evidence.Helpful <= MaxCount && evidence.Harmful <= MaxCount && evidence.Neutral <= MaxCount;
+    /// <summary>Returns whether the content of a lesson is within all limits.</summary>
+    public static bool IsValid(LessonRecord lesson) =>
+        lesson.Section.Length is >= 1 and <= 32
+        && lesson.Section.All(c => char.IsAsciiLetterLower(c) || c == '-')
+        && IsValidText(lesson.Text)
+        && (lesson.Project.Length == 0 || IsValidProject(lesson.Project))
+        && lesson is { Sources.Count: <= MaxSources, Replaces.Count: <= MaxReplaced, Tools.Count: <= MaxTools }
+        && lesson.Sources.All(TrajectoryRules.IsTrajectoryId)
+        && lesson.Replaces.All(IsBulletId)
+        && lesson.Tools.All(tool => IsValidToolId(tool.Id) && tool.DefinitionHash.Length <= MaxToolHashLength);
 
     /// <summary>
     /// Returns true if the character is visible. Control, format and private-use characters are rejected, because they can hide text that a model reads but a

@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Learning.Reflectors;
 /// parameters matter. Every lesson needs both outcomes: a success alone does not show that a call helped. This is a deterministic version of the reflector in
 /// the ACE paper (arXiv:2510.04618) that relies only on counting.
 /// </summary>
-internal sealed class ContrastReflector : IReflector
+internal static class ContrastReflector
 {
     /// <summary>
     /// The maximum number of runs to compare. The limit applies separately to failed runs and to all other runs. Each author's best runs are selected first.
@@ -19,8 +19,8 @@ internal sealed class ContrastReflector : IReflector
     /// <summary>The minimum number of runs on each side of a comparison if the two sides differ in more than one way.</summary>
     public const int MinRuns = 3;
 
-    /// <inheritdoc/>
-    public IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<StoredTrajectory> runs)
+    /// <summary>Derives the lessons of one task type. The result depends only on the set of runs, so peers with the same runs agree.</summary>
+    public static IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<StoredTrajectory> runs)
     {
         List<StoredTrajectory> compared = [.. TakeFairShare(runs.Where(run => !run.IsFailure)), .. TakeFairShare(runs.Where(run => run.IsFailure))];
         var tools = compared

@@ -11,7 +11,7 @@ internal sealed record FinishedRun(string TaskType, StoredTrajectory Run, IReadO
 
 /// <summary>
 /// Analyzes one run to rate the playbook lessons (bullets) that the agent was given, and to propose new lessons. The ACE paper (arXiv:2510.04618) calls this
-/// component the reflector. For lessons that are derived from all runs together, see <see cref="IReflector"/>.
+/// component the reflector. For lessons that are derived from all runs together, see <see cref="ContrastReflector"/>.
 /// </summary>
 internal interface IRunReflector
 {

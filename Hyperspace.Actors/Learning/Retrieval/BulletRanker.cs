@@ -5,8 +5,8 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Retrieval;
 
 /// <summary>
-/// Orders the bullets of a playbook by their relevance to an input, with the scores of <see cref="RecallSearch"/>. It does not use the catalog, so a context
-/// never waits for an update of the catalog. This type is thread-safe.
+/// Orders the bullets of a playbook by their relevance to an input, with the scores of <see cref="RecallSearch"/>.
+/// This type is thread-safe.
 /// </summary>
 internal sealed class BulletRanker : IDisposable
 {
@@ -52,6 +52,19 @@ internal sealed class BulletRanker : IDisposable
         return [.. relevant.UnionBy(bullets, bullet => bullet.Id, StringComparer.Ordinal)];
 
         uint[] GetTerms(string text) => [.. tokenizer.Tokenize(text).Select(token => token.Term).Distinct()];
+    }
+
+    /// <summary>Omits each rated bullet that nearly repeats a better one. Only the best rated bullets are compared, so the cost is bounded.</summary>
+    public IReadOnlyList<BulletView> RemoveDuplicates(IEnumerable<BulletView> bestFirst)
+    {
+        var seen = new List<Wording>();
+        return [.. bestFirst.Where(bullet => bullet.IsGenerated || bullet.Ratings.Count == 0 || seen.Count >= RecallLimits.MaxLessons || IsNew(bullet.Text))];
+
+        bool IsNew(string text)
+        {
+            seen.Add(new Wording(text, new SearchTokenizer(_stemmer.Value)));
+            return !seen.SkipLast(1).Any(seen[^1].IsDuplicateOf);
+        }
     }
 
     public void Dispose()

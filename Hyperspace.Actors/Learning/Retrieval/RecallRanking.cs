@@ -13,9 +13,6 @@ internal static class RecallRanking
     private const double EvidenceWeight = 0.4;
     private const double RecencyWeight = 0.05;
 
-    // One peer cannot outvote a team by repeating its rating.
-    private const ulong MaxRatingsPerPeer = 3;
-
     private static readonly TimeSpan RecencyHalfLife = TimeSpan.FromDays(90);
 
     /// <summary>
@@ -51,8 +48,8 @@ internal static class RecallRanking
 
     private static double GetFactor(RecallHit hit, string? project, DateTimeOffset now)
     {
-        var (helpful, wrong) = CountRatings(hit);
         var lesson = (hit.Entry as LessonEntry)?.Lesson;
+        var (helpful, wrong) = (lesson?.Ratings.Count(rating => rating.Helpful > 0) ?? 0, lesson?.Ratings.Count(rating => rating.Wrong > 0) ?? 0);
         var support = helpful + hit.Confirmations + ((hit.Entry as RunEntry)?.Reward ?? 0);
         var evidence = (support + 1) / (support + wrong + 2);
         var recency = Math.Pow(0.5, Math.Max(0, (now - hit.CreatedAt) / RecencyHalfLife));
@@ -61,17 +58,5 @@ internal static class RecallRanking
             * (lesson is { IsGenerated: true } ? GeneratedFactor : 1);
     }
 
-    private static bool IsDisputed(RecallHit hit) => CountRatings(hit) is var (helpful, wrong) && wrong > helpful;
-
-    private static (double Helpful, double Wrong) CountRatings(RecallHit hit)
-    {
-        var (helpful, wrong) = (0.0, 0.0);
-        foreach (var rating in (hit.Entry as LessonEntry)?.Lesson.Ratings ?? [])
-        {
-            var scale = Math.Min(1, MaxRatingsPerPeer / Math.Max(1, (double)rating.Helpful + rating.Wrong));
-            (helpful, wrong) = (helpful + (scale * rating.Helpful), wrong + (scale * rating.Wrong));
-        }
-
-        return (helpful, wrong);
-    }
+    private static bool IsDisputed(RecallHit hit) => hit.Entry is LessonEntry { Lesson.IsDisputed: true };
 }

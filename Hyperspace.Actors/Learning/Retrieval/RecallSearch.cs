@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics.CodeAnalysis;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Search;
@@ -35,8 +34,8 @@ public sealed class RecallSearch : IDisposable
     private readonly CatalogIndex _lessons;
     private readonly CatalogIndex _runs;
 
-    // The latest state of each changed entry, or null if the entry was removed.
-    private readonly ConcurrentDictionary<string, CatalogEntry?> _changes = new(StringComparer.Ordinal);
+    // The changed entries in order. An entry is null if it was removed.
+    private readonly ConcurrentQueue<(string Id, CatalogEntry? Entry)> _changes = new();
     private int _unindexed;
     private int _isIndexing;
     private bool _isDisposed;
@@ -154,10 +153,6 @@ public sealed class RecallSearch : IDisposable
             _lessons.GetLinked(link).Where(entry => IsVisible(entry, options)).Select(entry => new RecallHit(entry, null, entry.Text));
     }
 
-    // A review protects the other members. The author's agents need the lesson immediately.
-    private bool IsOwnPending([NotNullWhen(true)] CatalogEntry? entry) =>
-        entry is LessonEntry { Lesson: { Status: LessonStatus.Pending, IsGenerated: false } } && _directory.GetRelation(entry.Author) == PeerRelation.Self;
-
     private bool IsVisible(CatalogEntry entry, RecallOptions options) => entry.In(options.Scope, _directory) is not null;
 
     // Runs under the catalog's lock, so it only records the change.
@@ -165,12 +160,12 @@ public sealed class RecallSearch : IDisposable
     {
         foreach (var id in change.Removed)
         {
-            _changes[id] = null;
+            _changes.Enqueue((id, null));
         }
 
         foreach (var entry in change.Upserted)
         {
-            _changes[entry.Id] = entry;
+            _changes.Enqueue((entry.Id, entry));
         }
 
         _unindexed += change.Removed.Count + change.Upserted.Count;
@@ -190,17 +185,14 @@ public sealed class RecallSearch : IDisposable
 
     private void ApplyChanges()
     {
-        if (_isDisposed || _changes.IsEmpty)
+        while (!_isDisposed && _changes.TryDequeue(out var change))
         {
-            return;
-        }
-
-        foreach (var id in _changes.Keys)
-        {
-            _changes.TryRemove(id, out var entry);
+            var (id, entry) = change;
             _lessons.Remove(id);
             _runs.Remove(id);
-            if (entry is RunEntry or LessonEntry { Lesson.Status: LessonStatus.Active } || IsOwnPending(entry))
+
+            // Only its author has a pending lesson, and the author's agents need it immediately.
+            if (entry is RunEntry or LessonEntry { Lesson.Status: LessonStatus.Active or LessonStatus.Pending })
             {
                 (entry is RunEntry ? _runs : _lessons).Add(entry);
             }

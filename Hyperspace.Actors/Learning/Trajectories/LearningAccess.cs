@@ -16,10 +16,9 @@ internal sealed record RunSharing(Audience Audience, bool HasOutline, bool Revea
 
 /// <summary>Decides which peers receive local runs and lessons, and which authors' text an agent may read. This type is thread-safe.</summary>
 /// <param name="Directory">The user's circles and trust settings.</param>
-/// <param name="Circles">The service that replicates circle records.</param>
 /// <param name="Tools">The tools whose IDs strangers may learn.</param>
 /// <param name="Share">The peer's sharing mode.</param>
-internal sealed record LearningAccess(IPeerDirectory Directory, ICircleRecords Circles, PublicTools Tools, ShareMode Share)
+internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tools, ShareMode Share)
 {
     /// <summary>Returns whether this peer may write to an audience. A reader's runs stay private.</summary>
     public Func<Audience, bool> CanWrite { get; init; } = _ => true;

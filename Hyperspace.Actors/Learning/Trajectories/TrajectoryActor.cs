@@ -118,11 +118,6 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             RankNewRuns();
             Context.Parent.Forward(rank.Request);
         });
-        Receive<TrajectoryMessages.BuildCatalogEntries>(build =>
-        {
-            RankNewRuns();
-            Context.Parent.Forward(build);
-        });
         Receive<StopEntity>(_ =>
         {
             _isStopping = true;

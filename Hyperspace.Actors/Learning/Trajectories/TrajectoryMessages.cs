@@ -1,14 +1,8 @@
-using Akka.Actor;
-using Hyperspace.Actors.Identity;
-
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>In-process messages between the actors of a task type.</summary>
 internal static class TrajectoryMessages
 {
-    /// <summary>A message that lists the signed records that a child actor holds in memory. Runs are not included.</summary>
-    public sealed record SharedEnvelopesChanged(IReadOnlyList<SignedEnvelope> Envelopes);
-
     /// <summary>
     /// A message that notifies the task type's actor of the runs that are now held in memory. It is first sent after the runs have been loaded from disk.
     /// </summary>
@@ -36,21 +30,8 @@ internal static class TrajectoryMessages
     /// <param name="IsPublic">Whether to also subscribe to the task type, which reveals its name to strangers.</param>
     public sealed record TaskTypeUsed(bool IsPublic);
 
-    /// <summary>Asks the parent actor to send a signed record to its audience.</summary>
-    /// <param name="Envelope">The record.</param>
-    /// <param name="TaskType">The task type on whose topic a public record is published, or null for the parent's task type.</param>
-    public sealed record Publish(SignedEnvelope Envelope, string? TaskType = null);
-
-    /// <summary>Confirms that envelopes were ingested.</summary>
-    public sealed record Ingested;
-
     /// <summary>Ranks the new runs immediately, and then returns a request to the parent.</summary>
     public sealed record Rank(object Request);
-
-    /// <summary>
-    /// Requests the catalog entries from the playbook actor. The request passes through <c>TrajectoryActor</c>, which first ranks any new runs.
-    /// </summary>
-    public sealed record BuildCatalogEntries;
 
     /// <summary>
     /// A message that triggers a new ranking of a task type's runs if the trust in their authors has changed. It is sent to the actor that holds the runs.

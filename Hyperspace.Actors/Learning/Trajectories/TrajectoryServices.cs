@@ -22,9 +22,6 @@ internal sealed record TrajectoryServices(
     LearningAccess Access
 )
 {
-    /// <summary>Reports that the trusted lessons or runs of a task type have changed.</summary>
-    public Action<string> InvalidateCatalog { get; init; } = _ => { };
-
     /// <summary>Erases retracted text from the list of shared data, or null if the peer has no such list.</summary>
     public ISharedListEraser? SharedList { get; init; }
 

@@ -133,7 +133,8 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         return
         [
             .. trusted
-                .Names.Where(IsInScope)
+                .Names.Union(catalog.GetTaskTypes())
+                .Where(IsInScope)
                 .Select(Topics.Trajectories)
                 .Union(request.TrustedOnly ? [] : localTopics.Concat(remoteTopics.Keys))
                 .Select(topic => (Name: topic[Topics.TrajectoriesPrefix.Length..], Topic: topic))
@@ -200,7 +201,13 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
 
         // Lessons are also private if their run is, even though a circle exists.
         var hint = actors.Scope.Audience.IsPrivate ? GetHint(request.Audience, audience) : null;
-        return new Dto.RecordedLessons(ApiResults.MapAll(reflected.Bullets, ToApi), audience, hint, reflected.Redacted);
+        return new Dto.RecordedLessons(
+            ApiResults.MapAll(reflected.Bullets, ToApi),
+            audience,
+            hint,
+            reflected.Redacted,
+            LessonResults.ToDelivery(reflected.IsWaiting)
+        );
     }
 
     private async Task<Dto.Retraction> RetractAsync(Dto.LearningRetract request, CancellationToken cancellationToken)

@@ -38,14 +38,6 @@ internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IP
                     return await AskForLessonAsync(new LessonCommands.Publish(lesson.TaskType, lesson.Id, audience), ct);
                 }
             ),
-            ApiMethod.Create(
-                async (Dto.LessonsReview request, CancellationToken ct) =>
-                {
-                    var lesson = await lessons.ResolveAsync(request.Id, ct);
-                    var reviewed = await AskAsync<LessonReviewed>(new LessonCommands.Review(lesson.TaskType, lesson.Id, request.Approve), ct);
-                    return new Dto.LessonReview(lesson.Id, request.Approve, directory.GetAudienceName(reviewed.Audience));
-                }
-            ),
         ];
 
     private async Task<Dto.Lesson> AddAsync(Dto.LessonsAdd request, CancellationToken cancellationToken)

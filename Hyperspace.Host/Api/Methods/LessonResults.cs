@@ -66,8 +66,13 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             ApiResults.MapAll(entry.Lesson.Tools, tool => tool.Id),
             entry.Lesson.Tools.Any(tools.HasChanged),
             ApiResults.MapAll(entry.Lesson.Ratings, r => new Dto.PeerRating(r.PeerId, directory.GetDisplayName(r.PeerId), r.Helpful, r.Wrong)),
-            entry.Lesson.Redacted
+            entry.Lesson.Redacted,
+            entry.Lesson.IsDisputed,
+            ToDelivery(entry.Lesson.IsWaiting)
         );
+
+    /// <summary>Converts <see cref="BulletView.IsWaiting"/> to its API value.</summary>
+    public static string? ToDelivery(bool? isWaiting) => isWaiting is { } waits ? (waits ? "waiting" : "delivered") : null;
 
     private CatalogEntry? InScope(CatalogEntry entry) => entry.In(directory.GetRequestScope(), directory);
 
@@ -76,6 +81,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
         {
             LessonStatus.Pending => "pending",
             LessonStatus.Replaced => "replaced",
+            LessonStatus.Demoted => "demoted",
             _ => "active",
         };
 

@@ -238,10 +238,16 @@ internal static class LearningCommands
         );
     }
 
+    /// <summary>Returns a sentence, with a leading space, if no member has received a record yet. Otherwise returns an empty string.</summary>
+    internal static string DescribeDelivery(string? delivery) => delivery == "waiting" ? " Saved here, and waiting for another member to come online." : "";
+
     private static void PrintAudience(JsonNode result, bool isPreview)
     {
         var outline = (bool?)result["outline"] == true ? " Audience of the outline, which has no text: the public." : "";
-        Console.Out.WriteLine($"Audience: {DescribeAudience(result["audience"])}.{outline}{(isPreview ? " Nothing was recorded." : "")}");
+        Console.Out.WriteLine(
+            $"Audience: {DescribeAudience(result["audience"])}.{outline}"
+                + (isPreview ? " Nothing was recorded." : DescribeDelivery((string?)result["delivery"]))
+        );
         if (result["hint"] is { } hint)
         {
             Console.Out.WriteLine(hint);

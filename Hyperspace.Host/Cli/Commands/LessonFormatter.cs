@@ -116,6 +116,7 @@ internal static class LessonFormatter
     private static string? DescribeStatus(Lesson lesson) =>
         lesson.ReplacedBy is { } replacement ? $"replaced by {Shorten(replacement)}"
         : lesson.Status == "pending" ? "awaiting review"
+        : lesson.Status == "demoted" ? "demoted by ratings"
         : null;
 
     // All peer IDs share a prefix, so the end identifies the peer.

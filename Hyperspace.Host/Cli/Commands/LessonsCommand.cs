@@ -14,19 +14,7 @@ internal static class LessonsCommand
     private const string Public = "public";
 
     public static Command Create() =>
-        new("lessons", "Browse, search, correct, publish and review lessons.")
-        {
-            List(),
-            Search(),
-            Show(),
-            Add(),
-            Edit(),
-            Delete(),
-            Publish(),
-            Rate(),
-            Review("approve", "Approve a pending lesson, so that the circle's agents receive it. Requires an admin.", approve: true),
-            Review("reject", "Reject a pending lesson. Requires an admin.", approve: false),
-        };
+        new("lessons", "Browse, search, correct, publish and review lessons.") { List(), Search(), Show(), Add(), Edit(), Delete(), Publish(), Rate() };
 
     /// <summary>Creates the option that selects lessons by tag.</summary>
     internal static Option<string?> CreateTagFilter() => new("--tag") { Description = "Select the lessons with this tag (default: all tags)." };
@@ -41,7 +29,7 @@ internal static class LessonsCommand
     {
         var (tag, project) = (CreateTagFilter(), CreateProjectFilter());
         var status = new Option<string?>("--status") { Description = "Select the lessons with this status (default: all statuses)." };
-        status.AcceptOnlyFromAmong("active", "pending", "replaced");
+        status.AcceptOnlyFromAmong("active", "pending", "replaced", "demoted");
         var limit = new Option<int>("--limit") { Description = "The maximum number of lessons.", DefaultValueFactory = _ => 20 };
         var offset = new Option<int>("--offset") { Description = "The number of lessons to skip.", DefaultValueFactory = _ => 0 };
         return new Command("list", "List lessons, newest first.") { tag, project, status, limit, offset }.WithApiCall(
@@ -174,7 +162,9 @@ internal static class LessonsCommand
                     client.CallAsync("lessons.publish", new JsonObject { ["id"] = parsed.GetValue(id), ["audience"] = parsed.GetValue(audience) }, ct),
                 (parsed, lesson) =>
                     Console.Out.WriteLine(
-                        $"Sent lesson {LessonFormatter.Shorten(Read<Lesson>(lesson).Id)} to {LearningCommands.DescribeAudience(parsed.GetValue(audience))}."
+                        $"Published lesson {LessonFormatter.Shorten(Read<Lesson>(lesson).Id)} "
+                            + $"to {LearningCommands.DescribeAudience(parsed.GetValue(audience))}."
+                            + LearningCommands.DescribeDelivery(Read<Lesson>(lesson).Delivery)
                     )
             )
             .WithSharingPreview(
@@ -190,22 +180,13 @@ internal static class LessonsCommand
     {
         var id = CreateIdArgument();
         var rating = new Argument<string>("RATING") { Description = "'helpful' or 'wrong'." }.AcceptOnlyFromAmong("helpful", "wrong");
-        return new Command("rate", "Report that a lesson helped or was wrong. The rating goes to the lesson's audience.") { id, rating }.WithApiCall(
+        return new Command("rate", "Report that a lesson helped or was wrong. One rating per person counts, and none from the author.")
+        {
+            id,
+            rating,
+        }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("lessons.rate", new JsonObject { ["id"] = parsed.GetValue(id), ["rating"] = parsed.GetValue(rating) }, ct),
             lesson => Console.Out.WriteLine(LessonFormatter.Format(Read<Lesson>(lesson)))
-        );
-    }
-
-    private static Command Review(string name, string description, bool approve)
-    {
-        var id = CreateIdArgument();
-        return new Command(name, description) { id }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("lessons.review", new JsonObject { ["id"] = parsed.GetValue(id), ["approve"] = approve }, ct),
-            review =>
-                Console.Out.WriteLine(
-                    $"{(approve ? "Approved" : "Rejected")} lesson {LessonFormatter.Shorten((string)review!["id"]!)} "
-                        + $"for {LearningCommands.DescribeAudience(review["audience"])}."
-                )
         );
     }
 
@@ -244,6 +225,7 @@ internal static class LessonsCommand
         Console.Out.WriteLine(LessonFormatter.Format(lesson));
         Console.Out.WriteLine(
             $"Audience: {LearningCommands.DescribeAudience(lesson.Audience)}."
+                + LearningCommands.DescribeDelivery(lesson.Delivery)
                 + (lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "")
         );
     }

@@ -72,8 +72,6 @@ internal static class CommandExamples
         "lessons publish 5f1c0a7b",
         "lessons publish 5f1c0a7b --audience team",
         "lessons rate 5f1c0a7b helpful",
-        "lessons approve 5f1c0a7b",
-        "lessons reject 5f1c0a7b",
         "playbook export",
         "playbook export .claude/skills/shop-lessons --project shop --audience team",
         "memory store 'The staging database is reset on Mondays' --tag staging",

@@ -78,7 +78,9 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var lesson = await run.Api.CallAsync(add, cancellationToken);
         run.MarkShown([lesson.Id]);
         return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}.{lesson.Redacted?.Insert(0, " ")} "
-            + (lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.");
+            + (lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.")
+            + (lesson.Delivery == "waiting" ? " It is waiting for a member to come online." : "")
+            + (old.Author == lesson.Author ? "" : " Other members may see both until one of them rates the correction as helpful.");
     }
 
     private async Task<string> ForgetAsync(AgentRun run, string id, CancellationToken cancellationToken)
@@ -89,8 +91,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
             return $"Deleted note {id}.";
         }
 
-        await run.Api.CallAsync(new LessonsDelete(lesson.Id), cancellationToken);
-        return Caller.Directory.GetRelation(lesson.Author) == PeerRelation.Self
+        var retracted = await run.Api.CallAsync(new LessonsDelete(lesson.Id), cancellationToken);
+        return retracted.Audiences.Count > 0 || Caller.Directory.GetRelation(lesson.Author) == PeerRelation.Self
             ? $"Deleted lesson {id}."
             : $"Lesson {id} is now hidden on this peer. Other peers still have it, because only its author can delete it.";
     }

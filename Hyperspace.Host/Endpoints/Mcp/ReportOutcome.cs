@@ -5,6 +5,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
@@ -75,7 +76,8 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         }
 
         var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), TrajectoryId: trajectoryId);
-        if (await AddLessonsAsync(run, texts, template, steps, notes, cancellationToken) is [var first, ..] lessons)
+        var lessons = await AddLessonsAsync(run, texts, template, steps, notes, cancellationToken);
+        if (lessons is [var first, ..])
         {
             audience = first.Audience;
             recorded.Add(FormatCount(lessons.Count, "lesson"));
@@ -98,7 +100,8 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
             null => "",
             PeerDirectoryExtensions.PrivateName => $" Kept private. {RequestScope.ExplainPrivate(Caller.Scope)}",
             PeerDirectoryExtensions.PublicName => " Shared with the public.",
-            _ when isRunWaiting => $" Saved for the circle '{audience}', and waiting for a member to come online.",
+            _ when isRunWaiting || lessons.Exists(lesson => lesson.Delivery == "waiting") =>
+                $" Saved for the circle '{audience}', and waiting for a member to come online.",
             _ => $" Shared with the circle '{audience}'.",
         };
         var summary = recorded.Count == 0 ? "Nothing was recorded." : $"Recorded {string.Join(" and ", recorded)}.{recipients}{details}";
@@ -154,6 +157,8 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
                 else
                 {
                     await run.Api.CallAsync(new LessonsRate(lesson.Id, rating), cancellationToken);
+                    var isOwn = !lesson.Generated && Caller.Directory.GetRelation(lesson.Author) == PeerRelation.Self;
+                    notes.AddRange(isOwn && rating == "wrong" ? [$"'{id}' is the user's own lesson. Correct or forget it with remember."] : []);
                     count++;
                 }
             }

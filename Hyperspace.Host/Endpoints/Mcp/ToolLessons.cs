@@ -14,7 +14,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed record ToolLesson(RecalledItem Item, ToolMentions Mentions)
 {
     /// <summary>Whether the lesson was rated wrong more often than helpful. Such a lesson is still shown, but does not affect the listed tools.</summary>
-    public bool IsDisputed => Item.Lesson!.Ratings.Sum(rating => (decimal)rating.Wrong - rating.Helpful) > 0;
+    public bool IsDisputed => Item.Lesson!.Disputed;
 
     /// <summary>Returns whether the lesson describes a tool's problem or usage rule, instead of only recommending the tool.</summary>
     public bool WarnsAbout(string toolId) => !IsDisputed && Mentions.Tools.Contains(toolId) && !Mentions.Substitutes.Contains(toolId);

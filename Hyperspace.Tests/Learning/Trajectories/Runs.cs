@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
@@ -7,7 +8,7 @@ using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Learning.Trajectories;
 
-/// <summary>Creates signed runs and deltas for tests. The same arguments always produce the same envelope.</summary>
+/// <summary>Creates signed runs, lessons and votes for tests. The same arguments always produce the same envelope.</summary>
 internal static class Runs
 {
     public const string TaskType = "docs-lookup";
@@ -67,34 +68,37 @@ internal static class Runs
             lifetime
         );
 
-    public static SignedEnvelope Delta(int author, string text, ulong helpful, ulong harmful, int serial = 0, string taskType = TaskType)
-    {
-        var delta = new PlaybookDelta { TaskType = taskType };
-        delta.Bullets.Add(
-            new BulletCount
+    public static SignedEnvelope Lesson(int author, string text, int serial = 0, string taskType = TaskType) =>
+        Lesson(
+            author,
+            new LessonRecord
             {
-                Section = "insights",
+                TaskType = taskType,
+                Section = PlaybookSections.Insights,
                 Text = text,
-                Helpful = helpful,
-                Harmful = harmful,
-            }
+            },
+            serial
         );
-        return Seal(author, EnvelopeTypes.PlaybookDelta, delta, serial);
-    }
 
-    /// <summary>Creates a tombstone for an insight. The tombstone covers the given helpful and harmful counts of the author <paramref name="of"/>.</summary>
-    public static SignedEnvelope Tombstone(int author, string text, int of, ulong helpful, ulong harmful, int serial = 0)
-    {
-        var tombstone = new BulletTombstone { BulletId = Hyperspace.Actors.Learning.Playbooks.PlaybookRules.ComputeBulletId(TaskType, "insights", text) };
-        tombstone.Seen.Add(
-            new EvidenceSeen
-            {
-                Author = Author(of).PeerId.ToString(),
-                Helpful = helpful,
-                Harmful = harmful,
-            }
+    public static SignedEnvelope Lesson(int author, LessonRecord lesson, int serial = 0) =>
+        SignedEnvelope.Seal(
+            Author(author),
+            EnvelopeTypes.Lesson,
+            lesson.ToByteArray(),
+            new((ulong)Now.ToUnixTimeMilliseconds() - 1_000, (uint)serial),
+            slot: PlaybookRules.GetBulletId(lesson)
         );
-        return Seal(author, EnvelopeTypes.PlaybookDelta, new PlaybookDelta { TaskType = TaskType, Tombstones = { tombstone } }, serial);
+
+    public static SignedEnvelope Vote(int author, string text, LessonVerdict verdict)
+    {
+        var lesson = Lesson(author, text);
+        var vote = new LessonVote
+        {
+            LessonId = lesson.Slot,
+            TaskType = TaskType,
+            Verdict = verdict,
+        };
+        return SignedEnvelope.Seal(Author(author), EnvelopeTypes.LessonVote, vote.ToByteArray(), lesson.Time, slot: SignedLesson.GetVoteSlot(lesson.Slot));
     }
 
     public static StoredTrajectory Stored(int author, double reward, string input = "", int serial = 0, params TrajectoryStep[] steps) =>

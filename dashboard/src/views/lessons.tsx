@@ -63,6 +63,7 @@ export function Lessons() {
           <select aria-label="Status" value={filter.status} onChange={e => select({ status: e.currentTarget.value as Filter['status'] })}>
             <option value="">All statuses</option>
             <option value="active">Active</option>
+            <option value="demoted">Demoted</option>
             <option value="pending">Awaiting review</option>
             <option value="replaced">Replaced</option>
           </select>
@@ -115,6 +116,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
           {lesson.audience === 'a former circle' ? <Status of={lesson.audience} /> : <Audience of={lesson.audience} />}
           {lesson.status === 'pending' && <span class="status warn">awaiting review</span>}
           {lesson.replacedBy && <Status of={`replaced by ${shortId(lesson.replacedBy)}`} />}
+          {lesson.status === 'demoted' && <span class="status warn">demoted</span>}
           {lesson.toolChanged && <span class="status warn">tool changed</span>}
         </small>
         {lesson.ratings.length > 0 && (

@@ -654,8 +654,6 @@ class DiskUse(Record):
     """The current retention period of traces, idle sessions and ended tasks, or null if it is unlimited."""
     ledger_retention_days: Optional[float]
     """The time after which payments are compacted into totals, or null if they never are."""
-    days_to_first_deletion: Optional[float]
-    """The number of days until retention first deletes records that predate an upgrade, or null if no such deletion is pending."""
 
 
 class EndedSubscription(Record):
@@ -996,7 +994,7 @@ class Lesson(Record):
     audience: str
     """The lesson's audience: "private", "public" or a circle's name."""
     status: str
-    """"active", "pending" (awaiting review) or "replaced"."""
+    """"active", "pending" (this peer's lesson awaits review), "replaced" or "demoted" (outvoted, and withheld from agents)."""
     replaced_by: Optional[str]
     """The ID of the lesson that replaces this lesson, or null if there is none."""
     generated: bool
@@ -1006,9 +1004,14 @@ class Lesson(Record):
     tool_changed: bool
     """Whether the definition of one of those tools has changed since the lesson was recorded."""
     ratings: List[PeerRating]
-    """The peers whose agents used the lesson, with their ratings."""
+    """The latest rating of each person who used the lesson, except its authors."""
     redacted: Optional[str]
     """A message for the author that lists the redactions that this call made. Absent if there are none."""
+    disputed: Optional[bool]
+    """Whether the lesson ranks last because it was rated as wrong."""
+    delivery: Optional[str]
+    """"delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online.
+    Present only in the result of a call that sends lessons to a circle."""
 
 
 class LessonPage(Record):
@@ -1018,17 +1021,6 @@ class LessonPage(Record):
     """The lessons."""
     total: int
     """The number of lessons that match the filter."""
-
-
-class LessonReview(Record):
-    """The result of a review."""
-
-    id: str
-    """The lesson's ID."""
-    approved: bool
-    """Whether the lesson was approved."""
-    audience: str
-    """The name of the circle."""
 
 
 class ListedSession(Record):
@@ -1312,16 +1304,16 @@ class PeerName(Record):
 
 
 class PeerRating(Record):
-    """The ratings that one peer's agents gave a lesson."""
+    """One person's latest rating of a lesson."""
 
     peer_id: str
     """The peer's ID."""
     name: Optional[str]
     """The peer's display name, or null if it is unknown."""
     helpful: int
-    """The number of times that the lesson helped."""
+    """1 if the lesson helped, otherwise 0."""
     wrong: int
-    """The number of times that the lesson was wrong."""
+    """1 if the lesson was wrong, otherwise 0."""
 
 
 class PeerReputation(Record):
@@ -1491,6 +1483,9 @@ class RecordedLessons(Record):
     """Instructions for sharing the lessons, if they are private because this peer has no default circle."""
     redacted: Optional[str]
     """A message for the author that lists the redactions that this call made. Absent if there are none."""
+    delivery: Optional[str]
+    """"delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online.
+    Present only in the result of a call that sends lessons to a circle."""
 
 
 class RecordedRun(Record):

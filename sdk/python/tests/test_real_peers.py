@@ -142,7 +142,7 @@ class RealPeers(unittest.TestCase):
         lesson = self.peer.lessons.add("Put -lzstd last if zstd_compress is undefined.", audience="private")
         item = self.peer.learning.recall("undefined reference to zstd_compress")[0]
         self.assertEqual(lesson.id, item.id)
-        self.assertEqual(1, self.peer.lessons.rate(item.short_id, "helpful").ratings[0].helpful)
+        self.assertTrue(self.peer.lessons.rate(item.short_id, "wrong").disputed)
 
     def test_documentation_samples_run(self) -> None:
         self.find("code-review")

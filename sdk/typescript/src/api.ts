@@ -98,7 +98,6 @@ export const methods = {
   "lessons.list": true,
   "lessons.publish": true,
   "lessons.rate": false,
-  "lessons.review": false,
   "matrix.feedback": false,
   "matrix.register": true,
   "matrix.search": true,
@@ -291,10 +290,8 @@ export interface Api {
     list(params?: LessonsListParams, options?: CallOptions): Promise<LessonPage>
     /** Shares one of this peer's lessons with an additional audience. */
     publish(params: LessonsPublishParams, options?: CallOptions): Promise<Lesson>
-    /** Reports that a lesson helped or was wrong. The rating goes to the lesson's audience. */
+    /** Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author. */
     rate(params: LessonsRateParams, options?: CallOptions): Promise<Lesson>
-    /** Approves or rejects a pending lesson. Only an admin of the lesson's circle can review it. */
-    review(params: LessonsReviewParams, options?: CallOptions): Promise<LessonReview>
   }
   matrix: {
     /** Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes, unless this peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings. */
@@ -901,7 +898,7 @@ export interface LessonsListParams {
   /** Selects the lessons from this repository. */
   project?: string | null | undefined
   /** Selects the lessons with this status. The default is all statuses. */
-  status?: "active" | "pending" | "replaced" | null | undefined
+  status?: "active" | "pending" | "replaced" | "demoted" | null | undefined
   /** The maximum number of lessons to return. Default: 50. */
   limit?: number | null | undefined
   /** The number of lessons to skip. Default: 0. */
@@ -922,14 +919,6 @@ export interface LessonsRateParams {
   id: string
   /** The rating. */
   rating: "helpful" | "wrong"
-}
-
-/** The parameters of lessons.review. */
-export interface LessonsReviewParams {
-  /** The lesson's ID, or a unique prefix. */
-  id: string
-  /** Whether to approve the lesson, so that the members' agents receive it. */
-  approve: boolean
 }
 
 /** The parameters of matrix.feedback. */
@@ -2242,8 +2231,6 @@ export interface DiskUse {
   retentionDays: number | null
   /** The time after which payments are compacted into totals, or null if they never are. */
   ledgerRetentionDays: number | null
-  /** The number of days until retention first deletes records that predate an upgrade, or null if no such deletion is pending. */
-  daysToFirstDeletion: number | null
 }
 
 /** The result of unsubscribing from a gossip topic. */
@@ -2558,7 +2545,7 @@ export interface Lesson {
   project: string | null
   /** The lesson's audience: "private", "public" or a circle's name. */
   audience: string
-  /** "active", "pending" (awaiting review) or "replaced". */
+  /** "active", "pending" (this peer's lesson awaits review), "replaced" or "demoted" (outvoted, and withheld from agents). */
   status: string
   /** The ID of the lesson that replaces this lesson, or null if there is none. */
   replacedBy: string | null
@@ -2568,10 +2555,14 @@ export interface Lesson {
   tools: string[]
   /** Whether the definition of one of those tools has changed since the lesson was recorded. */
   toolChanged: boolean
-  /** The peers whose agents used the lesson, with their ratings. */
+  /** The latest rating of each person who used the lesson, except its authors. */
   ratings: PeerRating[]
   /** A message for the author that lists the redactions that this call made. Absent if there are none. */
   redacted?: string
+  /** Whether the lesson ranks last because it was rated as wrong. */
+  disputed?: boolean
+  /** "delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online. Present only in the result of a call that sends lessons to a circle. */
+  delivery?: string
 }
 
 /** A page of lessons. */
@@ -2580,16 +2571,6 @@ export interface LessonPage {
   lessons: Lesson[]
   /** The number of lessons that match the filter. */
   total: number
-}
-
-/** The result of a review. */
-export interface LessonReview {
-  /** The lesson's ID. */
-  id: string
-  /** Whether the lesson was approved. */
-  approved: boolean
-  /** The name of the circle. */
-  audience: string
 }
 
 /** A summary of a session, as returned by state.list. */
@@ -2854,15 +2835,15 @@ export interface PeerName {
   isSelf: boolean
 }
 
-/** The ratings that one peer's agents gave a lesson. */
+/** One person's latest rating of a lesson. */
 export interface PeerRating {
   /** The peer's ID. */
   peerId: string
   /** The peer's display name, or null if it is unknown. */
   name: string | null
-  /** The number of times that the lesson helped. */
+  /** 1 if the lesson helped, otherwise 0. */
   helpful: number
-  /** The number of times that the lesson was wrong. */
+  /** 1 if the lesson was wrong, otherwise 0. */
   wrong: number
 }
 
@@ -3018,6 +2999,8 @@ export interface RecordedLessons {
   hint?: string
   /** A message for the author that lists the redactions that this call made. Absent if there are none. */
   redacted?: string
+  /** "delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online. Present only in the result of a call that sends lessons to a circle. */
+  delivery?: string
 }
 
 /** The result of recording a run. */

@@ -56,7 +56,7 @@ test('a lesson is recorded, recalled and rated', { skip }, async () => {
   const { id } = await caller.lessons.add({ text: 'Put -lzstd last if zstd_compress is undefined.', audience: 'private' })
   const [item] = await caller.learning.recall({ query: 'undefined reference to zstd_compress' })
   assert.equal(item.id, id)
-  assert.equal((await caller.lessons.rate({ id: item.shortId, rating: 'helpful' })).ratings[0].helpful, 1)
+  assert.equal((await caller.lessons.rate({ id: item.shortId, rating: 'wrong' })).disputed, true)
 })
 
 test('a worker is paid for a completed task, and a thrown error fails the task', { skip }, async () => {

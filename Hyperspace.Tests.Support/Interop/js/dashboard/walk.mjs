@@ -116,7 +116,7 @@ try {
   await act('-lzstd', 'Approve')
   await page.getByText('No matching lessons').waitFor()
   await until('the approval to reach the buyer', async () => (await buy('lessons.get', { id: good.id })).status === 'active')
-  await buy('lessons.rate', { id: good.id, rating: 'helpful' })
+  await sell('lessons.rate', { id: good.id, rating: 'helpful' })
 
   // Add, correct and publish a lesson, then find the buyer's lesson by its error message and see who used it.
   await page.getByLabel('Status').selectOption('active')

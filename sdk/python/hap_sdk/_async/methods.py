@@ -706,7 +706,7 @@ class LessonsMethods(Methods):
         *,
         task_type: Optional[str] = None,
         project: Optional[str] = None,
-        status: Optional[Literal["active", "pending", "replaced"]] = None,
+        status: Optional[Literal["active", "pending", "replaced", "demoted"]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
     ) -> api.LessonPage:
@@ -731,22 +731,13 @@ class LessonsMethods(Methods):
         return await self._caller.call("lessons.publish", params, api.Lesson)
 
     async def rate(self, id: str, rating: Literal["helpful", "wrong"]) -> api.Lesson:
-        """Reports that a lesson helped or was wrong. The rating goes to the lesson's audience.
+        """Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author.
 
         id: The lesson's ID, or a unique prefix.
         rating: The rating.
         """
         params = {"id": id, "rating": rating}
         return await self._caller.call("lessons.rate", params, api.Lesson)
-
-    async def review(self, id: str, approve: bool) -> api.LessonReview:
-        """Approves or rejects a pending lesson. Only an admin of the lesson's circle can review it.
-
-        id: The lesson's ID, or a unique prefix.
-        approve: Whether to approve the lesson, so that the members' agents receive it.
-        """
-        params = {"id": id, "approve": approve}
-        return await self._caller.call("lessons.review", params, api.LessonReview)
 
 
 class MatrixMethods(Methods):

@@ -32,14 +32,3 @@ internal sealed record DerivedBullet(
                 .Take(PlaybookRules.MaxTools),
         ];
 }
-
-/// <summary>
-/// Derives playbook lessons (bullets) from runs. An implementation must be a pure function of the set of runs. Peers with the same runs then have the same
-/// playbook, regardless of the order in which the runs arrived.
-/// </summary>
-internal interface IReflector
-{
-    /// <summary>Derives the bullets of one task type.</summary>
-    /// <param name="runs">All stored runs of the task type, best first.</param>
-    IReadOnlyList<DerivedBullet> Reflect(IReadOnlyList<StoredTrajectory> runs);
-}

@@ -1,0 +1,307 @@
+using System.Runtime.InteropServices;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Playbooks;
+
+/// <summary>
+/// Computes lessons from their reports, votes and corrections. A change costs work only for the lessons that it names, and the result does not depend on
+/// the order of the changes. This type does no I/O and is not thread-safe.
+/// </summary>
+/// <param name="self">This peer's ID.</param>
+/// <param name="directory">The user's circles and trust settings.</param>
+internal sealed class LessonState(string self, IPeerDirectory directory)
+{
+    private const string ReplacesKey = "replaces/";
+    private const string TextKey = "text/";
+
+    private readonly Dictionary<string, SignedLesson> _records = [];
+    private readonly Dictionary<string, List<SignedLesson>> _byKey = [];
+    private readonly Dictionary<string, LessonEntry> _generated = [];
+    private readonly HashSet<SignedLesson> _obsolete = new(ReferenceEqualityComparer.Instance);
+    private IReadOnlyDictionary<string, CirclePolicy> _policies = new Dictionary<string, CirclePolicy>();
+    private HashSet<string> _changed = [];
+
+    /// <summary>This peer's ID.</summary>
+    public string Self => self;
+
+    /// <summary>This peer's shared reports that the user has corrected, or retracted on a linked device, as of the last <see cref="TakeChanges"/>.</summary>
+    public IReadOnlyCollection<SignedLesson> Obsolete => _obsolete;
+
+    /// <summary>Adds a record.</summary>
+    public void Add(SignedLesson record)
+    {
+        Remove(record.Id);
+        _records[record.Id] = record;
+        foreach (var key in GetKeys(record))
+        {
+            (CollectionsMarshal.GetValueRefOrAddDefault(_byKey, key, out _) ??= new(1)).Add(record);
+        }
+
+        Touch(record.LessonId);
+    }
+
+    /// <summary>Removes a record by its envelope's ID, if it is present.</summary>
+    public void Remove(string id)
+    {
+        if (!_records.Remove(id, out var record))
+        {
+            return;
+        }
+
+        Touch(record.LessonId);
+        _obsolete.Remove(record);
+        foreach (var key in GetKeys(record))
+        {
+            if (_byKey[key].Remove(record) && _byKey[key].Count == 0)
+            {
+                _byKey.Remove(key);
+            }
+        }
+    }
+
+    /// <summary>Applies a change of the lessons that are generated from runs.</summary>
+    public void SetGenerated(CatalogChange change)
+    {
+        _changed.UnionWith(change.Removed.Where(_generated.Remove));
+        foreach (var lesson in change.Upserted.OfType<LessonEntry>())
+        {
+            _generated[lesson.Id] = lesson;
+            _changed.Add(lesson.Id);
+        }
+    }
+
+    /// <summary>Sets the policies by circle ID. Also call this method after the directory has changed.</summary>
+    public void SetPolicies(IReadOnlyDictionary<string, CirclePolicy> policies)
+    {
+        var pending = _records.Values.Where(AwaitsReview).Select(record => record.Id).ToHashSet();
+        _policies = policies;
+        _changed.UnionWith(_generated.Keys);
+        foreach (var record in _records.Values)
+        {
+            // Most lessons have one plain report, on which the record store has already decided.
+            var isPlain = record is { Lesson.Replaces.Count: 0, Audience.IsPublic: false } && Get(record.LessonId).Count == 1;
+            if (!isPlain || AwaitsReview(record) != pending.Contains(record.Id))
+            {
+                Touch(record.LessonId);
+            }
+        }
+    }
+
+    /// <summary>Returns the lessons that may have changed since the last call.</summary>
+    public CatalogChange TakeChanges()
+    {
+        var (upserted, removed) = (new List<CatalogEntry>(), new List<string>());
+        foreach (var id in _changed)
+        {
+            if (Find(id) is { } entry)
+            {
+                upserted.Add(entry.Lesson.IsGenerated ? entry with { Lesson = entry.Lesson with { Sources = [] } } : entry);
+            }
+            else
+            {
+                removed.Add(id);
+            }
+
+            Get(id).ForEach(record => _ = IsObsolete(record) ? _obsolete.Add(record) : _obsolete.Remove(record));
+        }
+
+        _changed = [];
+        return new CatalogChange(upserted, removed);
+    }
+
+    /// <summary>Returns the reports of a lesson that count, earliest first.</summary>
+    public List<SignedLesson> GetReports(string id) => SelectReports(Get(id));
+
+    /// <summary>Returns the votes about a lesson.</summary>
+    public List<SignedLesson> GetVotes(string id) => Get(id).FindAll(record => record.Vote is not null && IsTrusted(record));
+
+    /// <summary>Returns the reports of the corrections that have a text.</summary>
+    public List<SignedLesson> FindCorrections(string text) => SelectReports(Get(TextKey + text));
+
+    /// <summary>Returns whether this peer or one of its linked devices signed a record.</summary>
+    public bool IsOwn(SignedLesson record) => IsSamePerson(record, self);
+
+    /// <summary>Returns whether this peer may send a record with a slot to an audience.</summary>
+    public bool CanWrite(Audience audience, string slot) =>
+        audience.CircleId is null || FindPolicy(audience)?.Decide(new("", EnvelopeTypes.Lesson, self, slot, RecordStatus.Erased)) == RecordStatus.Accepted;
+
+    /// <summary>Returns whether an admin of one of this peer's circles took a lesson down.</summary>
+    public bool IsTakenDown(string id) => _policies.Values.Any(policy => policy.GetRuling(id) == false);
+
+    /// <summary>Returns whether a reflector model has drawn a lesson from one of this peer's runs.</summary>
+    public bool HasReflected(string runId) =>
+        _records.Values.Any(r => r.Lesson is { IsAutomatic: true } && r.Author == self && r.Lesson.Sources.Contains(runId));
+
+    /// <summary>Returns a lesson, or null if it is unknown or the user has deleted it.</summary>
+    public LessonEntry? Find(string id)
+    {
+        var (reports, votes, corrections) = (GetReports(id), GetVotes(id), SelectReports(Get(ReplacesKey + id)));
+        var entry =
+            reports.Count > 0 ? Describe(reports)
+            : IsTakenDown(id) ? null
+            : _generated.GetValueOrDefault(id);
+        if (entry is null || (votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden) && !reports.Exists(IsOwn)))
+        {
+            return null;
+        }
+
+        if (votes.Count + corrections.Count == 0)
+        {
+            return entry;
+        }
+
+        var isRestored = GetAudiences(entry.Lesson).Any(audience => FindPolicy(audience)?.GetRuling(id) == true);
+        var effective = corrections.FindAll(correction => reports.Exists(report => Replaces(correction, report, isRestored)));
+        var remaining = reports.FindAll(report => !effective.Exists(correction => Replaces(correction, report, isRestored)));
+        var replacement =
+            reports.Count == 0 ? corrections.FindLast(c => Reaches(c, entry.Audience))
+            : remaining.Count == 0 ? effective[^1]
+            : null;
+        var lesson = remaining.Count > 0 ? Describe(remaining).Lesson : entry.Lesson;
+
+        // A correction that replaces nothing yet is its author's vote against the lesson.
+        var ratings = CountVotes(lesson, remaining.Count > 0 ? remaining : reports, [.. votes, .. replacement is null ? corrections : []]);
+        var (helpful, wrong) = ((ulong)ratings.Count(rating => rating.Helpful > 0), (ulong)ratings.Count(rating => rating.Wrong > 0));
+        var isDoubted = votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.Verdict == LessonVerdict.Wrong) && reports.Exists(IsOwn);
+        var isOutvoted = wrong > helpful && !isRestored;
+        lesson = lesson with
+        {
+            Helpful = lesson.Helpful + helpful,
+            Harmful = lesson.Harmful + wrong,
+            Score = PlaybookRules.GetScore(lesson.Helpful + helpful, lesson.Harmful + (isRestored ? 0 : wrong)),
+            Ratings = ratings,
+            IsDisputed = isOutvoted || (isDoubted && !isRestored),
+            ReplacedBy = replacement?.LessonId,
+            Status =
+                replacement is not null ? LessonStatus.Replaced
+                : isOutvoted && wrong >= PlaybookRules.MinVotesToDemote ? LessonStatus.Demoted
+                : lesson.Status,
+        };
+        return new LessonEntry(entry.TaskType, lesson);
+    }
+
+    /// <summary>Returns the audiences in which a lesson was reported or generated.</summary>
+    public static List<Audience> GetAudiences(BulletView lesson) => [.. lesson.Origins.Select(origin => origin.Audience).DefaultIfEmpty(lesson.Audience)];
+
+    private static string[] GetKeys(SignedLesson record) =>
+        record.Lesson is { Replaces.Count: > 0 } correction
+            ? [record.LessonId, TextKey + correction.Text, .. correction.Replaces.Distinct().Select(id => ReplacesKey + id)]
+            : [record.LessonId];
+
+    // A lesson stays active in the circles that its correction does not reach.
+    private static bool Reaches(SignedLesson correction, Audience audience) =>
+        audience.CircleId is null || correction.Audience.Owner.Length == 0 || correction.Audience.Owner == audience.CircleId;
+
+    private List<SignedLesson> Get(string key) => _byKey.GetValueOrDefault(key) ?? [];
+
+    private void Touch(string id)
+    {
+        _changed.Add(id);
+        _changed.UnionWith(Get(id).Find(record => record.Lesson is not null)?.Lesson!.Replaces ?? []);
+    }
+
+    private List<SignedLesson> SelectReports(List<SignedLesson> records)
+    {
+        var reports = records.FindAll(record => record.Lesson is not null && IsTrusted(record) && !IsRetractedElsewhere(record));
+        reports.Sort((a, b) => a.CreatedMs != b.CreatedMs ? a.CreatedMs.CompareTo(b.CreatedMs) : string.CompareOrdinal(a.Id, b.Id));
+        return reports;
+    }
+
+    private LessonEntry Describe(List<SignedLesson> reports)
+    {
+        var first = reports[0];
+        var sent = reports.FindAll(report => report.Author == first.Author);
+        var circle = reports.Find(report => report.Audience.CircleId is not null)?.Audience ?? first.Audience;
+        var authors = reports.Count == 1 ? 1 : reports.DistinctBy(report => directory.GetPerson(report.Author, circle)).Count();
+        var sources = reports.SelectMany(report => report.Lesson!.Sources.DefaultIfEmpty(report.Id)).Distinct().Take(PlaybookRules.MaxSources).ToArray();
+        var origins = reports.DistinctBy(report => report.Audience).Select(report => new LessonOrigin(report.Audience, report.Author, GetProject(report)));
+
+        // For each tool, the latest report provides the definition hash.
+        var tools = Enumerable.Reverse(reports).SelectMany(report => report.Lesson!.Tools).DistinctBy(tool => tool.Id).Take(PlaybookRules.MaxTools);
+        var lesson = new BulletView(first.LessonId, first.Lesson!.Section, first.Lesson.Text, 0, 0, PlaybookRules.GetScore(0, 0), sources, authors)
+        {
+            LearntAt = SignedLesson.ToDate(first.CreatedMs),
+            Author = first.Author,
+            Audience = sent.Find(report => report.Audience.IsPublic)?.Audience ?? sent.Find(report => !report.Audience.IsPrivate)?.Audience ?? first.Audience,
+            Project = sent.Select(GetProject).FirstOrDefault(project => project is not null),
+            Origins = reports.Exists(r => r.Audience != first.Audience) ? origins.OrderBy(o => o.Audience.Value, StringComparer.Ordinal).ToArray() : [],
+            Tools = tools.Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)).ToArray(),
+            Status = reports.Exists(AwaitsReview) && reports.TrueForAll(report => report.Author == self) ? LessonStatus.Pending : LessonStatus.Active,
+            Confirmations = authors - 1,
+        };
+        return new LessonEntry(first.TaskType, lesson);
+
+        static string? GetProject(SignedLesson report) => report.Lesson!.Project is { Length: > 0 } project ? project : null;
+    }
+
+    /// <summary>Returns the latest vote of each person in the lesson's audiences who is not one of its authors.</summary>
+    private LessonRating[] CountVotes(BulletView lesson, List<SignedLesson> reports, List<SignedLesson> votes)
+    {
+        var audiences = GetAudiences(lesson);
+        var circles = audiences.FindAll(audience => audience.Owner.Length > 0).ConvertAll(audience => Audience.ForCircle(audience.Owner));
+        return
+        [
+            .. votes
+                .Where(vote => audiences.Exists(audience => audience.Owner == vote.Audience.Owner) || (vote.Vote is not null && vote.Audience.IsPrivate))
+                .Where(vote => vote.Vote?.Verdict is null or LessonVerdict.Helpful or LessonVerdict.Wrong)
+                .OrderByDescending(vote => vote.Vote?.Revision ?? long.MaxValue)
+                .ThenBy(vote => vote.Id, StringComparer.Ordinal)
+                .ExceptBy(reports.Select(GetPerson), GetPerson)
+                .Select(vote => vote.Vote?.Verdict == LessonVerdict.Helpful ? new LessonRating(vote.Author, 1, 0) : new LessonRating(vote.Author, 0, 1))
+                .OrderBy(rating => rating.PeerId, StringComparer.Ordinal),
+        ];
+
+        // A vote on a public lesson names no circle, but the voter's devices may be linked in one.
+        string GetPerson(SignedLesson record) =>
+            (circles.Count > 0 ? circles : directory.Circles.Select(circle => circle.Audience))
+                .Select(circle => directory.GetPerson(record.Author, circle))
+                .FirstOrDefault(person => person != record.Author, record.Author);
+    }
+
+    // One member alone cannot take another person's lesson away from the team.
+    private bool Replaces(SignedLesson correction, SignedLesson report, bool isRestored) =>
+        Reaches(correction, report.Audience)
+        && (
+            IsOwn(correction)
+            || IsSamePerson(correction, report.Author)
+            || FindPolicy(correction.Audience)?.IsEndorsed(correction.Id, correction.Author) == true
+            || (!isRestored && IsSeconded(correction.LessonId))
+        );
+
+    private bool IsSeconded(string id)
+    {
+        var reports = GetReports(id);
+        var lesson = Describe(reports).Lesson;
+        return lesson.Confirmations + CountVotes(lesson, reports, GetVotes(id)).Sum(rating => rating.Helpful > 0 ? 1 : -1) > 0;
+    }
+
+    private bool IsObsolete(SignedLesson record) =>
+        record is { Lesson: not null, Audience.IsPrivate: false }
+        && record.Author == self
+        && (
+            IsRetractedElsewhere(record)
+            || SelectReports(Get(ReplacesKey + record.LessonId)).Exists(c => c.Audience == record.Audience && IsOwn(c) && !AwaitsReview(c))
+        );
+
+    private bool IsRetractedElsewhere(SignedLesson report) =>
+        Get(report.LessonId)
+            .Exists(other => other.Vote?.Retracts.Contains(report.Id) == true && other.Audience == report.Audience && IsSamePerson(other, report.Author));
+
+    private bool IsSamePerson(SignedLesson record, string peerId) =>
+        record.Author == peerId || directory.GetPerson(record.Author, record.Audience) == directory.GetPerson(peerId, record.Audience);
+
+    // The record store has decided on all records except other peers' public ones.
+    private bool IsTrusted(SignedLesson record) =>
+        !record.Audience.IsPublic || record.Author == self || (directory.IsTrusted(record.Author, record.Audience) && !IsTakenDown(record.LessonId));
+
+    private bool AwaitsReview(SignedLesson record) =>
+        record.Author == self && FindPolicy(record.Audience)?.AwaitsReview(record.Id, EnvelopeTypes.Lesson, self) == true;
+
+    private CirclePolicy? FindPolicy(Audience audience) => audience.CircleId is { } id ? _policies.GetValueOrDefault(id) : null;
+}

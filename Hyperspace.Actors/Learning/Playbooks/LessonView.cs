@@ -1,0 +1,137 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.SelfImproving;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Learning.Playbooks;
+
+/// <summary>
+/// The in-memory view of all lessons. It follows the record store and keeps the <see cref="LessonCatalog"/> current. A playbook is this view for one task
+/// type. This type is thread-safe.
+/// </summary>
+internal sealed class LessonView : IDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly LessonState _state;
+    private readonly RecordStore _store;
+    private readonly IPeerDirectory _directory;
+    private readonly LessonCatalog _catalog;
+    private readonly ILogger _log;
+    private readonly RecordFeed _feed;
+    private string _rules = "";
+
+    public LessonView(string self, RecordStore store, RecordExchange records, IPeerDirectory directory, LessonCatalog catalog, ILogger log)
+    {
+        (_state, _store, _directory, _catalog, _log) = (new LessonState(self, directory), store, directory, catalog, log);
+        _feed = records.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote, .. CirclePolicy.ControlTypes], ApplyAsync);
+    }
+
+    /// <summary>The public records that this peer has received since it started.</summary>
+    public PublicLessons Public { get; } = new();
+
+    /// <summary>Waits until the view reflects all earlier writes and trust changes. Returns false if the record store cannot be read.</summary>
+    public async Task<bool> WaitAsync()
+    {
+        var hasRules = TryUseStore(ApplyRules);
+        return await _feed.WaitAsync().ConfigureAwait(false) && hasRules;
+    }
+
+    /// <summary>Runs a function that reads the state.</summary>
+    public T Read<T>(Func<LessonState, T> read)
+    {
+        lock (_gate)
+        {
+            return read(_state);
+        }
+    }
+
+    /// <summary>Returns the lessons of a task type that this peer's agents receive, best first.</summary>
+    public IEnumerable<BulletView> GetPlaybook(string taskType)
+    {
+        // The catalog omits the sources of generated lessons.
+        var lessons = Read(state =>
+            _catalog.GetAll(taskType).OfType<LessonEntry>().Select(e => (e.Lesson.IsGenerated ? state.Find(e.Id) ?? e : e).Lesson).ToList()
+        );
+        return lessons
+            .Where(lesson => lesson.Status is LessonStatus.Active or LessonStatus.Pending && !GeneratedLessons.IsOverruled(lesson, lessons))
+            .OrderByDescending(lesson => (!lesson.IsDisputed, lesson.Score, lesson.Helpful, lesson.Confirmations, lesson.LearntAt))
+            .ThenBy(lesson => lesson.Id, StringComparer.Ordinal);
+    }
+
+    /// <summary>Accepts verified public lessons and votes. Only those of trusted authors are written to disk.</summary>
+    public void AddPublic(IEnumerable<SignedEnvelope> envelopes) => TryUseStore(() => StoreTrusted([.. envelopes.Where(Public.Add)]));
+
+    /// <summary>Applies a change of the example runs, and of the lessons that are generated from runs.</summary>
+    public void SetRunEntries(CatalogChange change) =>
+        Change(() =>
+        {
+            _state.SetGenerated(change);
+            _catalog.Apply(new([.. change.Upserted.OfType<RunEntry>()], change.Removed));
+        });
+
+    /// <inheritdoc/>
+    public void Dispose() => _feed.Dispose();
+
+    private Task ApplyAsync(RecordChanges changes, CancellationToken cancellationToken)
+    {
+        ApplyRules();
+        var added = changes.Added.Select(SignedLesson.Read).OfType<SignedLesson>().ToList();
+        Change(() =>
+        {
+            changes.Removed.ToList().ForEach(_state.Remove);
+            added.ForEach(_state.Add);
+        });
+        return Task.CompletedTask;
+    }
+
+    private void ApplyRules()
+    {
+        lock (_gate)
+        {
+            var version = _directory.Version;
+            var policies = _directory.Circles.ToDictionary(circle => circle.Id, circle => _store.GetPolicy(circle.Id));
+            var rules = $"{version} {string.Join(' ', policies.Values.Select(policy => policy.Fingerprint))}";
+            if (rules != _rules)
+            {
+                Change(() => _state.SetPolicies(policies));
+                StoreTrusted(Public.GetEnvelopes());
+                _rules = rules;
+            }
+        }
+    }
+
+    private void Change(Action change)
+    {
+        lock (_gate)
+        {
+            change();
+            _catalog.Apply(_state.TakeChanges());
+        }
+    }
+
+    private void StoreTrusted(List<SignedEnvelope> envelopes)
+    {
+        if (envelopes.FindAll(envelope => _directory.IsTrusted(envelope.Author.ToString(), envelope.Audience)) is { Count: > 0 } trusted)
+        {
+            _store.Import(trusted);
+        }
+    }
+
+    private bool TryUseStore(Action use)
+    {
+        try
+        {
+            use();
+            return true;
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            _log.LogWarning("Failed to update the lessons, so they may be outdated. The next read retries. Check the disk: {Reason}", e.Message);
+            Volatile.Write(ref _rules, "");
+            return false;
+        }
+    }
+}

@@ -1,0 +1,89 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Playbooks;
+
+/// <summary>
+/// A bounded cache of public lessons and votes. It is separate from the <see cref="LessonState"/>, so that strangers cannot displace, correct or demote a
+/// trusted lesson. This type is thread-safe.
+/// </summary>
+/// <param name="maxPerTaskType">The maximum number of records of one task type.</param>
+/// <param name="maxBytes">The maximum size of all records.</param>
+internal sealed class PublicLessons(int maxPerTaskType = CatalogLimits.MaxPublicRecords, long maxBytes = CatalogLimits.MaxPublicBytes)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Dictionary<(string Author, string Slot), (SignedLesson Record, SignedEnvelope Envelope)>> _pools = [];
+    private long _bytes;
+
+    /// <summary>Adds a record. Returns false if it is invalid, known or superseded. At a limit, the largest author's oldest record is evicted.</summary>
+    public bool Add(SignedEnvelope envelope)
+    {
+        if (SignedLesson.Read(envelope) is not { Audience.IsPublic: true } record)
+        {
+            return false;
+        }
+
+        lock (_gate)
+        {
+            var pool = _pools[record.TaskType] = _pools.GetValueOrDefault(record.TaskType) ?? [];
+            if (pool.TryGetValue((record.Author, envelope.Slot), out var old) && old.Envelope.Time.CompareTo(envelope.Time) >= 0)
+            {
+                return false;
+            }
+
+            pool[(record.Author, envelope.Slot)] = (record, envelope);
+            _bytes += envelope.Bytes.Length - (old.Envelope?.Bytes.Length ?? 0);
+            while (pool.Count > maxPerTaskType || _bytes > maxBytes)
+            {
+                var largest = _pools.Values.MaxBy(other => other.Count)!;
+                var counts = largest.Keys.CountBy(key => key.Author).ToDictionary();
+                largest.Remove(largest.MinBy(pair => (-counts[pair.Key.Author], pair.Value.Envelope.Time)).Key, out var evicted);
+                _bytes -= evicted.Envelope.Bytes.Length;
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>Returns all records.</summary>
+    public List<SignedEnvelope> GetEnvelopes()
+    {
+        lock (_gate)
+        {
+            return [.. _pools.Values.SelectMany(pool => pool.Values).Select(item => item.Envelope)];
+        }
+    }
+
+    /// <summary>
+    /// Returns the lessons of a task type, scored by the reputation of their authors and voters. Identities are free, so their number is ignored.
+    /// </summary>
+    /// <param name="taskType">The task type.</param>
+    /// <param name="isIncluded">Selects the records that count.</param>
+    /// <param name="getWeight">Returns a peer's weight, from 0 to 1.</param>
+    public IEnumerable<BulletView> GetLessons(string taskType, Func<SignedEnvelope, bool> isIncluded, Func<string, double> getWeight)
+    {
+        List<SignedLesson> records;
+        lock (_gate)
+        {
+            records = [.. (_pools.GetValueOrDefault(taskType) ?? []).Values.Where(item => isIncluded(item.Envelope)).Select(item => item.Record)];
+        }
+
+        return from record in records
+            group record by record.LessonId into lesson
+            let report = lesson.Where(r => r.Lesson is not null).MinBy(r => (-getWeight(r.Author), r.CreatedMs))
+            where report is not null
+            let support = Sum(lesson.Where(r => r.Lesson is not null || r.Vote?.Verdict == LessonVerdict.Helpful))
+            let score = PlaybookRules.GetScore(support, Sum(lesson.Where(r => r.Vote?.Verdict == LessonVerdict.Wrong)))
+            select new BulletView(lesson.Key, report.Lesson!.Section, report.Lesson.Text, 0, 0, score, [], Authors: 0)
+            {
+                Author = report.Author,
+                Audience = Audience.Public,
+                LearntAt = SignedLesson.ToDate(report.CreatedMs),
+            };
+
+        double Sum(IEnumerable<SignedLesson> signed) => signed.Select(record => record.Author).Distinct().Sum(getWeight);
+    }
+}

@@ -1,0 +1,62 @@
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Playbooks;
+
+/// <summary>A valid record about a lesson: a report of its text, a vote or a public retraction. Do not modify its messages.</summary>
+/// <param name="Id">The envelope's ID.</param>
+/// <param name="LessonId">The lesson's ID.</param>
+/// <param name="TaskType">The lesson's task type. Empty for a vote that is not public.</param>
+/// <param name="Author">The signer's peer ID.</param>
+/// <param name="Audience">The record's audience.</param>
+/// <param name="CreatedMs">The date to display, in Unix milliseconds.</param>
+internal sealed record SignedLesson(string Id, string LessonId, string TaskType, string Author, Audience Audience, ulong CreatedMs)
+{
+    private static readonly ulong MaxDateMs = (ulong)DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+
+    /// <summary>The lesson, if the record reports one.</summary>
+    public LessonRecord? Lesson { get; init; }
+
+    /// <summary>The vote, if the record is one.</summary>
+    public LessonVote? Vote { get; init; }
+
+    /// <summary>Whether the record retracts its author's public lesson.</summary>
+    public bool IsRetraction => Lesson is null && Vote is null;
+
+    /// <summary>Returns the slot of a vote. It differs from the lesson's slot, because a peer can sign both.</summary>
+    public static string GetVoteSlot(string lessonId) => "vote/" + lessonId;
+
+    /// <summary>Converts an author's timestamp, which may be out of range, to a date.</summary>
+    public static DateTimeOffset ToDate(ulong unixMs) => DateTimeOffset.FromUnixTimeMilliseconds((long)Math.Min(unixMs, MaxDateMs));
+
+    /// <summary>Reads a verified envelope. Returns null if it has another type, is invalid, or has a slot that does not fit its content.</summary>
+    public static SignedLesson? Read(SignedEnvelope envelope)
+    {
+        if (envelope.Bytes.Length > PlaybookRules.MaxEnvelopeBytes)
+        {
+            return null;
+        }
+
+        if (envelope.Type == EnvelopeTypes.LessonVote && envelope.TryParse(LessonVote.Parser) is { } vote)
+        {
+            var isPlaced = envelope.Slot == GetVoteSlot(vote.LessonId) && (!envelope.Audience.IsPublic || TrajectoryRules.IsTaskType(vote.TaskType));
+            return isPlaced && PlaybookRules.IsBulletId(vote.LessonId) ? Create(vote.LessonId, vote.TaskType, 0) with { Vote = vote } : null;
+        }
+
+        if (envelope.Type != EnvelopeTypes.Lesson || envelope.TryParse(LessonRecord.Parser) is not { } lesson || !TrajectoryRules.IsTaskType(lesson.TaskType))
+        {
+            return null;
+        }
+
+        var record = Create(envelope.Slot, lesson.TaskType, lesson.CreatedMs);
+        return lesson.Text.Length == 0 && PlaybookRules.IsBulletId(envelope.Slot) ? record
+            : PlaybookRules.IsValid(lesson) && envelope.Slot == PlaybookRules.GetBulletId(lesson) ? record with { Lesson = lesson }
+            : null;
+
+        SignedLesson Create(string id, string taskType, ulong createdMs) =>
+            new(envelope.Id, id, taskType, AuthorIdCache.GetString(envelope.Author), envelope.Audience, createdMs > 0 ? createdMs : envelope.Time.WallMs);
+    }
+}
