@@ -162,6 +162,7 @@ public sealed class SharedStoresTests(PostgresServer server) : IDisposable
             options.DataDirectory,
             NoteStore.Shared.GetWriterFactory(options with { Database = database }, Akka.Event.NoLogger.Instance)
         );
+        Assert.Empty(notes.GetGrants());
         await using (var connection = PostgresConnection.Open(database.Url))
         await using (var next = connection.Command("UPDATE hyperspace.peer SET term = 2"))
         {

@@ -57,7 +57,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var stored = await run.Api.CallAsync(note, cancellationToken);
         var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
         var result =
-            !audience.IsPrivate ? (stored.Notice ?? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}.")
+            !audience.IsPrivate && stored.Copies == 1 ? $"Saved the note for the circle '{stored.Audience}', and waiting for a member to come online."
+            : !audience.IsPrivate ? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}."
             : isShared ? $"Stored a private note, encrypted, on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}"
             : $"Stored a private note for this user's agents, encrypted, on {peers}.";
         return $"{result}{stored.Redacted?.Insert(0, " ")} Its ID is {LessonText.Shorten(stored.Id)}."

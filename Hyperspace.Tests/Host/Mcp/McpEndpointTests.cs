@@ -136,7 +136,11 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
         var shared = new Dictionary<string, object?> { ["note"] = note, ["shared"] = true };
         Assert.Contains("hyperspace circle create", await CallSuccessfullyAsync(client, "remember", shared), StringComparison.Ordinal);
         await _buyer.CallAsync("circle.create", new() { ["name"] = "team" });
-        Assert.StartsWith("Shared the note with the circle 'team'", await CallSuccessfullyAsync(client, "remember", shared), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Saved the note for the circle 'team', and waiting",
+            await CallSuccessfullyAsync(client, "remember", shared),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
