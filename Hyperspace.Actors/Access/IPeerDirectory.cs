@@ -6,18 +6,21 @@ namespace Hyperspace.Actors.Access;
 /// <summary>A circle of which this peer is a member.</summary>
 /// <param name="Id">The circle's ID, which is the same on every member.</param>
 /// <param name="Name">The circle's local name.</param>
-/// <param name="Members">The peer IDs of the members, including this peer.</param>
+/// <param name="Members">The peer IDs of this peer and of the other members, except readers.</param>
 /// <param name="SharesResults">Whether this peer includes tool results in the runs that it shares with the circle.</param>
 public sealed record CircleInfo(string Id, string Name, IReadOnlySet<string> Members, bool SharesResults)
 {
     /// <summary>The audience that consists of the circle's members.</summary>
     public Audience Audience => Audience.ForCircle(Id);
 
-    /// <inheritdoc cref="CircleView.ReviewSinceMs"/>
-    public ulong? ReviewSinceMs { get; init; }
+    /// <inheritdoc cref="CircleView.IsReviewed"/>
+    public bool IsReviewed { get; init; }
 
-    /// <inheritdoc cref="CircleView.Reviewers"/>
-    public IReadOnlyList<string> Reviewers { get; init; } = [];
+    /// <summary>The peer IDs of the admins.</summary>
+    public IReadOnlyList<string> Admins { get; init; } = [];
+
+    /// <summary>The peer IDs of the connected guests.</summary>
+    public IReadOnlyList<string> Guests { get; init; } = [];
 }
 
 /// <summary>
@@ -41,7 +44,10 @@ public interface IPeerDirectory
     /// <summary>Returns a peer's relation to this peer.</summary>
     PeerRelation GetRelation(string peerId);
 
-    /// <summary>Returns the display name of this peer or of a circle member, or null for any other peer.</summary>
+    /// <summary>Returns the name of a current or former member of one circle, or null.</summary>
+    string? GetDisplayName(string peerId, Audience audience) => null;
+
+    /// <summary>Returns the display name of this peer or of a current or former circle member, or null for any other peer.</summary>
     string? GetDisplayName(string peerId);
 
     /// <summary>Returns an ID that is equal for all linked devices of one person in a circle. For any other audience, returns the peer's own ID.</summary>
@@ -67,12 +73,23 @@ public static class PeerDirectoryExtensions
     public static bool IsTrusted(this IPeerDirectory directory, string peerId) =>
         directory.GetRelation(peerId) is PeerRelation.Self or PeerRelation.Member or PeerRelation.Trusted;
 
+    /// <summary>Returns whether the transport exempts a peer from the limits for strangers: the peer is trusted, or reads a circle.</summary>
+    public static bool IsKnown(this IPeerDirectory directory, string peerId) =>
+        directory.GetRelation(peerId) is not (PeerRelation.Stranger or PeerRelation.Blocked);
+
     /// <summary>
     /// Returns whether a record is trusted. A circle record stays trusted after its author leaves, unless the author is blocked. Use this overload only for
     /// records that arrived through <see cref="ICircleRecords"/> or that are public.
     /// </summary>
     public static bool IsTrusted(this IPeerDirectory directory, string author, Audience audience) =>
-        directory.IsTrusted(author) || (directory.FindCircle(audience) is not null && directory.GetRelation(author) != PeerRelation.Blocked);
+        directory.GetRelation(author) switch
+        {
+            // Publishing must not be a way around review or a guest's expiry.
+            PeerRelation.Member when audience.IsPublic => directory.TrustedPeers.Contains(author)
+                || !directory.Circles.Any(c => c.Members.Contains(author) && (c.Guests.Contains(author) || (c.IsReviewed && !c.Admins.Contains(author)))),
+            PeerRelation.Blocked => false,
+            _ => directory.IsTrusted(author) || directory.FindCircle(audience) is not null,
+        };
 
     /// <summary>Returns the directory as a scope sees it: other circles do not exist, and their members are strangers.</summary>
     public static IPeerDirectory In(this IPeerDirectory directory, ProjectScope scope) =>
@@ -135,6 +152,9 @@ public static class PeerDirectoryExtensions
                 var relation => relation,
             };
 
-        public string? GetDisplayName(string peerId) => GetRelation(peerId) == PeerRelation.Stranger ? null : all.GetDisplayName(peerId);
+        public string? GetDisplayName(string peerId) =>
+            all.GetDisplayName(peerId, scope.Audience) is { } name ? name
+            : !scope.IsUnrestricted && GetRelation(peerId) is PeerRelation.Stranger or PeerRelation.Reader ? null
+            : all.GetDisplayName(peerId);
     }
 }

@@ -9,15 +9,16 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Circles;
 
-/// <summary>Persists this peer's circles, tickets and trust settings. <see cref="CirclesState"/> makes the decisions.</summary>
+/// <summary>Persists this peer's circles and trust settings. <see cref="CirclesState"/> makes the decisions.</summary>
 internal sealed class CirclesActor : JournaledActor
 {
     /// <summary>The reply to a command that could not be persisted.</summary>
@@ -34,82 +35,194 @@ internal sealed class CirclesActor : JournaledActor
         : base("circles", Journals.Default)
     {
         (_services, _state) = (services, new CirclesState(services.Identity.PeerId.ToString()));
-        _signer = new EntrySigner(
-            entry => SignedEnvelope.Seal(services.Identity.Keys, EnvelopeTypes.CircleEntry, entry.ToByteArray(), services.Clock.Next(), null, Audience.Private),
-            () => RandomNumberGenerator.GetBytes(MembershipLog.KeyBytes)
-        );
-        var circles = services.Circles;
+        _signer = CreateSigner(services.Identity.Keys);
         Recover<ICircleEvent>(evt => _state = _state.Apply(evt));
-        Recover<RecoveryCompleted>(_ => circles.Update(_state));
+        Recover<RecoveryCompleted>(_ => services.Circles.Update(_state));
 
-        Command<CircleCommands.Create>(m => Execute(_state.Create(m.Name, services.Membership.Profile, _signer), () => GetView(m.Name)));
-        Command<CircleCommands.Invite>(m =>
+        Command<CircleCommands.Create>(Create);
+        Command<CircleCommands.Invite>(m => services.Rendezvous.WaitForAddressAsync().PipeTo(Self, Sender, success: () => new Continue(() => Invite(m))));
+        Command<CircleCommands.ListTickets>(m => Execute(State.AsMember(m.Name, _ => Array.Empty<ICircleEvent>()), () => ListTickets(m.Name)));
+        Command<CircleCommands.Revoke>(m => ExecuteAndAnnounce(m.Name, State.Revoke(m, _signer), () => ListTickets(m.Name)));
+        Command<CircleCommands.Join>(m => services.Joins.JoinAsync(m.Ticket).PipeTo(Sender, success: reply => reply.ToMessage()));
+        Command<CircleCommands.SetRole>(SetRole);
+        Command<CircleCommands.Recover>(m =>
         {
-            if (services.Rendezvous.WaitForAddressAsync() is { IsCompleted: false } waiting)
-            {
-                waiting.PipeTo(Self, Sender, success: () => new ReadyToInvite(m));
-            }
-            else
-            {
-                Invite(m);
-            }
+            using var keys = Tickets.GetRecoveryKeys(m.RecoveryKey);
+            ExecuteAndAnnounce(m.Name, State.Recover(m.Name, services.Membership.Profile, CreateSigner(keys), _signer), () => GetView(m.Name));
         });
-        Command<ReadyToInvite>(m => Invite(m.Command));
-        Command<CircleCommands.Join>(m => services.Membership.JoinAsync(m.Ticket).PipeTo(Sender, success: reply => reply.ToMessage()));
-        Command<CircleCommands.Promote>(m => ExecuteAndAnnounce(m.Name, _state.Promote(m, _signer), () => GetView(m.Name)));
-        Command<CircleCommands.Remove>(m => ExecuteAndAnnounce(m.Name, _state.Remove(m, _signer), () => GetView(m.Name)));
-        Command<CircleCommands.Leave>(m => ExecuteAndAnnounce(m.Name, _state.Leave(m.Name, _signer), circles.ToList));
-        Command<CircleCommands.SetDefault>(m => Execute(_state.SetDefault(m), circles.ToList));
+        Command<CircleCommands.Leave>(m => ExecuteAndAnnounce(m.Name, State.Leave(m.Name, _signer), GetList));
+        Command<CircleCommands.SetDefault>(m => Execute(State.SetDefault(m), GetList));
         Command<CircleCommands.Configure>(Configure);
-        Command<CircleCommands.SetRelation>(m => Execute(_state.SetRelation(m), circles.ToList));
+        Command<CircleCommands.SetRelation>(m => Execute(State.SetRelation(m), GetList));
         Command<CircleCommands.Get>(m => Sender.Tell(GetView(m.Name)));
-        Command<CircleCommands.List>(_ => Sender.Tell(circles.ToList()));
+        Command<CircleCommands.List>(_ => Sender.Tell(GetList()));
 
-        Command<CircleMessages.Admit>(m => Execute(_state.Admit(m.TicketId, m.PeerId, m.Profile, services.Time.GetUtcNow(), _signer), Done));
-        Command<CircleMessages.Adopt>(m => Execute(_state.Join(m.Inviter, m.Entries, _signer), () => circles.ToView(_state.Find(m.Entries[0].Id)!)));
-        Command<CircleMessages.Merge>(m => Execute(_state.Merge(m.CircleId, m.Sender, m.Entries, _signer), Done));
+        Command<Continue>(m => m.Action());
+        Command<CircleMessages.Admit>(Admit);
+        Command<CircleMessages.Adopt>(m => Execute(State.Join(m.Admin, m.Entries, m.Checkpoint, m.Pass, _signer), () => ToView(State.Find(m.Entries[0].Id)!)));
+        Command<CircleMessages.Merge>(m => Execute(State.Merge(m.CircleId, m.Sender, m.Entries, _signer), Done));
         Command<CircleMessages.Forget>(m =>
-            Execute(_state.Find(m.CircleId) is { HasLeft: true } ? [new CircleEvents.Forgotten(m.CircleId)] : Array.Empty<ICircleEvent>(), Done)
+            Execute(State.Find(m.CircleId) is { HasLeft: true } ? [new CircleEvents.Forgotten(m.CircleId)] : Array.Empty<ICircleEvent>(), Done)
         );
     }
 
     protected override object WriteFailedReply => JournalFailed;
 
+    private CirclesState State => _state with { Now = _services.Time.GetUtcNow() };
+
     private static CircleMessages.Done Done() => new();
 
-    private object GetView(string name) => _state.FindByName(name) is { } circle ? _services.Circles.ToView(circle) : CirclesState.NotFound(name);
+    private EntrySigner CreateSigner(KeyPair keys) =>
+        new(
+            entry => SignedEnvelope.Seal(keys, EnvelopeTypes.CircleEntry, entry.ToByteArray(), _services.Clock.Next(), null, Audience.Private),
+            () => RandomNumberGenerator.GetBytes(MembershipLog.KeyBytes)
+        );
 
-    private void Configure(CircleCommands.Configure configure)
+    private CircleList GetList() => _services.Circles.ToList(ToView);
+
+    private object GetView(string name) => _state.FindByName(name) is { } circle ? ToView(circle) : CirclesState.NotFound(name);
+
+    private CircleView ToView(LocalCircle circle)
     {
-        var decision = _state.Configure(configure, _signer);
-        if (configure.ReviewsLessons is null)
+        var view = _services.Circles.ToView(circle);
+        view = view with
         {
-            Execute(decision, () => GetView(configure.Name));
-        }
-        else
+            Members = [.. view.Members.Select(member => member with { LastSync = _services.Records.GetLastSync(circle.Id, PeerId.Parse(member.PeerId)) })],
+            Problems = [.. _services.Health.GetProblems(circle)],
+        };
+        try
         {
-            ExecuteAndAnnounce(configure.Name, decision, () => GetView(configure.Name));
+            return view with { Records = _services.Records.CountRecords(circle.Id) };
         }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return view with { Problems = [.. view.Problems, new(true, $"Failed to read the records of '{circle.Name}': {e.Message}", "Check the disk.")] };
+        }
+    }
+
+    private TicketList ListTickets(string name)
+    {
+        var circle = _state.FindByName(name)!;
+        var names = _services.Circles.GetNames(circle);
+        return new([
+            .. from entry in circle.Log.Roster.GetOpenTickets(State.Now)
+            orderby entry.Index
+            let ticket = entry.Content.Ticket
+            let role = ticket.CanWrite ? CircleRole.Member : CircleRole.Reader
+            select new TicketView(
+                Tickets.GetId(ticket.Key),
+                names.GetName(entry.Author)!,
+                role,
+                Tickets.ToTime(ticket.ExpiresS),
+                ticket.IsReusable,
+                ticket.GuestS > 0
+            ),
+        ]);
+    }
+
+    private void Create(CircleCommands.Create create)
+    {
+        var recoveryKey = Tickets.CreateRecoveryKey();
+        using var keys = Tickets.GetRecoveryKeys(recoveryKey);
+        var decision = State.Create(create.Name, _services.Membership.Profile, keys.PeerId.ToString(), _signer);
+        Execute(decision, () => new CircleCreated(ToView(_state.FindByName(create.Name)!), recoveryKey));
+    }
+
+    private void Configure(CircleCommands.Configure set)
+    {
+        if (State.Configure(set, _signer) is var decision && (decision.IsRefused || set.ReviewsLessons is null))
+        {
+            Execute(decision, () => GetView(set.Name));
+            return;
+        }
+
+        var circle = _state.FindByName(set.Name)!;
+        var startsReview = set.ReviewsLessons == true && !circle.Log.Roster.IsReviewed;
+        PublishLists(circle, startsReview, [], _ => ExecuteAndAnnounce(set.Name, State.Configure(set, _signer), () => GetView(set.Name)));
     }
 
     private void Invite(CircleCommands.Invite invite)
     {
-        var now = _services.Time.GetUtcNow();
-        var ticket = new CircleTicket
+        var (secret, circle) = (ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tickets.SecretBytes)), _state.FindByName(invite.Name));
+        using var keys = Tickets.GetKeys(secret);
+        var (key, expiresAt) = (ByteString.CopyFrom(keys.PublicKey.Raw.Span), State.Now + invite.Lifetime);
+        invite = circle is null || invite.DeviceOf is null ? invite : invite with { DeviceOf = _services.Circles.GetNames(circle).Resolve(invite.DeviceOf) };
+        ExecuteAndAnnounce(invite.Name, State.Invite(invite, key, _signer), () =>
+            new TicketIssued(_services.Joins.FormatTicket(circle!, secret), expiresAt, Tickets.GetId(key))
+        );
+    }
+
+    private void Admit(CircleMessages.Admit admit)
+    {
+        var decision = State.Admit(admit.Ticket, admit.PeerId, admit.Profile, "", _signer, out var pass);
+
+        // A former writer that returns as a reader keeps its earlier records.
+        if (
+            decision.Value is [_, ..]
+            && State.FindByTicket(admit.Ticket) is { Log.Roster: var roster } circle
+            && !roster.Tickets[admit.Ticket].Content.Ticket.CanWrite
+        )
         {
-            Inviter = ByteString.CopyFrom(_services.Identity.PeerId.Bytes.Span),
-            Addresses = { Tickets.SelectAddresses(_services.Network.ListenAddresses) },
-            Secret = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tickets.SecretBytes)),
-            ExpiresS = (ulong)(now + invite.Lifetime).ToUnixTimeSeconds(),
-        };
-        Execute(_state.Invite(invite, Tickets.GetId(ticket.Secret.Span), now), () => new TicketIssued(Tickets.Format(ticket), now + invite.Lifetime));
+            PublishLists(circle, false, [admit.PeerId], lists =>
+                Execute(State.Admit(admit.Ticket, admit.PeerId, admit.Profile, lists[0].Accepted, _signer, out _), () => new CircleMessages.Admitted(null))
+            );
+        }
+        else
+        {
+            Execute(decision, () => new CircleMessages.Admitted(pass));
+        }
+    }
+
+    private void SetRole(CircleCommands.SetRole set)
+    {
+        if (_state.FindByName(set.Name) is not { Log.Roster: var roster } circle)
+        {
+            Sender.Tell(CirclesState.NotFound(set.Name));
+            return;
+        }
+
+        var id = _services.Circles.GetNames(circle).Resolve(set.Member);
+        var devices = roster.Peers.Values.Where(peer => set.IncludesDevices && peer.Person == roster.Find(id)?.Person && peer.IsMemberAt(State.Now));
+        List<string> ids = [id, .. devices.Select(peer => peer.PeerId).Except([id, _state.Self])];
+        var unlisted = ids.ConvertAll(peer => (peer, ""));
+        if (State.SetRole(set, unlisted, _signer).Refusal is { } refusal)
+        {
+            Sender.Tell(refusal);
+            return;
+        }
+
+        // The approvals of an admin end when it becomes an ordinary member, so this admin renews them.
+        var (endsWriting, approves) = (set.Role < CircleRole.Member, roster.IsReviewed && set.Role == CircleRole.Member);
+        PublishLists(circle, approves, endsWriting ? ids : [], lists =>
+            ExecuteAndAnnounce(set.Name, State.SetRole(set, endsWriting ? lists : unlisted, _signer), () => GetView(set.Name))
+        );
+    }
+
+    /// <summary>Publishes the approval of the current text and the lists of some authors' records, and then continues in the actor.</summary>
+    private void PublishLists(LocalCircle circle, bool approves, List<string> authors, Action<List<(string PeerId, string Accepted)>> next)
+    {
+        Continue Refuse(Refusal refusal) => new(() => Sender.Tell(refusal));
+        async Task<Continue> PublishAsync()
+        {
+            var refusal = approves ? (await _services.Moderation.ApproveCurrentAsync(circle.Id).ConfigureAwait(false)).Refusal : null;
+            var lists = await Task.WhenAll(authors.Select(ListAsync)).ConfigureAwait(false);
+            refusal ??= lists.FirstOrDefault(list => list.IsRefused).Refusal;
+            return refusal is null ? new Continue(() => next([.. authors.Zip(lists.Select(list => list.Value!))])) : Refuse(refusal);
+        }
+
+        Task<Reply<string>> ListAsync(string author) =>
+            circle.Log.Roster.Find(author)?.WritingRole > CircleRole.None
+                ? _services.Moderation.ListAcceptedAsync(circle.Id, author)
+                : Task.FromResult<Reply<string>>("");
+
+        Task.Run(PublishAsync).PipeTo(Self, Sender, failure: e => Refuse(JournalFailed with { Message = $"{e.Message} {JournalFailed.Message}" }));
     }
 
     private void Execute(Reply<ICircleEvent[]> decision, Func<object> createReply) => Execute(decision, (IActorRef replyTo) => replyTo.Tell(createReply()));
 
     /// <summary>
-    /// Executes a membership change, and replies only after the connected members have received it. After the reply, none of them sends data to a removed
-    /// member.
+    /// Executes a membership change, and replies only after the local views and the connected members have received it. After the reply, none of
+    /// them sends data to a removed member.
     /// </summary>
     private void ExecuteAndAnnounce(string name, Reply<ICircleEvent[]> decision, Func<object> createReply)
     {
@@ -119,8 +232,9 @@ internal sealed class CirclesActor : JournaledActor
             var reply = createReply();
             var members = _services
                 .Network.ConnectedPeers.Union(_services.Network.LimitedPeers)
-                .Where(peer => circle!.Log.FindMember(peer.ToString()) is not null);
-            Task.WhenAll(members.Select(peer => AnnounceAsync(circle!.Id, peer))).PipeTo(replyTo, success: () => reply);
+                .Where(peer => _services.Circles.IsMember(circle!, peer.ToString()));
+            Task.WhenAll(members.Select(peer => AnnounceAsync(circle!.Id, peer)).Append(_services.Exchange.WaitForViewsAsync()))
+                .PipeTo(replyTo, success: () => reply);
         });
     }
 
@@ -156,12 +270,18 @@ internal sealed class CirclesActor : JournaledActor
                 evt => _state = _state.Apply(evt),
                 () =>
                 {
+                    var before = _services.Circles.State.Active.Select(circle => circle.Id).ToList();
                     _services.Circles.Update(_state);
+                    foreach (var lost in _state.Circles.Where(circle => !circle.HasLeft && before.Contains(circle.Id) && !State.IsActive(circle)))
+                    {
+                        Log.Warning("{0} Ask an admin of the circle for a new ticket.", lost.DescribeEnd(_state.Self));
+                    }
+
                     reply(replyTo);
                 }
             );
         }
     }
 
-    private sealed record ReadyToInvite(CircleCommands.Invite Command);
+    private sealed record Continue(Action Action);
 }

@@ -32,6 +32,8 @@ public static class CirclesExtensions
             .AddPeerDirectory()
             .AddSingleton(s => ActivatorUtilities.CreateInstance<CurrentCircles>(s, s.GetRequiredService<PeerIdentity>().PeerId.ToString()))
             .AddSingleton<MembershipRpc>()
+            .AddSingleton<JoinRpc>()
+            .AddSingleton<CircleHealth>()
             .AddSingleton<CircleRecords>()
             .AddSingleton<ICircleRecords, CircleRecordsAdapter>()
             .AddSingleton(s => ActivatorUtilities.CreateInstance<CircleServices>(s, Random.Shared));
@@ -58,6 +60,7 @@ public static class CirclesExtensions
                     services.Exchange.Subscribe([EnvelopeTypes.MemberProfile], (changes, _) => UpdateProfiles(services.Circles, changes.Added));
                     services.Exchange.SendToCircleAsync = services.Records.SendAsync;
                     services.Membership.Serve();
+                    services.Joins.Serve();
                     services.Records.Serve();
                     system.ActorOf(ActorProps.Create(() => new CircleSyncActor(services)), "circle-sync");
                     CoordinatedShutdown

@@ -13,24 +13,23 @@ internal static class CirclesJournal
     /// <summary>The journal format.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
-            .Map<CircleEvents.Joined, LogEntries>("circle-joined:1", e => ToMessage(e.LocalName, e.Entries), m => new(m.Circle, ToEntries(m)))
-            .Map<CircleEvents.LogExtended, LogEntries>("circle-log-extended:1", e => ToMessage(e.CircleId, e.Entries), m => new(m.Circle, ToEntries(m)))
+            .Map<CircleEvents.Joined, LogEntries>(
+                "circle-joined:2",
+                e => ToMessage(e.LocalName, e.Entries, e.At, e.Checkpoint),
+                m => new(m.Circle, ToEntries(m), ToTime(m.At), m.Checkpoint)
+            )
+            .Map<CircleEvents.LogExtended, LogEntries>(
+                "circle-log-extended:2",
+                e => ToMessage(e.CircleId, e.Entries, e.At),
+                m => new(m.Circle, ToEntries(m), ToTime(m.At))
+            )
             .Map<CircleEvents.Left, Setting>("circle-left:1", e => ToMessage(e.CircleId), m => new(m.Key))
             .Map<CircleEvents.Forgotten, Setting>("circle-forgotten:1", e => ToMessage(e.CircleId), m => new(m.Key))
-            .Map<CircleEvents.TicketIssued, IssuedTicket>(
-                "ticket-issued:1",
-                e => new IssuedTicket
-                {
-                    TicketId = e.TicketId,
-                    CircleId = e.CircleId,
-                    At = e.At.ToUnixTimeMilliseconds(),
-                    ExpiresAt = e.ExpiresAt.ToUnixTimeMilliseconds(),
-                    IsReusable = e.IsReusable,
-                    RemovalCount = e.RemovalCount,
-                },
-                m => new(m.TicketId, m.CircleId, ToTime(m.At), ToTime(m.ExpiresAt), m.IsReusable, m.RemovalCount)
+            .Map<CircleEvents.PassReceived, LogEntries>(
+                "circle-pass:1",
+                e => ToMessage(e.CircleId, [e.Pass], DateTimeOffset.UnixEpoch),
+                m => new(m.Circle, ToEntries(m)[0])
             )
-            .Map<CircleEvents.TicketUsed, Setting>("ticket-used:1", e => ToMessage(e.TicketId), m => new(m.Key))
             .Map<CircleEvents.DefaultSet, FolderAudience>(
                 "default-set:1",
                 e => new FolderAudience
@@ -62,8 +61,14 @@ internal static class CirclesJournal
             RootCommit = repository.RootCommit,
         };
 
-    private static LogEntries ToMessage(string circle, IReadOnlyList<SignedEnvelope> entries) =>
-        new() { Circle = circle, Entries = { entries.Select(entry => ByteString.CopyFrom(entry.Bytes.Span)) } };
+    private static LogEntries ToMessage(string circle, IReadOnlyList<SignedEnvelope> entries, DateTimeOffset at, int checkpoint = 0) =>
+        new()
+        {
+            Circle = circle,
+            At = at.ToUnixTimeMilliseconds(),
+            Checkpoint = checkpoint,
+            Entries = { entries.Select(entry => ByteString.CopyFrom(entry.Bytes.Span)) },
+        };
 
     private static List<SignedEnvelope> ToEntries(LogEntries message) =>
         [

@@ -63,7 +63,7 @@ internal static partial class FormatRules
             ( ( [sr]k[-_] | gh[pousr]_ | github_pat_ | gl(pat|rt|dt|ptt|cbt)- | gl(sa|c)_ | xox[a-z]- | xapp- | AIza | ya29\. | GOCSPX- | 1//0 | npm_
               | shp(at|ca|pa|ss)_ | do[opr]_v1_ | hv[sbr]\. | SG\. | whsec_ | dckr_pat_ | lin_api_ | ntn_ | sbp_ | sb_secret_ | gsk_ | xai- | pplx-
               | dp\.(pt|st|sa)\. | pscale_ | sntry[su]_ | sq[pua]_ | sq0(atp|csp)- | PMAK- | NRAK- | ATATT | AKCp | pul- | rubygems_ | nfp_ | figd_ | xkeysib-
-              | hf_ | pypi- | r8_ | tskey- | lsv2_ | nvapi- | tvly- | [A-Za-z0-9]{14}\.atlasv1\. )
+              | hf_ | pypi- | r8_ | tskey- | lsv2_ | nvapi- | tvly- | hscircle1 | hsrecovery1 | [A-Za-z0-9]{14}\.atlasv1\. )
               (?=[\w.-]{0,64}?([A-Za-z0-9]{16}|[0-9][A-Za-z]{1,8}[0-9]|[a-z][A-Z]{2}))[\w.-]{15,}[\w-]     # Not a name such as npm_config_registry.
             | A(KI|SI|BI|CC)A[0-9A-Z]{16}\b | (dapi|SK|key-)[0-9a-f]{32}\b | [0-9a-f]{32}-us[0-9]{1,2}\b | oy2[a-z0-9]{43}\b
             | s\.(?=[A-Za-z]{0,22}[0-9])[A-Za-z0-9]{24}\b(?!\()                                           # Vault before 1.10

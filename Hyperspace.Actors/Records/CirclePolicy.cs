@@ -30,11 +30,14 @@ internal sealed record CircleAuthors(string CircleId)
     /// <summary>Whether members' text needs an admin's approval before it reaches agents.</summary>
     public bool IsReviewed { get; init; }
 
+    /// <summary>Whether this peer must be upgraded before it writes to the circle again. The stored records stay.</summary>
+    public bool IsFrozen { get; init; }
+
     /// <summary>Returns a string that is equal for equal authors.</summary>
     public string Describe()
     {
         IEnumerable<string>[] sets = [Writers, Readers, Admins, Blocked, Former.Select(former => former.Author + former.ListId)];
-        return IsReviewed + string.Join('/', sets.Select(set => string.Join(' ', set.Order(StringComparer.Ordinal))));
+        return (IsReviewed, IsFrozen) + string.Join('/', sets.Select(set => string.Join(' ', set.Order(StringComparer.Ordinal))));
     }
 }
 

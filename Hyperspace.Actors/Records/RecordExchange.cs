@@ -79,7 +79,7 @@ internal sealed partial class RecordExchange : IDisposable
 
     /// <summary>Returns whether this peer may publish to an audience. A reader or a former member of a circle may not.</summary>
     public bool CanWrite(Audience audience) =>
-        audience.CircleId is not { } id || _store.GetPolicy(id).Authors?.Writers.Contains(_keys.PeerId.ToString()) == true;
+        audience.CircleId is not { } id || (_store.GetPolicy(id).Authors is { IsFrozen: false } authors && authors.Writers.Contains(_keys.PeerId.ToString()));
 
     /// <summary>Returns the record that deletes one of this peer's private or circle records, here and at every member, once it is published.</summary>
     /// <param name="record">The record, as a subscription or a lookup returned it.</param>
@@ -143,17 +143,19 @@ internal sealed partial class RecordExchange : IDisposable
     }
 
     private Refusal Explain(RecordHeader rejected) =>
-        rejected.Status == RecordStatus.Accepted
+        _store.GetPolicy(rejected.CircleId).Authors?.IsFrozen == true
+            ? new Refusal(ErrorCodes.OperationDenied, "Nothing was saved: the circle needs a later version. Upgrade Hyperspace, or use the audience 'private'.")
+        : rejected.Status == RecordStatus.Accepted
             ? new Refusal(
                 ErrorCodes.TooLarge,
                 $"Nothing was saved: your records for this audience have reached the limit of {_store.MaxAuthorBytes >> 20} MiB. Delete lessons or notes first."
             )
-            : new Refusal(
-                ErrorCodes.OperationDenied,
-                _store.GetPolicy(rejected.CircleId).GetRuling(rejected.Slot) == false
-                    ? "Nothing was saved: an admin took this text down for the circle. Ask an admin to restore it, or use the audience 'private'."
-                    : "Nothing was saved: this peer cannot write to the circle. Ask an admin for the role 'member', or use the audience 'private'."
-            );
+        : new Refusal(
+            ErrorCodes.OperationDenied,
+            _store.GetPolicy(rejected.CircleId).GetRuling(rejected.Slot) == false
+                ? "Nothing was saved: an admin took this text down for the circle. Ask an admin to restore it, or use the audience 'private'."
+                : "Nothing was saved: this peer cannot write to the circle. Ask an admin for the role 'member', or use the audience 'private'."
+        );
 
     private void OnCommitted(RecordCommit commit)
     {

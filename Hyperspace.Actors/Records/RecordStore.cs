@@ -293,8 +293,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             header = header with { Status = header.CircleId.Length == 0 ? RecordStatus.Accepted : PolicyOf(header.CircleId).Decide(header) };
 
             // A deletion is kept for a circle that excludes this peer now, and reaches the circle if the peer returns.
-            var isExcluded =
-                header.Status > RecordStatus.Pending || (isOwnWrite && header.Status == RecordStatus.Private && record.Type != EnvelopeTypes.Tombstone);
+            var isClosed = header.Status == RecordStatus.Private || _circles?.GetValueOrDefault(header.CircleId)?.IsFrozen == true;
+            var isExcluded = header.Status > RecordStatus.Pending || (isOwnWrite && isClosed && record.Type != EnvelopeTypes.Tombstone);
             if (isExcluded || !HasQuota(header, record, isOwnWrite))
             {
                 commit.Rejected.Add(header);

@@ -115,7 +115,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     }
 
     private static bool MayDial(PeerId peer, PeerOptions options, IPeerDirectory directory) =>
-        options.Network != NetworkMode.Circles || directory.IsTrusted(peer.ToString());
+        options.Network != NetworkMode.Circles || directory.IsKnown(peer.ToString());
 
     private List<PeerRecord> GetNeighbors() =>
         [.. _network.Connections.Select(c => c.Peer).Distinct().Select(_network.Find).OfType<PeerRecord>().Where(p => IsNeighbor(p, _options, _directory))];

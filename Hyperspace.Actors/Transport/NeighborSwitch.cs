@@ -57,7 +57,7 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
     public static bool RunsHyperspace(PeerRecord peer) => peer.Protocols.Any(protocol => protocol.StartsWith("/hyperspace/", StringComparison.Ordinal));
 
     /// <summary>Returns whether this peer serves another peer.</summary>
-    public bool IsAdmitted(PeerId peer) => members is null || members.IsTrusted(peer.ToString());
+    public bool IsAdmitted(PeerId peer) => members is null || members.IsKnown(peer.ToString());
 
     public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32) => Handle(protocol, handler, maxInboundPerPeer, runOnLimited: false);
 

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.AutoNat;
 using Hyperspace.Libp2p.Keys;
@@ -83,7 +84,6 @@ internal sealed class PeerRelays : IAsyncDisposable
 
     private static bool IsMember(IPeerDirectory? directory, PeerId peer)
     {
-        var id = peer.ToString();
-        return directory is not null && directory.IsTrusted(id) && directory.Circles.Any(circle => circle.Members.Contains(id));
+        return directory?.GetRelation(peer.ToString()) is PeerRelation.Member or PeerRelation.Reader;
     }
 }

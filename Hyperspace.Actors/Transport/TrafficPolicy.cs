@@ -25,7 +25,7 @@ internal static class TrafficPolicy
             "tool" or "model" or "channel" or "task" => TrafficKind.Call,
             "circle" or "capabilities" or "settlement" => TrafficKind.Exempt,
             _ when !isInbound && method == Contracts.RpcMethods.MemoryRecall => TrafficKind.Exempt,
-            _ when directory?.IsTrusted(peer.ToString()) == true => TrafficKind.Exempt,
+            _ when directory?.IsKnown(peer.ToString()) == true => TrafficKind.Exempt,
             _ => isInbound ? TrafficKind.Served : TrafficKind.Own,
         };
 

@@ -39,7 +39,7 @@ public static class TransportExtensions
                 {
                     KeyPair = s.GetRequiredService<PeerIdentity>().Keys,
                     IsBlocked = CreateBlockCheck(s),
-                    IsTrusted = s.GetService<IPeerDirectory>() is { } directory ? peer => directory.IsTrusted(peer.ToString()) : null,
+                    IsTrusted = s.GetService<IPeerDirectory>() is { } directory ? peer => directory.IsKnown(peer.ToString()) : null,
                     IsLogged = NeighborSwitch.RunsHyperspace,
                     ListenAddresses = s.GetRequiredService<PeerOptions>().Listen,
                     JoinsPublicNetwork = s.GetRequiredService<PeerOptions>().JoinsNetwork,

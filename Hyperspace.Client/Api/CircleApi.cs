@@ -7,15 +7,41 @@ namespace Hyperspace.Client.Api;
 [Method("circle.create")]
 public sealed record CircleCreate([MaxLength(64)] string Name) : IRequest<Circle>;
 
-/// <summary>Issues a ticket that admits a peer to a circle. Only admins can invite. This peer must be running when the ticket is used.</summary>
+/// <summary>Issues a ticket that admits a peer to a circle. Only admins can invite. Any admin that is online can honor the ticket.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="ExpiresInSeconds">The ticket's lifetime, in seconds.</param>
-/// <param name="Reusable">Whether the ticket admits any number of peers, such as servers or CI jobs.</param>
+/// <param name="Reusable">Whether the ticket admits any number of peers, such as servers.</param>
+/// <param name="Role">The role of the admitted peers. The default is "reader" for guests, and "member" otherwise.</param>
+/// <param name="GuestSeconds">If set, the ticket admits any number of guests, such as CI jobs, whose memberships expire after this time.</param>
+/// <param name="DeviceOf">The peer ID or name of a member. The admitted peers are further devices of that member's owner.</param>
 [Method("circle.invite")]
-public sealed record CircleInvite([MaxLength(64)] string Name, [Range(1, 366 * 86_400)] int ExpiresInSeconds = 86_400, bool Reusable = false)
-    : IRequest<CircleInvitation>;
+public sealed record CircleInvite(
+    [MaxLength(64)] string Name,
+    [Range(1, 366 * 86_400)] int ExpiresInSeconds = 86_400,
+    bool Reusable = false,
+    [AllowedValues("member", "reader")] string? Role = null,
+    [Range(1, 366 * 86_400)] int? GuestSeconds = null,
+    [MaxLength(128)] string? DeviceOf = null
+) : IRequest<CircleInvitation>;
 
-/// <summary>Joins a circle with a ticket. Returns when this peer is a member.</summary>
+/// <summary>Lists the open tickets of all admins of a circle. The list contains no secrets.</summary>
+/// <param name="Name">The circle's name.</param>
+[Method("circle.tickets"), Repeatable]
+public sealed record CircleTickets([MaxLength(64)] string Name) : IRequest<IReadOnlyList<OpenTicket>>;
+
+/// <summary>Revokes a ticket and the access of its guest readers, and returns the open tickets. Only admins can revoke tickets.</summary>
+/// <param name="Name">The circle's name.</param>
+/// <param name="TicketId">The ID from circle.invite or circle.tickets.</param>
+[Method("circle.revoke"), Repeatable]
+public sealed record CircleRevoke([MaxLength(64)] string Name, [MaxLength(64)] string TicketId) : IRequest<IReadOnlyList<OpenTicket>>;
+
+/// <summary>Makes this peer an admin of a circle of which it is a member, or from which it was removed.</summary>
+/// <param name="Name">The circle's name.</param>
+/// <param name="RecoveryKey">The key that circle.create returned.</param>
+[Method("circle.recover")]
+public sealed record CircleRecover([MaxLength(64)] string Name, [MaxLength(128)] string RecoveryKey) : IRequest<Circle>;
+
+/// <summary>Joins a circle with a ticket. Returns when the circle's lessons are searchable.</summary>
 /// <param name="Ticket">The ticket from circle.invite.</param>
 [Method("circle.join"), Repeatable]
 public sealed record CircleJoin([MaxLength(4096)] string Ticket) : IRequest<Circle>;
@@ -29,20 +55,28 @@ public sealed record CircleList : IRequest<IReadOnlyList<Circle>>;
 [Method("circle.members"), Repeatable]
 public sealed record CircleMembers([MaxLength(64)] string Name) : IRequest<IReadOnlyList<CircleMember>>;
 
-/// <summary>Makes a member an admin, who can invite, remove and promote members. Only admins can promote.</summary>
+/// <summary>Changes another member's role. Only admins can change roles.</summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="PeerId">The member's peer ID or display name.</param>
+/// <param name="Role">An admin manages the circle. A reader receives its records, but cannot write or use its tools, models and workers.</param>
 [Method("circle.promote"), Repeatable]
-public sealed record CirclePromote([MaxLength(64)] string Name, [MaxLength(128)] string PeerId) : IRequest<Circle>;
+public sealed record CirclePromote(
+    [MaxLength(64)] string Name,
+    [MaxLength(128)] string PeerId,
+    [AllowedValues("admin", "member", "reader")] string Role = "admin"
+) : IRequest<Circle>;
 
 /// <summary>
-/// Removes a member, rotates the circle's key and revokes all tickets. The removed member keeps the records that it already has. Only admins can remove
-/// members.
+/// Removes a member, rotates the circle's key and revokes all tickets. The circle keeps the member's records that this peer has, and accepts no
+/// others. Only admins can remove members.
 /// </summary>
 /// <param name="Name">The circle's name.</param>
 /// <param name="PeerId">The member's peer ID or display name.</param>
+/// <param name="Compromised">Whether to exclude the member's earlier records too. This also works for a member that was removed before.</param>
+/// <param name="AllDevices">Whether to remove all linked devices of the member's owner, except this peer.</param>
 [Method("circle.remove")]
-public sealed record CircleRemove([MaxLength(64)] string Name, [MaxLength(128)] string PeerId) : IRequest<Circle>;
+public sealed record CircleRemove([MaxLength(64)] string Name, [MaxLength(128)] string PeerId, bool Compromised = false, bool AllDevices = false)
+    : IRequest<Circle>;
 
 /// <summary>Leaves a circle, and returns the remaining circles. The last admin must promote another member first.</summary>
 /// <param name="Name">The circle's name.</param>
@@ -83,25 +117,62 @@ public sealed record TrustList : IRequest<IReadOnlyList<TrustSetting>>;
 
 /// <summary>A private group of peers.</summary>
 /// <param name="Name">The circle's name on this peer.</param>
-/// <param name="Role">This peer's role: "admin", "member" or "removed".</param>
+/// <param name="Role">This peer's role: "admin", "member", "reader" or "removed".</param>
 /// <param name="Members">The number of members, including this peer.</param>
 /// <param name="IsDefault">Whether this circle is the default audience for runs, lessons and shared notes.</param>
 /// <param name="ShareResults">Whether the runs that agents report over MCP include tool results.</param>
 /// <param name="Folders">The project folders that use this circle by default.</param>
 /// <param name="ReviewLessons">Whether members' new lessons need an admin's approval.</param>
-public sealed record Circle(string Name, string Role, int Members, bool IsDefault, bool ShareResults, IReadOnlyList<string> Folders, bool ReviewLessons);
+/// <param name="Records">The number of the circle's records on this peer.</param>
+/// <param name="Problems">The conditions that need attention, each with its remedy.</param>
+/// <param name="RecoveryKey">The secret for circle.recover. Only circle.create returns it, and no peer stores it.</param>
+public sealed record Circle(
+    string Name,
+    string Role,
+    int Members,
+    bool IsDefault,
+    bool ShareResults,
+    IReadOnlyList<string> Folders,
+    bool ReviewLessons,
+    int Records,
+    IReadOnlyList<string> Problems,
+    string? RecoveryKey = null
+);
 
 /// <summary>A member of a circle.</summary>
 /// <param name="PeerId">The member's peer ID.</param>
-/// <param name="DisplayName">The name that the member chose. It is not unique.</param>
-/// <param name="Role">"admin" or "member".</param>
+/// <param name="DisplayName">The member's name, which is unique in the circle.</param>
+/// <param name="Role">"admin", "member" or "reader".</param>
 /// <param name="Status">"this peer", "online", "offline" or "blocked".</param>
-public sealed record CircleMember(string PeerId, string DisplayName, string Role, string Status);
+/// <param name="Person">The name of the first device of the member's owner. Linked devices have the same value.</param>
+/// <param name="Version">The member's software and its version.</param>
+/// <param name="LastSync">The time at which this peer last had all of the member's records, or null if that has not happened since it started.</param>
+/// <param name="ExpiresAt">The end of a guest's membership, or null. Guests are listed only while they are connected.</param>
+public sealed record CircleMember(
+    string PeerId,
+    string DisplayName,
+    string Role,
+    string Status,
+    string Person,
+    string Version,
+    DateTimeOffset? LastSync,
+    DateTimeOffset? ExpiresAt
+);
+
+/// <summary>A ticket that can still admit a peer.</summary>
+/// <param name="Id">The ID to pass to circle.revoke.</param>
+/// <param name="IssuedBy">The name of the admin that issued the ticket.</param>
+/// <param name="Role">The role of the admitted peers: "member" or "reader".</param>
+/// <param name="ExpiresAt">The time at which the ticket expires.</param>
+/// <param name="Reusable">Whether the ticket admits any number of peers.</param>
+/// <param name="Guests">Whether the admitted peers are guests.</param>
+public sealed record OpenTicket(string Id, string IssuedBy, string Role, DateTimeOffset ExpiresAt, bool Reusable, bool Guests);
 
 /// <summary>An invitation to a circle.</summary>
-/// <param name="Ticket">The secret to pass to circle.join. It contains this peer's addresses.</param>
+/// <param name="Ticket">The secret to pass to circle.join. It contains the addresses of a few members.</param>
 /// <param name="ExpiresAt">The time at which the ticket expires.</param>
-public sealed record CircleInvitation(string Ticket, DateTimeOffset ExpiresAt);
+/// <param name="Id">The ID to pass to circle.revoke.</param>
+public sealed record CircleInvitation(string Ticket, DateTimeOffset ExpiresAt, string Id);
 
 /// <summary>The default audience for runs, lessons and shared notes.</summary>
 /// <param name="Audience">A circle's name, or "private". Pass it as the "audience" parameter of other methods.</param>

@@ -3,27 +3,45 @@ namespace Hyperspace.Contracts.Circles;
 /// <summary>Commands for the circles actor. A circle is identified by its local name. Every command can also reply with a <see cref="Refusal"/>.</summary>
 public static class CircleCommands
 {
-    /// <summary>Creates a circle with this peer as its first admin. Replies with <see cref="CircleView"/>.</summary>
+    /// <summary>Creates a circle with this peer as its first admin. Replies with <see cref="CircleCreated"/>.</summary>
     public sealed record Create(string Name);
 
     /// <summary>Issues a ticket that admits a peer. Requires admin rights. Replies with <see cref="TicketIssued"/>.</summary>
     /// <param name="Name">The circle's name.</param>
     /// <param name="Lifetime">The time until the ticket expires.</param>
     /// <param name="IsReusable">Whether the ticket admits any number of peers.</param>
-    public sealed record Invite(string Name, TimeSpan Lifetime, bool IsReusable);
+    /// <param name="CanWrite">Whether the ticket admits members instead of readers.</param>
+    /// <param name="GuestLifetime">The duration of each membership, or null for permanent memberships. A ticket for guests is always reusable.</param>
+    /// <param name="DeviceOf">The peer ID or name of a member whose owner also owns the admitted peers, or null.</param>
+    public sealed record Invite(string Name, TimeSpan Lifetime, bool IsReusable, bool CanWrite = true, TimeSpan? GuestLifetime = null, string? DeviceOf = null);
 
-    /// <summary>Redeems a ticket with the peer that issued it. Replies with <see cref="CircleView"/> once this peer is a member.</summary>
+    /// <summary>Lists the open tickets. Replies with <see cref="TicketList"/>.</summary>
+    public sealed record ListTickets(string Name);
+
+    /// <summary>Revokes a ticket, and the access of the guest readers that used it. Requires admin rights. Replies with <see cref="TicketList"/>.</summary>
+    public sealed record Revoke(string Name, string TicketId);
+
+    /// <summary>Makes this peer an admin of a circle of which it is or was a member. Replies with <see cref="CircleView"/>.</summary>
+    public sealed record Recover(string Name, string RecoveryKey)
+    {
+        /// <summary>Omits the key, which is a secret.</summary>
+        public override string ToString() => nameof(Recover);
+    }
+
+    /// <summary>Redeems a ticket with an admin. Replies with <see cref="CircleView"/> once the circle's records are searchable.</summary>
     public sealed record Join(string Ticket)
     {
         /// <summary>Omits the ticket, which is a secret.</summary>
         public override string ToString() => nameof(Join);
     }
 
-    /// <summary>Makes a member an admin. Requires admin rights. Replies with <see cref="CircleView"/>.</summary>
-    public sealed record Promote(string Name, string PeerId);
-
-    /// <summary>Removes a member and rotates the circle's key. Requires admin rights. Replies with <see cref="CircleView"/>.</summary>
-    public sealed record Remove(string Name, string PeerId);
+    /// <summary>Changes another member's role. Requires admin rights. Replies with <see cref="CircleView"/>.</summary>
+    /// <param name="Name">The circle's name.</param>
+    /// <param name="Member">The peer ID or name of a current or former member.</param>
+    /// <param name="Role">The new role. <see cref="CircleRole.None"/> removes the member.</param>
+    /// <param name="IsCompromised">Whether a removal also excludes the member's earlier records.</param>
+    /// <param name="IncludesDevices">Whether the change applies to all devices of the member's owner, except this peer.</param>
+    public sealed record SetRole(string Name, string Member, CircleRole Role, bool IsCompromised = false, bool IncludesDevices = false);
 
     /// <summary>Leaves a circle and deletes the local copy of its records. Replies with <see cref="CircleList"/>.</summary>
     public sealed record Leave(string Name);
@@ -75,15 +93,52 @@ public enum PeerRelation
 
     /// <summary>A peer whose connections and records are rejected, even if it is a circle member.</summary>
     Blocked,
+
+    /// <summary>A peer that only receives a circle's records. For tools, models, tasks and credit, it counts as a stranger.</summary>
+    Reader,
+}
+
+/// <summary>A peer's role in a circle. The numbers are part of the wire format.</summary>
+public enum CircleRole
+{
+    /// <summary>Not a member.</summary>
+    None = 0,
+
+    /// <summary>Receives the circle's records.</summary>
+    Reader = 1,
+
+    /// <summary>Also writes records, and uses the circle's tools, models and workers.</summary>
+    Member = 2,
+
+    /// <summary>Also manages members and tickets, and moderates records.</summary>
+    Admin = 3,
 }
 
 /// <summary>A member of a circle.</summary>
-public sealed record CircleMemberView(string PeerId, string DisplayName, bool IsAdmin);
+/// <param name="PeerId">The member's peer ID.</param>
+/// <param name="DisplayName">The member's name, which is unique in the circle.</param>
+/// <param name="Role">The member's role.</param>
+/// <param name="Person">The name of the first device of the member's owner.</param>
+/// <param name="Version">The member's software, or an empty string if it is unknown.</param>
+/// <param name="ExpiresAt">The end of a guest's membership, or null.</param>
+/// <param name="LastSync">The time at which this peer last had all of the member's records, or null if that has not happened since it started.</param>
+public sealed record CircleMemberView(
+    string PeerId,
+    string DisplayName,
+    CircleRole Role,
+    string Person,
+    string Version,
+    DateTimeOffset? ExpiresAt,
+    DateTimeOffset? LastSync = null
+);
+
+/// <summary>A condition of a circle that needs the user's attention. <paramref name="IsBroken"/> is false for a warning.</summary>
+public sealed record CircleProblem(bool IsBroken, string Problem, string Remedy);
 
 /// <summary>A circle as this peer sees it.</summary>
 /// <param name="Id">The circle's ID, which is the same on every member.</param>
 /// <param name="Name">The circle's local name.</param>
-/// <param name="Members">The members, in the order in which they joined. Empty if this peer was removed.</param>
+/// <param name="Members">The members, in the order in which they joined, then the connected guests. Empty if this peer was removed.</param>
 /// <param name="IsDefault">Whether text is shared with this circle by default.</param>
 /// <param name="SharesResults">Whether this peer includes tool results in the runs that it shares with the circle.</param>
 /// <param name="Folders">The project folders that use this circle by default.</param>
@@ -96,18 +151,37 @@ public sealed record CircleView(
     IReadOnlyList<string> Folders
 )
 {
-    /// <summary>The time at which an admin turned on the review of lessons, in Unix milliseconds, or null if review is off.</summary>
-    public ulong? ReviewSinceMs { get; init; }
+    /// <summary>Whether members' text needs an admin's approval.</summary>
+    public bool IsReviewed { get; init; }
 
-    /// <summary>The peer IDs of the admins. Admins that have left are included, so that their approvals stay valid.</summary>
-    public IReadOnlyList<string> Reviewers { get; init; } = [];
+    /// <summary>Whether sharing has stopped, because the circle needs a later version of the software.</summary>
+    public bool NeedsUpgrade { get; init; }
+
+    /// <summary>The number of the circle's records on this peer.</summary>
+    public int Records { get; init; }
+
+    /// <summary>The conditions that need the user's attention.</summary>
+    public IReadOnlyList<CircleProblem> Problems { get; init; } = [];
 }
 
 /// <summary>This peer's circles, and the peers that the user has trusted or blocked.</summary>
 public sealed record CircleList(IReadOnlyList<CircleView> Circles, IReadOnlyList<string> Trusted, IReadOnlyList<string> Blocked);
 
+/// <summary>A new circle and its recovery key, which is not stored.</summary>
+public sealed record CircleCreated(CircleView Circle, string RecoveryKey)
+{
+    /// <summary>Omits the key, which is a secret.</summary>
+    public override string ToString() => nameof(CircleCreated);
+}
+
+/// <summary>An open ticket. The issuer is a display name.</summary>
+public sealed record TicketView(string Id, string IssuedBy, CircleRole Role, DateTimeOffset ExpiresAt, bool IsReusable, bool IsForGuests);
+
+/// <summary>The open tickets of a circle, oldest first.</summary>
+public sealed record TicketList(IReadOnlyList<TicketView> Tickets);
+
 /// <summary>A new ticket.</summary>
-public sealed record TicketIssued(string Ticket, DateTimeOffset ExpiresAt)
+public sealed record TicketIssued(string Ticket, DateTimeOffset ExpiresAt, string Id)
 {
     /// <summary>Omits the ticket, which is a secret.</summary>
     public override string ToString() => nameof(TicketIssued);

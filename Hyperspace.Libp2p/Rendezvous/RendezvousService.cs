@@ -269,12 +269,10 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
 
     private async Task<int> LookUpAsync(RendezvousTopic topic)
     {
-        var now = _time.GetUtcNow();
-        var counts = await Task.WhenAll(FindAsync(now), FindAsync(now.AddDays(-1))).ConfigureAwait(false);
+        var counts = await Task.WhenAll(topic.GetLookupKeys(_time.GetUtcNow()).Select(key => _dht.FindProvidersAsync(key, topic.Peers, Offer)))
+            .ConfigureAwait(false);
         LogLookedUp(counts[0], counts[1]);
         return counts.Max();
-
-        Task<int> FindAsync(DateTimeOffset day) => _dht.FindProvidersAsync(topic.GetKey(day), topic.Peers, Offer);
 
         void Offer(IReadOnlyList<PeerAddresses> providers) =>
             Update(at =>

@@ -12,6 +12,10 @@ public sealed record RendezvousTopic(ReadOnlyMemory<byte> Secret, bool IsAnnounc
 {
     internal string Id => Convert.ToHexString(Secret.Span);
 
+    /// <summary>Returns today's and yesterday's key. Late in the day, specific peers are also sought under tomorrow's, in case this clock is slow.</summary>
+    public IEnumerable<byte[]> GetLookupKeys(DateTimeOffset now) =>
+        ((int[])[0, -1, 1]).Take(Peers is not null && now.UtcDateTime.Hour >= 21 ? 3 : 2).Select(days => GetKey(now.AddDays(days)));
+
     /// <summary>Returns the provider key for the day that contains a time, in the form of a SHA-256 multihash.</summary>
     public byte[] GetKey(DateTimeOffset time)
     {

@@ -29,16 +29,17 @@ public sealed class CircleTests : VirtualTimeTest
     {
         await _ada.CallAsync("circle.create", new { name = "team" });
         var ticket = await InviteAsync(_ada);
-        var expired = Tickets.Parse(ticket)!;
-        expired.ExpiresS = 1;
+        var expired = await _ada.CallAsync(new Client.Api.CircleInvite("team", ExpiresInSeconds: 1));
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
 
         await AssertRefusedAsync(_bob.CallAsync("circle.join", new { ticket = ticket[..^3] }), "damaged");
-        await AssertRefusedAsync(_bob.CallAsync("circle.join", new { ticket = Tickets.Format(expired) }), "expired");
+        await AssertRefusedAsync(_bob.CallAsync("circle.join", new { ticket = expired.Ticket }), "expired");
         await AssertRefusedAsync(_ada.CallAsync("circle.join", new { ticket }), "issued the ticket");
         var joined = await _bob.CallAsync("circle.join", new { ticket = ticket.Insert(20, "\n ") });
-        Assert.Equal(
-            """{"name":"team","role":"member","members":2,"isDefault":true,"shareResults":false,"folders":[],"reviewLessons":false}""",
-            joined.ToJsonString()
+        Assert.StartsWith(
+            """{"name":"team","role":"member","members":2,"isDefault":true,"shareResults":false,"folders":[],"reviewLessons":false,""",
+            joined.ToJsonString(),
+            StringComparison.Ordinal
         );
         Assert.Equal(["ada admin online", "bob member this peer"], await GetMembersAsync(_bob));
 

@@ -37,14 +37,6 @@ internal sealed class FakePeerDirectory(string self = "", PeerRelation others = 
         Changed?.Invoke();
     }
 
-    /// <summary>Sets the admins of every circle, and the start of the review of lessons.</summary>
-    public void SetReview(ulong? sinceMs, params IReadOnlyList<string> admins)
-    {
-        Circles = [.. Circles.Select(circle => circle with { ReviewSinceMs = sinceMs, Reviewers = admins })];
-        Version++;
-        Changed?.Invoke();
-    }
-
     /// <summary>Adds a circle. Directories that add the same name get the same circle ID.</summary>
     public CircleInfo AddCircle(string name, params IReadOnlyList<string> members)
     {

@@ -1,11 +1,7 @@
-using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Transport;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -15,40 +11,34 @@ using Hyperspace.Libp2p.Rendezvous;
 
 namespace Hyperspace.Tests.Circles;
 
-public sealed class CircleTopicsTests : IDisposable
+public sealed class CircleTopicsTests
 {
-    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddYears(56);
+    private readonly SimulatedMember _admin = new(Random.Shared);
 
-    private readonly KeyPair _keys = KeyPair.Generate();
-    private readonly EntrySigner _signer;
-    private CirclesState _state;
+    public CircleTopicsTests() => _admin.Create();
 
-    public CircleTopicsTests()
+    private IReadOnlyList<RendezvousTopic> Topics => CircleTopics.Create(_admin.State);
+
+    [Fact]
+    public void Member_whose_clock_is_two_hours_off_looks_under_the_announced_key_at_any_time_of_day()
     {
-        var clock = new HybridClock(TimeProvider.System);
-        _signer = new EntrySigner(
-            entry => SignedEnvelope.Seal(_keys, EnvelopeTypes.CircleEntry, entry.ToByteArray(), clock.Next(), null, Audience.Private),
-            () => RandomNumberGenerator.GetBytes(MembershipLog.KeyBytes)
-        );
-        _state = new CirclesState(_keys.PeerId.ToString());
-        Apply(_state.Create("team", new MemberProfile(), _signer));
+        Admit();
+        var cases = from hour in Enumerable.Range(0, 24) from skew in (int[])[-2, 2] select (Now: _admin.State.Now.AddHours(hour), Skew: skew);
+
+        Assert.All(cases, c => Assert.Contains(Topics[0].GetKey(c.Now), Topics[0].GetLookupKeys(c.Now.AddHours(c.Skew))));
     }
-
-    private IReadOnlyList<RendezvousTopic> Topics => CircleTopics.Create(_state, Now);
-
-    public void Dispose() => _keys.Dispose();
 
     [Fact]
     public void Inviter_is_announced_only_while_a_ticket_is_open()
     {
         Assert.Empty(Topics);
-        var inviter = Convert.ToHexString(CircleTopics.GetInviterSecret(_keys.PeerId));
+        var inviter = Convert.ToHexString(CircleTopics.GetInviterSecret(_admin.Keys.PeerId));
 
-        Apply(_state.Invite(new CircleCommands.Invite("team", TimeSpan.FromHours(1), false), "ticket", Now));
+        var ticket = _admin.Invite();
         Assert.Equal((inviter, true), (Assert.Single(Topics).Id, Topics[0].IsAnnounced));
-        Assert.Empty(CircleTopics.Create(_state, Now.AddHours(1)));
+        Assert.Empty(CircleTopics.Create(_admin.State with { Now = _admin.State.Now.AddHours(1) }));
 
-        Apply(_state.Admit("ticket", KeyPair.Generate().PeerId.ToString(), new MemberProfile(), Now, _signer));
+        _admin.Admit(new SimulatedMember(Random.Shared), ticket);
         Assert.NotEqual(inviter, Assert.Single(Topics).Id);
     }
 
@@ -59,7 +49,7 @@ public sealed class CircleTopicsTests : IDisposable
         var before = Assert.Single(Topics);
         Assert.Equal(new[] { offline, removed }.Order(), before.Peers!.Order());
 
-        Apply(_state.Remove(new CircleCommands.Remove("team", removed.ToString()), _signer));
+        _admin.Execute(_admin.State.SetRole(new("team", "", CircleRole.None), [(removed.ToString(), "")], _admin.Signer));
 
         Assert.Equal([(false, true), (true, false)], Topics.Select(topic => (topic.Id == before.Id, topic.IsAnnounced)));
         Assert.All(Topics, topic => Assert.Equal(offline, Assert.Single(topic.Peers!)));
@@ -68,7 +58,8 @@ public sealed class CircleTopicsTests : IDisposable
     [Fact]
     public void Blocked_member_is_not_looked_for()
     {
-        Apply(_state.SetRelation(new CircleCommands.SetRelation(Admit().ToString(), PeerRelation.Blocked)));
+        var member = Admit().ToString();
+        _admin.Execute(_admin.State.SetRelation(new CircleCommands.SetRelation(member, PeerRelation.Blocked)));
         Assert.Empty(Assert.Single(Topics).Peers!);
     }
 
@@ -98,16 +89,22 @@ public sealed class CircleTopicsTests : IDisposable
         ];
         var ticket = new CircleTicket
         {
-            Inviter = ByteString.CopyFrom(_keys.PeerId.Bytes.Span),
-            Addresses = { Tickets.SelectAddresses(addresses.Select(Multiaddr.Parse)) },
+            Contacts =
+            {
+                new CircleContact
+                {
+                    Peer = ByteString.CopyFrom(_admin.Keys.PeerId.Bytes.Span),
+                    Addresses = { Tickets.SelectAddresses(addresses.Select(Multiaddr.Parse)) },
+                },
+            },
             Secret = ByteString.CopyFrom(new byte[Tickets.SecretBytes]),
-            ExpiresS = (ulong)Now.ToUnixTimeSeconds(),
+            Circle = ByteString.CopyFrom(new byte[Tickets.CircleIdBytes]),
         };
 
         var text = Tickets.Format(ticket);
 
-        Assert.InRange(text.Length, 1, 360);
-        var parsed = MemberProfiles.ParseAddresses(Tickets.Parse(text)!.Addresses).Select(address => address.ToString());
+        Assert.InRange(text.Length, 1, 380);
+        var parsed = MemberProfiles.ParseAddresses(Tickets.Parse(text)!.Contacts[0].Addresses).Select(address => address.ToString());
         Assert.Equal([addresses[1], addresses[^3], addresses[^1]], parsed.Take(3));
     }
 
@@ -120,11 +117,8 @@ public sealed class CircleTopicsTests : IDisposable
 
     private PeerId Admit()
     {
-        var peer = KeyPair.Generate().PeerId;
-        Apply(_state.Invite(new CircleCommands.Invite("team", TimeSpan.FromHours(1), false), peer.ToString(), Now));
-        Apply(_state.Admit(peer.ToString(), peer.ToString(), new MemberProfile(), Now, _signer));
-        return peer;
+        var peer = new SimulatedMember(Random.Shared);
+        _admin.Admit(peer);
+        return peer.Keys.PeerId;
     }
-
-    private void Apply(Reply<ICircleEvent[]> decision) => _state = decision.Value!.Aggregate(_state, (state, evt) => state.Apply(evt));
 }

@@ -49,7 +49,9 @@ public sealed partial class DisclosureTests : RealTimeTest
         "bridge.storeMCPLogin",
         "circle.join",
         "circle.promote",
+        "circle.recover",
         "circle.remove",
+        "circle.revoke",
         "lessons.review",
         "matrix.unregister",
         "memory.get",
@@ -221,7 +223,7 @@ public sealed partial class DisclosureTests : RealTimeTest
                     "recursive.run" => new { timeoutMs = 500 },
                     "trust.set" => new { peerId = KeyPair.Generate().PeerId.ToString() },
                     "node.connect" => new { multiaddr = stranger.Process.Listen[0] },
-                    "circle.members" or "circle.invite" or "circle.configure" or "circle.leave" => new { name = spareCircle },
+                    "circle.members" or "circle.tickets" or "circle.invite" or "circle.configure" or "circle.leave" => new { name = spareCircle },
                     "circle.setDefault" => new { name = spareCircle, folder = Path.Combine(Path.GetTempPath(), planter.Plant("circle.setDefault folder")) },
                     "bridge.announceA2AAgent" => new
                     {

@@ -1,67 +1,119 @@
 using FsCheck.Xunit;
 using Google.Protobuf;
-using Hyperspace.Actors.Circles;
 using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Identity;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
-using Hyperspace.Libp2p.Keys;
 
 namespace Hyperspace.Tests.Circles;
 
 /// <summary>Tests the membership rules on simulated peers that exchange their logs only when a test connects them.</summary>
 public sealed class MembershipProperties
 {
-    private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddYears(56);
+    private readonly Random _random = new(1);
 
-    [Property(MaxTest = 60)]
+    [Property(MaxTest = 30)]
     public void Members_and_key_do_not_depend_on_the_order_in_which_entries_arrive(int seed)
     {
         var random = new Random(seed);
-        var entries = RunRandomHistory(random).SelectMany(peer => peer.Log?.Entries ?? []).DistinctBy(entry => entry.Id).ToArray();
-        var first = entries[0];
+        var peers = RunRandomHistory(random);
 
-        var outcomes = Enumerable
-            .Range(0, 4)
-            .Select(_ =>
-            {
-                // An entry whose parents are missing is skipped, and accepted in a later pass.
-                var log = MembershipLog.Start(first)!;
-                for (var before = 0; log.Count > before; )
-                {
-                    before = log.Count;
-                    random.Shuffle(entries);
-                    log = log.Merge(entries);
-                }
+        Assert.Single(Enumerable.Range(0, 3).Select(_ => Describe(MergeInAnyOrder(peers, random))).Distinct());
+    }
 
-                Assert.Equal(entries.Length, log.Count);
-                return Describe(log);
-            })
-            .ToList();
+    [Fact]
+    public void Peer_learns_that_its_readmission_is_void_even_if_it_was_removed_again()
+    {
+        var peers = Start(admins: 2, members: 1);
+        var (ada, lost, carol) = (peers[0], peers[1], peers[2]);
+        ada.Remove(carol);
+        ada.SyncWith(lost);
+        lost.Admit(carol);
+        ada.Remove(carol);
+        ada.Remove(carol);
+        ada.SetRole(lost, CircleRole.Reader);
+        ada.SyncWith(lost);
 
-        Assert.Single(outcomes.Distinct());
+        carol.SyncWith(ada);
+
+        Assert.False(carol.IsActive);
     }
 
     [Property(MaxTest = 60)]
-    public void Members_agree_after_partitions_heal_and_no_former_member_has_their_key(int seed)
+    public void All_members_agree_after_partitions_heal_and_no_former_member_has_their_key(int seed)
     {
         var peers = RunRandomHistory(new Random(seed));
-        for (var before = -1; peers.Sum(peer => peer.Log?.Count ?? 0) is var count && count != before; before = count)
-        {
-            peers.ForEach(a => peers.ForEach(a.SyncWith));
-        }
+        Heal(peers);
 
-        foreach (var peer in peers.Where(peer => peer.IsActive))
+        var active = peers.FindAll(peer => peer.IsActive);
+        foreach (var log in active.Select(peer => peer.Log))
         {
-            var log = peer.Log!;
+            Assert.Equal(Describe(active[0].Log), Describe(log));
             Assert.NotNull(log.Key);
-            Assert.All(peers.Where(other => other.IsActive && log.FindMember(other.Id) is not null), other =>
-                Assert.Equal(Describe(log), Describe(other.Log!))
-            );
             Assert.DoesNotContain(peers, other => log.FindMember(other.Id) is null && other.Knows(log.Key));
         }
+    }
+
+    [Property(MaxTest = 40)]
+    public void Concurrent_changes_give_the_members_that_a_model_without_a_log_predicts(int seed)
+    {
+        var random = new Random(seed);
+        var peers = Start(admins: 4, members: 1);
+        var removals = (from admin in peers[..4] from other in peers where admin != other && random.Next(4) == 0 select (By: admin, Of: other)).ToList();
+        var newcomers = peers[..4].ToDictionary(admin => admin, _ => new SimulatedMember(_random));
+        var actions = removals.Select(r => (Action)(() => r.By.Remove(r.Of))).Concat(newcomers.Select(n => (Action)(() => n.Key.Admit(n.Value)))).ToArray();
+        random.Shuffle(actions);
+        Array.ForEach(actions, act => act());
+
+        // A removal counts if it is returned, directly or through other admins, or if its author stays.
+        bool Reaches(SimulatedMember a, SimulatedMember b, int steps) =>
+            a == b || (steps > 0 && removals.Exists(r => r.By == a && Reaches(r.Of, b, steps - 1)));
+        bool Stays(SimulatedMember peer) => !removals.Exists(r => r.Of == peer && (Reaches(peer, r.By, 4) || Stays(r.By)));
+        AssertMembers(MergeInAnyOrder(peers, random), [.. peers.Where(Stays), .. newcomers.Where(n => Stays(n.Key)).Select(n => n.Value)]);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void Lost_admin_and_its_puppets_are_out_once_their_victim_meets_any_honest_member(int honest)
+    {
+        var peers = Start(admins: 3, members: 1);
+        var (ada, lost, bob, carol, puppet) = (peers[0], peers[1], peers[2], peers[3], new SimulatedMember(_random));
+        ada.Remove(lost);
+        ada.SyncWith(bob);
+        lost.Admit(puppet);
+        lost.Promote(puppet);
+        lost.SyncWith(puppet);
+        puppet.Remove(bob);
+        puppet.Remove(ada);
+        puppet.SyncWith(carol);
+        AssertMembers(carol.Log, lost, puppet, carol);
+
+        peers[honest].SyncWith(carol);
+
+        AssertMembers(carol.Log, bob, carol);
+        Heal([.. peers, puppet]);
+        Assert.False(lost.Knows(carol.Log.Key!) || puppet.Knows(carol.Log.Key!));
+        Assert.Contains("is void", puppet.Circle.DescribeEnd(puppet.Id), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Readmitted_admin_survives_further_backdated_removals()
+    {
+        var peers = Start(admins: 3);
+        var (ada, lost, bob) = (peers[0], peers[1], peers[2]);
+        ada.Remove(lost);
+        lost.Remove(ada);
+        ada.SyncWith(bob);
+        lost.Deliver(bob, lost.Entries);
+        bob.Remove(lost);
+        bob.Admit(ada);
+
+        var ticket = lost.Invite();
+        lost.Execute(lost.State.Admit(ticket, ada.Id, null, "", lost.Signer, out _));
+        lost.Remove(ada);
+        lost.Remove(bob);
+
+        AssertMembers(bob.Log.Merge(lost.Entries), ada, bob);
     }
 
     [Fact]
@@ -69,73 +121,80 @@ public sealed class MembershipProperties
     {
         var (founder, admin, accomplice) = StartWithTwoAdmins();
         founder.Remove(admin);
+        var count = founder.Log.Count;
 
         admin.Admit(accomplice);
         accomplice.SyncWith(founder);
         admin.SyncWith(founder);
 
-        Assert.Equal([founder.Id], founder.Log!.Members.Select(member => member.PeerId));
+        Assert.Equal((count, false), (founder.Log.Count, accomplice.IsActive));
+        AssertMembers(founder.Log.Merge(admin.Entries), founder);
         Assert.False(admin.Knows(founder.Log.Key!) || accomplice.Knows(founder.Log.Key!));
     }
 
     [Fact]
-    public void Removed_admin_cannot_deliver_a_backdated_removal()
-    {
-        var (founder, admin, _) = StartWithTwoAdmins();
-        founder.Remove(admin);
-
-        admin.Remove(founder);
-        admin.SyncWith(founder);
-        var asTicketReply = admin.Log!.Entries.ToList();
-        founder.Execute(founder.State.Join(admin.Id, asTicketReply, founder.Signer));
-
-        Assert.True(founder.IsActive);
-    }
-
-    [Fact]
-    public void Admission_that_is_concurrent_with_the_removal_of_its_author_is_void()
+    public void Backdated_removal_is_rejected_after_the_checkpoint_from_any_sender_and_by_new_members()
     {
         var (founder, admin, newcomer) = StartWithTwoAdmins();
         founder.Remove(admin);
-        admin.Admit(newcomer);
+        founder.Pass(CircleLimits.CheckpointAge);
+        founder.Admit(newcomer);
+        admin.Remove(founder);
 
-        Assert.Equal([founder.Id], founder.Log!.Merge(admin.Log!.Entries).Members.Select(member => member.PeerId));
+        admin.Deliver(founder, admin.Entries);
+        admin.Deliver(newcomer, admin.Entries);
+        newcomer.Deliver(founder, admin.Entries);
+        founder.Execute(founder.State.Join(admin.Id, admin.Entries, 0, null, founder.Signer));
+
+        Assert.All([founder, newcomer], peer => AssertMembers(peer.Log, founder, newcomer));
     }
 
     [Fact]
     public void Review_setting_wins_a_conflict_unless_its_author_was_removed()
     {
         var (founder, admin, _) = StartWithTwoAdmins();
-        MembershipLog Set(SimulatedPeer peer, MembershipLog log, bool isOn) =>
-            log.Merge([peer.Signer.Sign(log.WithParents(new CircleEntry { ReviewLessons = isOn }))]);
-        var (on, off) = (Set(admin, admin.Log!, true), Set(founder, founder.Log!, false));
+        var (on, off) = (admin.Forge(new() { Review = true }), founder.Forge(new() { Review = false }));
+        var both = founder.Log.Merge([on, off]);
 
-        Assert.NotNull(on.Merge(off.Entries).ReviewSinceMs);
-        Assert.NotNull(off.Merge(on.Entries).ReviewSinceMs);
-        Assert.Null(Set(founder, off.Merge(on.Entries), false).ReviewSinceMs);
+        Assert.True(both.Roster.IsReviewed && founder.Log.Merge([off, on]).Roster.IsReviewed);
+        Assert.False(both.Merge([founder.Forge(new() { Review = false }, both)]).Roster.IsReviewed);
 
         founder.Remove(admin);
-        Assert.Null(founder.Log!.Merge(on.Entries).ReviewSinceMs);
-        Assert.Contains(admin.Id, founder.Log.Reviewers);
+        Assert.False(founder.Log.Merge([on]).Roster.IsReviewed);
+        Assert.Contains(admin.Id, founder.Log.Roster.GetAuthors("").Admins);
     }
 
     [Fact]
-    public void Entry_of_a_member_without_admin_rights_is_rejected()
+    public void Member_without_admin_rights_can_neither_change_the_circle_nor_stop_it_nor_sign_a_pass()
     {
         var (founder, _, member) = StartWithTwoAdmins();
-        founder.Admit(member);
-        var log = member.Log!;
-
+        var ticket = founder.Invite(isReusable: true);
+        founder.Admit(member, ticket);
+        var guest = new CircleEntry.Types.Member
+        {
+            PeerId = new SimulatedMember(_random).Id,
+            Role = 1,
+            Profile = new(),
+            Ticket = ticket,
+            ExpiresS = long.MaxValue,
+        };
         CircleEntry[] forged =
         [
-            new() { Promote = member.Id },
-            new() { ReviewLessons = true },
-            new() { Remove = founder.Id },
-            new() { Admit = new CircleEntry.Types.Admit { PeerId = new SimulatedPeer(new Random(9)).Id } },
-            new() { Rotate = ByteString.CopyFrom(new byte[MembershipLog.KeyBytes]) },
+            new()
+            {
+                Member = new() { PeerId = member.Id, Role = 3 },
+            },
+            new() { Member = new() { PeerId = founder.Id } },
+            new() { Member = guest },
+            new() { Review = true },
+            new() { Revoke = ticket },
+            new() { Ticket = new() { Key = ByteString.CopyFrom(new byte[32]) } },
+            new() { Key = ticket },
         ];
 
-        Assert.Equal(log.Count, log.Merge(forged.Select(entry => member.Signer.Sign(log.WithParents(entry)))).Count);
+        Assert.Same(member.Log, member.Log.Merge(forged.Select(entry => member.Forge(entry))));
+        Assert.False(member.Log.Merge([member.Forge(new() { IsCritical = true })]).Roster.NeedsUpgrade);
+        Assert.Null(founder.Circle.FindMember(guest.PeerId, member.Signer.Sign(new() { Member = guest }), founder.State.Now));
     }
 
     [Fact]
@@ -144,20 +203,17 @@ public sealed class MembershipProperties
         var (founder, admin, flooder) = StartWithTwoAdmins();
         founder.Admit(flooder);
         founder.SyncWith(admin);
-        var log = flooder.Log!;
         foreach (var victim in new[] { founder, admin })
         {
-            var flood = Enumerable.Range(0, 600).Select(_ => flooder.Signer.Sign(log.WithParents(new CircleEntry { Remove = flooder.Id }))).ToList();
-            victim.Execute(victim.State.Merge(log.Id, flooder.Id, flood, victim.Signer));
+            flooder.Deliver(victim, Enumerable.Range(0, 600).Select(_ => flooder.Forge(new() { Member = new() { PeerId = flooder.Id } })));
         }
 
         founder.Remove(flooder);
-        founder.SyncWith(admin);
-        founder.SyncWith(admin);
+        Heal([founder, admin]);
 
-        Assert.Equal(Describe(founder.Log!), Describe(admin.Log!));
-        Assert.NotNull(founder.Log!.Key);
-        Assert.Null(admin.Log!.FindMember(flooder.Id));
+        Assert.Equal(Describe(founder.Log), Describe(admin.Log));
+        Assert.NotNull(founder.Log.Key);
+        AssertMembers(admin.Log, founder, admin);
         Assert.InRange(founder.Log.Count, 0, 40);
     }
 
@@ -166,147 +222,167 @@ public sealed class MembershipProperties
     {
         var (founder, _, member) = StartWithTwoAdmins();
         founder.Admit(member);
-        founder.Execute(founder.State.Invite(new CircleCommands.Invite("team", TimeSpan.FromHours(1), IsReusable: false), "spare", Now));
+        var spare = founder.Invite();
         member.Leave();
         member.SyncWith(founder);
 
         founder.Remove(member);
 
-        Assert.Contains(
-            "revoked",
-            founder.State.Admit("spare", member.Id, new MemberProfile(), Now, founder.Signer).Refusal?.Message,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("revoked", founder.Admit(member, spare), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Ticket_is_rejected_at_its_expiry_time()
+    public void Ticket_expires_by_the_clock_of_the_admin_only()
     {
         var (founder, _, newcomer) = StartWithTwoAdmins();
-        founder.Execute(founder.State.Invite(new CircleCommands.Invite("team", TimeSpan.FromHours(1), IsReusable: true), "ticket", Now));
+        var ticket = founder.Invite(isReusable: true);
+        newcomer.Pass(TimeSpan.FromDays(1));
+        Assert.Null(founder.Admit(newcomer, ticket));
 
-        var refusal = founder.State.Admit("ticket", newcomer.Id, new MemberProfile(), Now.AddHours(1), founder.Signer).Refusal;
+        founder.Pass(TimeSpan.FromHours(1));
 
-        Assert.StartsWith("The ticket has expired.", refusal?.Message, StringComparison.Ordinal);
+        Assert.StartsWith("The ticket has expired.", founder.Admit(new SimulatedMember(_random), ticket), StringComparison.Ordinal);
     }
 
-    private static (SimulatedPeer Founder, SimulatedPeer Admin, SimulatedPeer Other) StartWithTwoAdmins()
+    [Fact]
+    public void Single_use_ticket_that_two_admins_honor_admits_nobody()
     {
-        var random = new Random(1);
-        var (founder, admin) = (new SimulatedPeer(random), new SimulatedPeer(random));
-        founder.Create();
-        founder.Admit(admin);
-        founder.Promote(admin);
+        var (founder, admin, first) = StartWithTwoAdmins();
+        var (ticket, second) = (founder.Invite(), new SimulatedMember(_random));
         founder.SyncWith(admin);
-        return (founder, admin, new SimulatedPeer(random));
+        Assert.Null(founder.Admit(first, ticket) ?? admin.Admit(second, ticket));
+
+        Heal([founder, admin, first, second]);
+
+        AssertMembers(founder.Log, founder, admin);
+        Assert.All([first, second], peer => Assert.False(peer.IsActive || peer.Knows(founder.Log.Key!)));
     }
 
-    private static List<SimulatedPeer> RunRandomHistory(Random random)
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Circle_is_usable_after_5000_guests_came_and_went(bool canWrite)
     {
-        var peers = Enumerable.Range(0, 6).Select(_ => new SimulatedPeer(random)).ToList();
+        var (founder, admin, newcomer) = StartWithTwoAdmins();
+        var (ticket, count) = (founder.Invite(canWrite: canWrite, stay: TimeSpan.FromHours(1)), founder.Log.Count);
+        var guests = Enumerable
+            .Range(0, 5000)
+            .Select(_ => new SimulatedMember(_random, "runner-vm-0123456789"))
+            .ToDictionary(
+                guest => guest.Id,
+                guest =>
+                {
+                    Assert.Null(founder.Execute(founder.State.Admit(ticket, guest.Id, guest.Profile, "", founder.Signer, out var pass)));
+                    return pass;
+                }
+            );
+        int CountGuests() => guests.Count(guest => founder.Circle.FindMember(guest.Key, guest.Value, founder.State.Now) is not null);
+        Assert.Equal((5000, canWrite ? count + 5000 : count), (CountGuests(), founder.Log.Count));
+
+        founder.Pass(TimeSpan.FromHours(1));
+        founder.Admit(newcomer);
+        founder.Remove(admin);
+
+        Assert.InRange(founder.Log.GetMissing(newcomer.Log.Summarize()).Count(), 1, 2);
+        founder.SyncWith(newcomer);
+        AssertMembers(newcomer.Log, founder, newcomer);
+        Assert.Equal(0, CountGuests());
+    }
+
+    [Theory]
+    [InlineData("alice")]
+    [InlineData("A lice")]
+    [InlineData("aIice")]
+    [InlineData("\u0430lice\u3164")]
+    public void Name_that_resembles_another_is_marked_at_admission_and_ignored_in_a_profile(string name)
+    {
+        var (alice, impostor) = (new SimulatedMember(_random, "alice"), new SimulatedMember(_random, name));
+        alice.Create();
+        alice.Admit(impostor);
+
+        var names = new CircleNames(alice.Log.Roster, [(impostor.Id, MemberProfiles.Clean(impostor.Profile))]);
+
+        Assert.Equal(alice.Id, names.Resolve("alice"));
+        Assert.EndsWith("#" + impostor.Id[^6..], names.GetName(impostor.Id), StringComparison.Ordinal);
+    }
+
+    private static void AssertMembers(MembershipLog log, params SimulatedMember[] expected) =>
+        Assert.Equal(expected.Select(peer => peer.Id).Order(), log.Roster.Members.Select(member => member.PeerId).Order());
+
+    private (SimulatedMember Founder, SimulatedMember Admin, SimulatedMember Other) StartWithTwoAdmins()
+    {
+        var peers = Start(admins: 2);
+        return (peers[0], peers[1], new SimulatedMember(_random));
+    }
+
+    private List<SimulatedMember> Start(int admins, int members = 0)
+    {
+        var peers = Enumerable.Range(0, admins + members).Select(_ => new SimulatedMember(_random)).ToList();
         peers[0].Create();
-        for (var step = 0; step < 50 && peers.FindAll(peer => peer.IsActive) is { Count: > 0 } active; step++)
+        peers[1..].ForEach(peers[0].Admit);
+        peers[1..admins].ForEach(peers[0].Promote);
+        peers.ForEach(peers[0].SyncWith);
+        return peers;
+    }
+
+    private static void Heal(List<SimulatedMember> peers)
+    {
+        for (var before = -1; peers.Sum(peer => peer.Entries.Count) is var count && count != before; before = count)
+        {
+            peers.ForEach(a => peers.ForEach(a.SyncWith));
+        }
+    }
+
+    // An entry whose parents are missing is skipped, and accepted in a later pass.
+    private static MembershipLog MergeInAnyOrder(List<SimulatedMember> peers, Random random)
+    {
+        var entries = peers.SelectMany(peer => peer.Entries).DistinctBy(entry => entry.Id).ToArray();
+        var log = MembershipLog.Read(entries[..1])!;
+        for (var before = 0; log.Count > before; )
+        {
+            before = log.Count;
+            random.Shuffle(entries);
+            log = log.Merge(entries);
+        }
+
+        Assert.Equal(entries.Length, log.Count);
+        return log;
+    }
+
+    private static List<SimulatedMember> RunRandomHistory(Random random)
+    {
+        var peers = Enumerable.Range(0, 6).Select(_ => new SimulatedMember(random)).ToList();
+        peers[0].Create();
+        for (var step = 0; step < 80 && peers.FindAll(peer => peer.IsActive) is { Count: > 0 } active; step++)
         {
             var (actor, other) = (active[random.Next(active.Count)], peers[random.Next(peers.Count)]);
-            Action<SimulatedPeer> act = random.Next(16) switch
+            Action<SimulatedMember> act = random.Next(24) switch
             {
                 < 5 => actor.Admit,
-                < 9 => actor.Promote,
-                < 11 => actor.Remove,
-                < 12 => _ => actor.Leave(),
+                < 12 => actor.Promote,
+                < 15 => actor.Remove,
+                < 16 => _ => actor.SetRole(other, CircleRole.Reader),
+                < 17 => _ => Leave(actor),
                 _ => actor.SyncWith,
             };
             act(other);
         }
 
         return peers;
+
+        // Members that know of each other only through an admin that leaves could never meet. The last member would delete the log.
+        void Leave(SimulatedMember peer)
+        {
+            peers.FindAll(_ => peer.State.GetRole(peer.Circle) == CircleRole.Admin).ForEach(peer.SyncWith);
+            if (peer.IsActive && peer.Log.Roster.Members.Count() > 1)
+            {
+                peer.Leave();
+            }
+        }
     }
 
     private static string Describe(MembershipLog log) =>
-        string.Join(',', log.Members.Select(member => $"{member.PeerId}:{member.IsAdmin}").Order()) + Convert.ToHexString([.. log.Key ?? [], .. log.Digest]);
-
-    private sealed class SimulatedPeer
-    {
-        private readonly HashSet<string> _keysSeen = [];
-        private int _tickets;
-
-        public SimulatedPeer(Random random)
-        {
-            byte[] NextKey() => [.. Enumerable.Range(0, MembershipLog.KeyBytes).Select(_ => (byte)random.Next(256))];
-            var (keys, counter) = (KeyPair.FromSeed(NextKey()), 0u);
-            State = new CirclesState(keys.PeerId.ToString());
-            Signer = new EntrySigner(
-                entry => SignedEnvelope.Seal(keys, EnvelopeTypes.CircleEntry, entry.ToByteArray(), new HybridTime(1, counter++), null, Audience.Private),
-                NextKey
-            );
-        }
-
-        public CirclesState State { get; private set; }
-
-        public EntrySigner Signer { get; }
-
-        public string Id => State.Self;
-
-        public MembershipLog? Log => State.Circles.SingleOrDefault()?.Log;
-
-        public bool IsActive => State.Active.Any();
-
-        public bool Knows(byte[] key) => _keysSeen.Contains(Convert.ToHexString(key));
-
-        public void Create() => Execute(State.Create("team", new MemberProfile(), Signer));
-
-        public void Promote(SimulatedPeer other) => Execute(State.Promote(new CircleCommands.Promote("team", other.Id), Signer));
-
-        public void Remove(SimulatedPeer other) => Execute(State.Remove(new CircleCommands.Remove("team", other.Id), Signer));
-
-        public void Leave()
-        {
-            // The last member would delete the log, which the properties need.
-            if (Log!.Members.Count > 1)
-            {
-                Execute(State.Leave("team", Signer));
-            }
-        }
-
-        public void Admit(SimulatedPeer other)
-        {
-            var ticket = $"{_tickets++}";
-            if (
-                Execute(State.Invite(new CircleCommands.Invite("team", TimeSpan.FromHours(1), IsReusable: false), ticket, Now))
-                && Execute(State.Admit(ticket, other.Id, new MemberProfile(), Now, Signer))
-            )
-            {
-                other.Execute(other.State.Join(Id, other.Receive(Log!.GetEntriesFor(other.Id)), other.Signer));
-            }
-        }
-
-        // The two steps of circle.log.
-        public void SyncWith(SimulatedPeer other)
-        {
-            if (Log is { } log && other.Log is not null && other != this && log.FindMember(other.Id) is not null)
-            {
-                other.Execute(other.State.Merge(log.Id, Id, other.Receive(log.GetEntriesFor(other.Id)), other.Signer));
-                Execute(State.Merge(log.Id, other.Id, Receive(other.Log.GetEntriesFor(Id)), Signer));
-            }
-        }
-
-        public bool Execute(Reply<ICircleEvent[]> decision)
-        {
-            // Each event passes through the journal format, as it does after a restart.
-            var format = CirclesJournal.Format;
-            State = (decision.Value ?? []).Aggregate(State, (state, evt) =>
-                state.Apply((ICircleEvent)format.FromBytes(format.GetManifest(evt), format.ToBytes(evt)))
-            );
-            Receive(Log?.Entries ?? []);
-            return !decision.IsRefused;
-        }
-
-        private List<SignedEnvelope> Receive(IEnumerable<SignedEnvelope> entries)
-        {
-            var received = entries.ToList();
-            var parsed = received.Select(envelope => CircleEntry.Parser.ParseFrom(envelope.Payload.Span));
-            _keysSeen.UnionWith(parsed.Select(entry => Convert.ToHexString((entry.Create?.Key ?? entry.Rotate).Span)));
-            return received;
-        }
-    }
+        string.Join(',', log.Roster.Members.Select(member => $"{member.Name}:{member.Role}"))
+        + log.Roster.GetAuthors("").Describe()
+        + Convert.ToHexString(log.Key ?? []);
 }

@@ -46,6 +46,21 @@ public sealed class ToolAudienceTests() : RealTimeTest(usesTcp: true)
         );
 
     [Fact]
+    public async Task Reader_cannot_call_a_circle_tool_until_it_is_a_member_again()
+    {
+        var id = await RegisterAsync("counter", "team");
+        await _bob.JoinAsync(_ada);
+        await FindAsync(_bob, id);
+
+        await _ada.CallAsync(new Client.Api.CirclePromote("team", _bob.Id, "reader"));
+        await AssertRefusedAsync(InvokeAsync(_bob, id), ErrorCodes.ToolNotFound);
+        await _ada.CallAsync(new Client.Api.CirclePromote("team", _bob.Id, "member"));
+        await InvokeAsync(_bob, id);
+
+        Assert.Equal(1, _tool.Served);
+    }
+
+    [Fact]
     public async Task Circle_tool_is_usable_by_members_only_and_is_never_disclosed_to_strangers()
     {
         await _eve.ConnectAsync(_ada);

@@ -121,6 +121,26 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [ThoroughFact]
+    public async Task Peer_joins_as_a_guest_reader_with_the_ticket_in_the_environment()
+    {
+        await using var network = Network.TestNetwork.OnRealTime(usesTcp: true);
+        var admin = await network.StartAsync("admin");
+        Assert.Contains("hsrecovery1", (await Cli.RunAsync(null, "circle", "create", "team", "--data", admin.DataDirectory)).Output, StringComparison.Ordinal);
+        await admin.CallAsync(new Client.Api.LessonsAdd("Set TZ=UTC for jest."));
+        var invite = await Cli.RunAsync(null, "circle", "invite", "team", "--guest", "1h", "--data", admin.DataDirectory);
+
+        var environment = new Dictionary<string, string> { ["HYPERSPACE_TICKET"] = invite.Output };
+        var started = await Cli.RunAsync(environment, "start", "--detach", "--data", Data, "--api-port", "0", "--listen", "/ip4/127.0.0.1/tcp/0");
+        var lessons = await Cli.RunAsync(null, "lessons", "list", "--json", "--data", Data);
+        var members = await admin.CallAsync(new Client.Api.CircleMembers("team"));
+        await Cli.RunAsync(null, "stop", "--data", Data);
+
+        Assert.DoesNotContain("HYPERSPACE_TICKET", started.Errors, StringComparison.Ordinal);
+        Assert.Contains("for jest", lessons.Output, StringComparison.Ordinal);
+        Assert.Equal(("reader", true), (members[1].Role, members[1].ExpiresAt.HasValue));
+    }
+
+    [ThoroughFact]
     public async Task Loopback_address_from_the_environment_is_saved_but_the_api_port_is_not()
     {
         var ports = new Dictionary<string, string> { ["HYPERSPACE_API_PORT"] = "0", ["HYPERSPACE_LISTEN"] = "/ip4/127.0.0.1/tcp/0" };

@@ -9,8 +9,23 @@ internal static class CircleLimits
     /// <summary>The number of members at which an admin stops admitting peers.</summary>
     public const int MaxMembers = 128;
 
-    /// <summary>The maximum number of entries in a membership log. The second half is reserved for removals and keys.</summary>
-    public const int MaxLogEntries = 2048;
+    /// <summary>The maximum number of guests that a peer serves concurrently, per circle.</summary>
+    public const int MaxConnectedGuests = 256;
+
+    /// <summary>The size of a membership log, in bytes, above which only revocations, keys and recoveries are added.</summary>
+    public const int MaxLogBytes = 3_500_000;
+
+    /// <summary>The size of a membership log, in bytes, above which no guests that may write are admitted. Guest readers add nothing to the log.</summary>
+    public const int MaxLogBytesForGuests = 2_500_000;
+
+    /// <summary>The maximum size of a membership log with all its concurrent branches, in bytes.</summary>
+    public const int MaxStoredLogBytes = 16_000_000;
+
+    /// <summary>The maximum number of log entries of unknown kinds by one member that is not an admin.</summary>
+    public const int MaxUnknownEntries = 64;
+
+    /// <summary>The time after its arrival at which a log entry becomes final, so that no late removal of its author can void it.</summary>
+    public static readonly TimeSpan CheckpointAge = TimeSpan.FromDays(30);
 
     /// <summary>The maximum number of mutually concurrent log entries by one author. Entries that another member's entries descend from are exempt.</summary>
     public const int MaxConcurrentEntries = 8;
@@ -21,8 +36,8 @@ internal static class CircleLimits
     /// <summary>The maximum size of a log entry, in bytes.</summary>
     public const int MaxEntryBytes = 1920;
 
-    /// <summary>The maximum number of unexpired tickets per peer.</summary>
-    public const int MaxTickets = 1024;
+    /// <summary>The maximum number of members whose addresses a ticket contains.</summary>
+    public const int MaxTicketContacts = 3;
 
     /// <summary>The maximum number of trusted and blocked peers. The same limit applies separately to folder settings.</summary>
     public const int MaxSettings = 4096;
@@ -33,7 +48,7 @@ internal static class CircleLimits
     /// <summary>The maximum total size of the addresses in a member's profile, in bytes.</summary>
     public const int MaxAddressBytes = 512;
 
-    /// <summary>The maximum total size of the addresses in a ticket, in bytes. It fits two relay addresses and a few direct ones.</summary>
+    /// <summary>The maximum total size of one member's addresses in a ticket, in bytes. It fits two relay addresses and a few direct ones.</summary>
     public const int MaxTicketAddressBytes = 192;
 
     /// <summary>The number of previous circle keys that a peer uses to find members that missed a key rotation.</summary>

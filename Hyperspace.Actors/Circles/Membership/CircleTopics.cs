@@ -12,24 +12,24 @@ namespace Hyperspace.Actors.Circles.Membership;
 internal static class CircleTopics
 {
     /// <summary>Returns the rendezvous topics, starting with the topics of the current keys.</summary>
-    public static IReadOnlyList<RendezvousTopic> Create(CirclesState state, DateTimeOffset now)
+    public static IReadOnlyList<RendezvousTopic> Create(CirclesState state)
     {
         var topics = new List<RendezvousTopic>();
-        if (state.HasOpenTicket(now))
+        if (state.Active.Any(circle => state.GetRole(circle) == CircleRole.Admin && circle.Log.Roster.GetOpenTickets(state.Now).Any()))
         {
             topics.Add(new RendezvousTopic(GetInviterSecret(PeerId.Parse(state.Self)), IsAnnounced: true, new HashSet<PeerId>()));
         }
 
         foreach (var log in state.Active.Select(circle => circle.Log))
         {
-            var others = log.Members.Select(member => member.PeerId).Where(id => id != state.Self).ToList();
+            var others = log.Roster.Members.Select(member => member.PeerId).Where(id => id != state.Self).ToList();
             var wanted = others
                 .Where(id => state.Relations.GetValueOrDefault(id, PeerRelation.Member) != PeerRelation.Blocked)
                 .Select(PeerId.Parse)
                 .ToHashSet();
-            if (log.Key is { } key && others.Count > 0)
+            if (log.Roster.Key is { } key && others.Count > 0)
             {
-                topics.Add(new RendezvousTopic(Derive(key), IsAnnounced: true, wanted));
+                topics.Add(new RendezvousTopic(Derive(key), IsAnnounced: log.FindMember(state.Self) is { IsGuest: false }, wanted));
             }
 
             topics.AddRange(
@@ -40,7 +40,7 @@ internal static class CircleTopics
         return [.. topics.OrderByDescending(topic => topic.IsAnnounced)];
     }
 
-    /// <summary>Returns the secret under which a peer announces itself while it has an open ticket. One topic serves all its tickets.</summary>
+    /// <summary>Returns the secret under which an admin announces itself while a circle has an open ticket. One topic serves all its tickets.</summary>
     public static byte[] GetInviterSecret(PeerId inviter) => [.. "hyperspace-inviter:1"u8, .. inviter.Bytes.Span];
 
     private static byte[] Derive(byte[] circleKey) =>

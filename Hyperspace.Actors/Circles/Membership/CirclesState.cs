@@ -4,22 +4,7 @@ using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Circles.Membership;
 
-/// <summary>A circle's log and this peer's settings for it.</summary>
-/// <param name="Name">The local name, which differs from the creator's choice if that name was already in use.</param>
-/// <param name="Log">The membership log.</param>
-internal sealed record LocalCircle(string Name, MembershipLog Log)
-{
-    /// <summary>The circle's ID.</summary>
-    public string Id => Log.Id;
-
-    /// <summary>Whether this peer includes tool results in the runs that it shares with the circle.</summary>
-    public bool SharesResults { get; init; }
-
-    /// <summary>Whether this peer has left the circle but has not yet delivered the log entry for its departure to a member.</summary>
-    public bool HasLeft { get; init; }
-}
-
-/// <summary>A peer's circles, tickets and trust settings. This type is immutable and does no I/O.</summary>
+/// <summary>A peer's circles and trust settings. This type is immutable and does no I/O.</summary>
 /// <param name="Self">This peer's ID.</param>
 internal sealed partial record CirclesState(string Self)
 {
@@ -40,20 +25,14 @@ internal sealed partial record CirclesState(string Self)
     /// <summary>The circles of which this peer is a member.</summary>
     public IEnumerable<LocalCircle> Active => Circles.Where(IsActive);
 
-    private ImmutableDictionary<string, (CircleEvents.TicketIssued Ticket, bool IsUsed)> IssuedTickets { get; init; } = [];
+    /// <summary>The time on this peer's clock, by which tickets and guests expire.</summary>
+    public DateTimeOffset Now { get; init; }
 
     /// <summary>Returns whether this peer is a member of a circle.</summary>
-    public bool IsActive(LocalCircle circle) => !circle.HasLeft && circle.Log.FindMember(Self) is not null;
+    public bool IsActive(LocalCircle circle) => GetRole(circle) > CircleRole.None;
 
-    /// <summary>Returns whether a ticket that this peer issued can still admit a peer.</summary>
-    public bool HasOpenTicket(DateTimeOffset now) =>
-        IssuedTickets.Values.Any(issued =>
-            !issued.IsUsed
-            && issued.Ticket.ExpiresAt > now
-            && Find(issued.Ticket.CircleId) is { } circle
-            && IsActive(circle)
-            && circle.Log.RemovalCount == issued.Ticket.RemovalCount
-        );
+    /// <summary>Returns this peer's role in a circle.</summary>
+    public CircleRole GetRole(LocalCircle circle) => circle.HasLeft ? CircleRole.None : circle.FindMember(Self, circle.Pass, Now)?.Role ?? CircleRole.None;
 
     /// <summary>Returns a known circle by its ID, or null.</summary>
     public LocalCircle? Find(string circleId) => Circles.Find(circle => circle.Id == circleId);
@@ -62,17 +41,11 @@ internal sealed partial record CirclesState(string Self)
     public CirclesState Apply(ICircleEvent evt) =>
         evt switch
         {
-            CircleEvents.Joined joined => Add(new LocalCircle(joined.LocalName, MembershipLog.Start(joined.Entries[0])!.Merge(joined.Entries))),
-            CircleEvents.LogExtended extended => Update(extended.CircleId, circle => circle with { Log = circle.Log.Merge(extended.Entries) }),
+            CircleEvents.Joined joined => Add(LocalCircle.From(joined)),
+            CircleEvents.LogExtended extended => Update(extended.CircleId, circle => circle.Extend(extended.Entries, extended.At)),
+            CircleEvents.PassReceived received => Update(received.CircleId, circle => circle with { Pass = received.Pass }),
             CircleEvents.Left left => Update(left.CircleId, circle => circle with { HasLeft = true }),
             CircleEvents.Forgotten forgotten => this with { Circles = Circles.RemoveAll(circle => circle.Id == forgotten.CircleId) },
-            CircleEvents.TicketIssued issued => this with
-            {
-                IssuedTickets = IssuedTickets
-                    .RemoveRange(IssuedTickets.Where(old => old.Value.Ticket.ExpiresAt <= issued.At).Select(old => old.Key))
-                    .SetItem(issued.TicketId, (issued, false)),
-            },
-            CircleEvents.TicketUsed used => this with { IssuedTickets = IssuedTickets.SetItem(used.TicketId, (IssuedTickets[used.TicketId].Ticket, true)) },
             CircleEvents.DefaultSet set => this with { Defaults = Defaults.SetItem(set.Binding.Folder, set.Binding) },
             CircleEvents.ResultSharingSet set => Update(set.CircleId, circle => circle with { SharesResults = set.SharesResults }),
             CircleEvents.RelationSet { Relation: PeerRelation.Stranger } set => this with { Relations = Relations.Remove(set.PeerId) },

@@ -1,26 +1,36 @@
 using System.Collections.Immutable;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Circles.Membership;
 
-/// <summary>Provides thread-safe access to the latest circle state and member profiles, and keeps the <see cref="PeerDirectory"/> up to date.</summary>
-internal sealed class CurrentCircles(string self, PeerDirectory directory, RecordExchange records)
+/// <summary>Provides thread-safe access to the latest circle state, profiles and guests, and keeps the directory and the record store up to date.</summary>
+internal sealed class CurrentCircles(string self, PeerDirectory directory, RecordExchange records, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private volatile CirclesState _state = new(self);
     private volatile ImmutableDictionary<(string CircleId, string PeerId), MemberProfile> _profiles = [];
 
-    /// <summary>The latest persisted state.</summary>
-    public CirclesState State => _state;
+    // The connected guests, each with its pass if it is a reader.
+    private volatile ImmutableDictionary<(string CircleId, string PeerId), SignedEnvelope?> _guests = [];
+
+    /// <summary>The latest persisted state, at the present time.</summary>
+    public CirclesState State => _state with { Now = time.GetUtcNow() };
 
     /// <summary>Replaces the state.</summary>
     public void Update(CirclesState state)
     {
         lock (_gate)
         {
-            records.SetCircles(state.Circles.Where(circle => !circle.HasLeft).Select(circle => GetAuthors(state, circle)));
+            state = state with { Now = time.GetUtcNow() };
+            var blocked = state.Relations.Where(peer => peer.Value == PeerRelation.Blocked).Select(peer => peer.Key).ToHashSet();
+            records.SetCircles(
+                state
+                    .Circles.Where(c => !c.HasLeft)
+                    .Select(c => state.IsActive(c) ? c.Log.Roster.GetAuthors(c.Id) with { Blocked = blocked } : new CircleAuthors(c.Id))
+            );
             _state = state;
             UpdateDirectory();
         }
@@ -31,7 +41,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
     {
         lock (_gate)
         {
-            var previous = _state.Find(circleId) is { } circle && circle.Log.FindMember(peerId) is { } member ? GetProfile(circle, member) : null;
+            var previous = _state.Find(circleId) is { } circle && circle.Log.Roster.Find(peerId) is { } member ? GetProfile(circle, member) : null;
             _profiles = _profiles.SetItem((circleId, peerId), profile);
             if (previous is not null && previous.DisplayName != profile.DisplayName)
             {
@@ -40,62 +50,96 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
         }
     }
 
+    /// <summary>Starts serving a connected peer if it is a guest of a circle, according to the log or to its pass.</summary>
+    public void AddGuest(LocalCircle circle, string peerId, SignedEnvelope? pass)
+    {
+        lock (_gate)
+        {
+            var isNew = _guests.TryGetValue((circle.Id, peerId), out var known)
+                ? known?.Id != pass?.Id
+                : _guests.Keys.Count(guest => guest.CircleId == circle.Id) < CircleLimits.MaxConnectedGuests;
+            if (isNew && circle.FindMember(peerId, pass, time.GetUtcNow()) is { IsGuest: true })
+            {
+                _guests = _guests.SetItem((circle.Id, peerId), pass);
+                UpdateDirectory();
+            }
+        }
+    }
+
+    /// <summary>Forgets the guests that have disconnected, and ends the memberships that have expired, including this peer's own.</summary>
+    public void DropGuests(Func<string, bool> isConnected)
+    {
+        lock (_gate)
+        {
+            var (before, now) = (_guests, time.GetUtcNow());
+            _guests = before.RemoveRange(before.Keys.Where(guest => !isConnected(guest.PeerId)));
+            if (_guests != before || directory.Copy.Circles.Circles.Any(circle => circle.Members.Any(member => member.ExpiresAt <= now)))
+            {
+                Update(_state);
+            }
+        }
+    }
+
+    /// <summary>Returns the pass that a guest reader has presented, or null.</summary>
+    public SignedEnvelope? GetPass(LocalCircle circle, string peerId) => peerId == self ? circle.Pass : _guests.GetValueOrDefault((circle.Id, peerId));
+
+    /// <summary>Returns a circle's members, followed by the guests that are connected.</summary>
+    public IEnumerable<AdmittedPeer> GetMembers(LocalCircle circle)
+    {
+        var present = _guests.Keys.Where(guest => guest.CircleId == circle.Id).Select(guest => guest.PeerId).Append(self);
+        return circle.Log.Roster.Members.Concat(present.Select(id => FindMember(circle, id)).OfType<AdmittedPeer>().Where(peer => peer.IsGuest));
+    }
+
     /// <summary>Returns a member's latest profile, or its profile at the time it joined.</summary>
     public MemberProfile GetProfile(LocalCircle circle, AdmittedPeer member) =>
-        MemberProfiles.Clean(_profiles.GetValueOrDefault((circle.Id, member.PeerId), member.Profile));
+        MemberProfiles.Clean(_profiles.GetValueOrDefault((circle.Id, member.PeerId), member.Admission.Profile));
 
-    /// <summary>Returns whether a peer is a member of a circle and is not blocked.</summary>
-    public bool IsMember(LocalCircle circle, string peerId) =>
-        circle.Log.FindMember(peerId) is not null && directory.GetRelation(peerId) != PeerRelation.Blocked;
+    /// <summary>Returns the names of a circle's current and former members.</summary>
+    public CircleNames GetNames(LocalCircle circle) =>
+        new(circle.Log.Roster, _profiles.Where(p => p.Key.CircleId == circle.Id).Select(p => (p.Key.PeerId, p.Value)));
 
-    /// <summary>Returns the view of a circle for callers.</summary>
+    /// <summary>Returns whether a peer may receive a circle's records: it is a member or an unexpired guest, and is not blocked.</summary>
+    public bool IsMember(LocalCircle circle, string peerId) => FindMember(circle, peerId) is not null && directory.GetRelation(peerId) != PeerRelation.Blocked;
+
+    /// <summary>Returns the view of a circle, without the details of its synchronization.</summary>
     public CircleView ToView(LocalCircle circle)
     {
-        var state = _state;
+        var (state, names) = (State, GetNames(circle));
         var folders = state.Defaults.Where(setting => setting.Value.Audience.CircleId == circle.Id).Select(setting => setting.Key).Order().ToList();
-        var members = state.IsActive(circle) ? circle.Log.Members : [];
-        return new CircleView(
-            circle.Id,
-            circle.Name,
-            [.. members.Select(member => new CircleMemberView(member.PeerId, GetProfile(circle, member).DisplayName, member.IsAdmin))],
-            (folders.Remove("") || state.ImplicitDefault == circle.Id) && members.Count > 0,
-            circle.SharesResults,
-            folders
-        )
+        List<CircleMemberView> members =
+        [
+            .. from member in state.IsActive(circle) ? GetMembers(circle) : []
+            let name = names.GetName(member.PeerId) ?? member.Name
+            let expiresAt = member.IsGuest ? Tickets.ToTime(member.Admission.ExpiresS) : (DateTimeOffset?)null
+            select new CircleMemberView(member.PeerId, name, member.Role, names.GetName(member.Person) ?? name, GetProfile(circle, member).Version, expiresAt),
+        ];
+        var isDefault = (folders.Remove("") || state.ImplicitDefault == circle.Id) && members.Count > 0;
+        return new CircleView(circle.Id, circle.Name, members, isDefault, circle.SharesResults, folders)
         {
-            ReviewSinceMs = circle.Log.ReviewSinceMs,
-            Reviewers = circle.Log.Reviewers,
+            IsReviewed = circle.Log.Roster.IsReviewed,
+            NeedsUpgrade = circle.Log.Roster.NeedsUpgrade,
         };
     }
 
     /// <summary>Returns the view of all circles that this peer has not left, with the trusted and blocked peers.</summary>
-    public CircleList ToList()
+    public CircleList ToList(Func<LocalCircle, CircleView> toView)
     {
         var state = _state;
         List<string> GetPeers(PeerRelation relation) => [.. state.Relations.Where(peer => peer.Value == relation).Select(peer => peer.Key).Order()];
-        return new CircleList([.. state.Circles.Where(c => !c.HasLeft).Select(ToView)], GetPeers(PeerRelation.Trusted), GetPeers(PeerRelation.Blocked));
+        return new CircleList([.. state.Circles.Where(c => !c.HasLeft).Select(toView)], GetPeers(PeerRelation.Trusted), GetPeers(PeerRelation.Blocked));
     }
 
-    private static CircleAuthors GetAuthors(CirclesState state, LocalCircle circle) =>
-        !state.IsActive(circle)
-            ? new(circle.Id)
-            : new(circle.Id)
-            {
-                Writers = circle.Log.Admitted.ToHashSet(),
-                Admins = circle.Log.Reviewers.ToHashSet(),
-                Blocked = state.Relations.Where(peer => peer.Value == PeerRelation.Blocked).Select(peer => peer.Key).ToHashSet(),
-                IsReviewed = circle.Log.ReviewSinceMs is not null,
-            };
+    private AdmittedPeer? FindMember(LocalCircle circle, string peerId) => circle.FindMember(peerId, GetPass(circle, peerId), time.GetUtcNow());
 
     private void UpdateDirectory()
     {
-        var list = ToList();
+        var list = ToList(ToView);
         var active = list.Circles.Where(circle => circle.Members.Count > 0).ToList();
 
         // A folder whose circle is gone must not fall back to the default circle.
         var bindings = _state
             .Defaults.Values.Where(b => b.Folder.Length > 0 || b.Audience.IsPrivate)
             .Select(b => active.Exists(c => c.Id == b.Audience.CircleId) ? b : b with { Audience = Audience.Private });
-        directory.Update(new DirectoryCopy(list with { Circles = active }, [.. bindings]));
+        directory.Update(new DirectoryCopy(list with { Circles = active }, [.. bindings]) { Names = State.Active.ToDictionary(circle => circle.Id, GetNames) });
     }
 }

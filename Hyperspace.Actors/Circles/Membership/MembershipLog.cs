@@ -1,20 +1,15 @@
-using System.Collections;
 using System.Collections.Immutable;
-using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
-using static Hyperspace.Contracts.Wire.CircleEntry;
 
 namespace Hyperspace.Actors.Circles.Membership;
 
-/// <summary>A member of a circle, with the profile that it had when it joined.</summary>
-internal sealed record AdmittedPeer(string PeerId, bool IsAdmin, MemberProfile Profile);
-
 /// <summary>
-/// A circle's membership log: a hash graph of signed entries. The members and the key depend only on the set of entries, not on their order of arrival. A
-/// removal wins every conflict (docs/protocol.md, "Circles"). This type is immutable and does no I/O.
+/// A circle's membership log: a hash graph of signed entries. The <see cref="Roster"/> depends only on the set of entries, not on their order of arrival or on
+/// their dates (docs/protocol.md, "Circles"). This type is immutable and does no I/O.
 /// </summary>
 internal sealed class MembershipLog
 {
@@ -23,119 +18,140 @@ internal sealed class MembershipLog
 
     // Bounds the size of an entry. The next entry merges any further heads.
     private const int MaxParents = 24;
+    private const int MaxSummaryIds = 128;
 
     // In causal order: every entry comes after its parents.
-    private readonly ImmutableList<Node> _nodes;
-    private readonly ImmutableDictionary<string, Node> _byId;
-    private readonly ImmutableSortedSet<string> _heads;
+    private readonly ImmutableList<LogEntry> _entries;
+    private readonly ImmutableList<LogEntry> _heads;
+    private readonly ImmutableDictionary<string, LogEntry> _byId;
+    private readonly ImmutableDictionary<string, ImmutableList<LogEntry>> _headsByAuthor;
+    private readonly int _bytes;
 
-    private MembershipLog(ImmutableList<Node> nodes, ImmutableDictionary<string, Node> byId, ImmutableSortedSet<string> heads) =>
-        (_nodes, _byId, _heads) = (nodes, byId, heads);
-
-    /// <summary>The circle's ID, which is the envelope ID of its first entry.</summary>
-    public string Id => _nodes[0].Envelope.Id;
-
-    /// <summary>The name that the creator chose.</summary>
-    public string Name => _nodes[0].Entry.Create.Name;
-
-    /// <summary>All entries, parents first.</summary>
-    public IEnumerable<SignedEnvelope> Entries => _nodes.Select(node => node.Envelope);
-
-    /// <summary>The current and former members.</summary>
-    public IEnumerable<string> Admitted => _nodes.Where(node => node.GrantsMembership).Select(node => node.Subject);
-
-    /// <summary>The number of entries.</summary>
-    public int Count => _nodes.Count;
-
-    /// <summary>The current members, in the order in which this log received their admissions.</summary>
-    public IReadOnlyList<AdmittedPeer> Members => Current.Members;
-
-    /// <summary>The current circle key, or null if no key is newer than all removals. In that case, a member must rotate the key.</summary>
-    public byte[]? Key => Current.Key;
-
-    /// <summary>The keys other than <see cref="Key"/>, newest first.</summary>
-    public IEnumerable<byte[]> EarlierKeys =>
-        _nodes
-            .Reverse()
-            .Select(node => node.Entry.Create?.Key ?? node.Entry.Rotate)
-            .Where(key => !key.IsEmpty && !key.Span.SequenceEqual(Key))
-            .Select(key => key.ToByteArray());
-
-    /// <summary>The time at which an admin turned on the review of lessons, in Unix milliseconds, or null if review is off.</summary>
-    public ulong? ReviewSinceMs => Current.GetReviewStart();
-
-    /// <summary>The peer IDs of the lesson reviewers: the current admins, and former admins that are no longer members.</summary>
-    public IReadOnlyList<string> Reviewers => Current.GetReviewers();
-
-    /// <summary>The number of members that were removed by another peer.</summary>
-    public int RemovalCount => _nodes.Count(node => node.IsRemoval && node.Subject != node.Author);
-
-    /// <summary>A hash that is equal for two logs only if they have the same entries.</summary>
-    public byte[] Digest => field ??= SHA256.HashData(Convert.FromHexString(string.Concat(_heads)));
-
-    private View Current => field ??= new View([.. _nodes]);
-
-    /// <summary>Starts a log from its first entry. Returns null if the entry does not create a circle.</summary>
-    public static MembershipLog? Start(SignedEnvelope first)
+    private MembershipLog(MembershipLog? log, LogEntry entry)
     {
-        if (Parse(first) is not { ActionCase: ActionOneofCase.Create, Parents.Count: 0, Create.Key.Length: KeyBytes } entry)
-        {
-            return null;
-        }
-
-        var node = new Node(first, entry, 0, new BitArray(0));
-        return new MembershipLog(
-            [node],
-            ImmutableDictionary<string, Node>.Empty.Add(first.Id, node),
-            ImmutableSortedSet.Create(StringComparer.Ordinal, first.Id)
-        );
+        (_entries, _byId) = ((log?._entries ?? []).Add(entry), (log?._byId ?? []).Add(entry.Id, entry));
+        _heads = (log?._heads ?? []).RemoveAll(entry.Follows).Add(entry);
+        _headsByAuthor = log?._headsByAuthor ?? [];
+        _headsByAuthor = _headsByAuthor.SetItem(entry.Author, _headsByAuthor.GetValueOrDefault(entry.Author, []).RemoveAll(entry.Follows).Add(entry));
+        _bytes = (log?._bytes ?? 0) + entry.Envelope.Bytes.Length;
     }
 
-    /// <summary>Returns whether the log contains an entry.</summary>
-    public bool Contains(string entryId) => _byId.ContainsKey(entryId);
+    /// <summary>The circle's ID, which is the envelope ID of its first entry.</summary>
+    public string Id => _entries[0].Id;
 
-    /// <summary>Returns a current member, or null if the peer is not a member.</summary>
-    public AdmittedPeer? FindMember(string peerId) => Current.FindMember(peerId);
+    /// <summary>The name that the creator chose.</summary>
+    public string Name => _entries[0].Content.Create.Name;
 
-    /// <summary>Returns whether a peer is or was a member.</summary>
-    public bool HasAdmitted(string peerId) => Current.HasAdmitted(peerId);
+    /// <summary>The peer ID of the recovery key.</summary>
+    public string Recovery => _entries[0].Content.Create.Recovery;
+
+    /// <summary>All entries, parents first.</summary>
+    public ImmutableList<LogEntry> Entries => _entries;
+
+    /// <summary>The number of entries.</summary>
+    public int Count => _entries.Count;
+
+    /// <summary>The state that all entries produce.</summary>
+    public Roster Roster => field ??= ConflictRules.Resolve(_heads);
+
+    /// <summary>The key with which records are exchanged, or null if none may be exchanged.</summary>
+    public byte[]? Key => Roster.NeedsUpgrade ? null : Roster.Key;
+
+    /// <summary>The keys other than the current one, newest first.</summary>
+    public IReadOnlyList<byte[]> EarlierKeys =>
+        field ??= [
+            .. _entries
+                .Select(e => e.Content.Create?.Key ?? e.Content.Key)
+                .Where(key => !key.IsEmpty && !key.Span.SequenceEqual(Roster.Key))
+                .Reverse()
+                .Select(key => key.ToByteArray()),
+        ];
+
+    /// <summary>Reads a whole log, parents first. Returns null if the first entry does not create a circle.</summary>
+    public static MembershipLog? Read(IReadOnlyList<SignedEnvelope> entries) =>
+        entries is [var first, ..]
+        && Parse(first) is { Parents: [], Create: { Key.Length: KeyBytes, Founder: { Role: (uint)CircleRole.Admin, ExpiresS: 0, Profile: not null } } } entry
+        && entry.Create.Founder.PeerId == first.Author.ToString()
+            ? new MembershipLog(null, new LogEntry(first, entry, 0, [])).Merge(entries)
+            : null;
+
+    /// <summary>Parses the content of an entry or a guest pass. Returns null if it is malformed.</summary>
+    public static CircleEntry? Parse(SignedEnvelope envelope) =>
+        envelope is { Type: EnvelopeTypes.CircleEntry, Bytes.Length: <= CircleLimits.MaxEntryBytes } ? envelope.TryParse(CircleEntry.Parser) : null;
+
+    /// <summary>Returns the wire form of an ID.</summary>
+    public static ByteString ToBytes(string id) => ByteString.CopyFrom(Convert.FromHexString(id));
+
+    /// <summary>Returns an entry by its ID, or null.</summary>
+    public LogEntry? Find(ByteString id) => _byId.GetValueOrDefault(Convert.ToHexStringLower(id.Span));
+
+    /// <summary>Returns a peer that was admitted and has not been removed, or null. The peer may be an expired guest.</summary>
+    public AdmittedPeer? FindMember(string peerId) => Roster.Find(peerId) is { Role: > CircleRole.None } member ? member : null;
 
     /// <summary>Makes an unsigned entry a successor of the log's latest entries.</summary>
     public CircleEntry WithParents(CircleEntry entry)
     {
-        // Removals first, because a new key is valid only if it follows all of them.
-        var heads = _heads.OrderByDescending(id => _nodes.Count(node => node.IsRemoval && (node == _byId[id] || _byId[id].Follows(node))));
-        entry.Parents.AddRange(heads.Take(MaxParents).Select(id => ByteString.CopyFrom(Convert.FromHexString(id))));
+        // Barriers first, because a new key is valid only if it follows all of them.
+        entry.Parents.AddRange(_heads.OrderByDescending(head => head.After.Barriers.Count).Take(MaxParents).Select(head => ToBytes(head.Id)));
         return entry;
     }
 
-    /// <summary>Adds the entries that are new and valid. Parents must come before their children.</summary>
-    public MembershipLog Merge(IEnumerable<SignedEnvelope> entries)
+    /// <summary>Returns the IDs of the heads and of ever sparser earlier entries, from which another peer can tell which entries this log lacks.</summary>
+    public IEnumerable<ByteString> Summarize() =>
+        _heads.TakeLast(MaxSummaryIds / 2).Union(Enumerable.Range(0, int.Log2(Count) + 1).Select(n => _entries[^(1 << n)])).Select(entry => ToBytes(entry.Id));
+
+    /// <summary>Returns the entries that another peer lacks and may read.</summary>
+    /// <param name="summary">The summary of the peer's log.</param>
+    /// <param name="end">Null for a member. A former member receives only the entry that ended its access and the barriers until then, so no later key.</param>
+    public IEnumerable<SignedEnvelope> GetMissing(IEnumerable<ByteString> summary, LogEntry? end = null)
     {
-        var parsed = entries.Where(envelope => !Contains(envelope.Id)).Select(envelope => (Envelope: envelope, Entry: Parse(envelope))).ToList();
-        var endorsed = FindEndorsed(parsed);
-        return parsed.Aggregate(this, (log, next) => log.Append(next.Envelope, next.Entry, endorsed.Contains(next.Envelope.Id)));
+        var known = summary.Take(MaxSummaryIds).Select(Find).OfType<LogEntry>().ToList();
+        var visible = end is null ? _heads : Roster.Barriers.RemoveAll(barrier => barrier.Follows(end)).Reverse();
+        return _heads.TrueForAll(known.Contains)
+            ? []
+            : _entries.Where(entry => !known.Exists(k => k.Includes(entry)) && visible.Exists(v => v.Includes(entry))).Select(entry => entry.Envelope);
     }
 
-    /// <summary>
-    /// Merges entries from another peer. The sender must be a member before or after the merge, so that a removed admin cannot deliver backdated entries.
-    /// </summary>
-    public MembershipLog MergeFrom(string sender, IEnumerable<SignedEnvelope> entries)
+    /// <summary>Adds the entries that are new and authorized. Parents must come before their children.</summary>
+    public MembershipLog Merge(IEnumerable<SignedEnvelope> entries) => entries.Aggregate(this, (log, envelope) => log.Append(envelope, Parse(envelope)) ?? log);
+
+    /// <summary>Adds entries from another peer, except floods and changes to final entries. Returns this log if nothing is added.</summary>
+    /// <param name="sender">The other peer's ID.</param>
+    /// <param name="entries">The entries, parents first.</param>
+    /// <param name="checkpoint">The number of this log's first entries that are final.</param>
+    public MembershipLog MergeFrom(string sender, IEnumerable<SignedEnvelope> entries, int checkpoint)
     {
-        if (FindMember(sender) is not null)
+        var isMember = FindMember(sender) is { IsGuest: false };
+        var parsed = entries.Where(e => !_byId.ContainsKey(e.Id)).Select(e => (e, Parse(e))).ToList();
+        var (merged, endorsed) = (this, FindEndorsed(parsed));
+        foreach (var (envelope, content) in parsed)
         {
-            return Merge(entries);
+            // An honest peer's entries follow each other, except after it is restored from a backup.
+            if (
+                merged.Append(envelope, content) is { _bytes: <= CircleLimits.MaxStoredLogBytes, _entries: [.., var entry] } next
+                && (endorsed.Contains(entry.Id) || next._headsByAuthor[entry.Author].Count <= CircleLimits.MaxConcurrentEntries)
+                && !merged.IsTooLate(entry, checkpoint)
+            )
+            {
+                merged = next;
+            }
         }
 
-        var merged = Merge(entries.Where(entry => !Contains(entry.Id)).Take(CircleLimits.MaxEntriesFromNonMember));
-        return merged.FindMember(sender) is null ? this : merged;
+        // A removed admin may be the honest side of a dispute, so its entries are accepted, but only if they have an effect.
+        static IEnumerable<(string, CircleRole)> GetRoles(MembershipLog log) => log.Roster.Members.Select(member => (member.PeerId, member.Role));
+        return isMember || merged.FindMember(sender)?.Epoch > (FindMember(sender)?.Epoch ?? 0) || !GetRoles(merged).ToHashSet().SetEquals(GetRoles(this))
+            ? merged
+            : this;
     }
 
-    /// <summary>Returns the entries that a peer may read. A former member may read only the entries up to its removal, so it learns no later key.</summary>
-    public IEnumerable<SignedEnvelope> GetEntriesFor(string peerId) =>
-        FindMember(peerId) is not null ? Entries
-        : Current.FindRemovalOf(peerId) is { } removal ? _nodes.Where(node => node == removal || removal.Follows(node)).Select(node => node.Envelope)
-        : [];
+    // Dates prove nothing: a former admin can sign a "concurrent" removal years later, which would void everything that its subject has done since.
+    private bool IsTooLate(LogEntry entry, int checkpoint)
+    {
+        var concurrent = entry.IsDemotion ? _entries.RemoveAll(entry.Follows) : [];
+        bool IsChallenged(LogEntry other) => other.NeedsAdmin && other.Author == entry.Subject;
+        return concurrent.Exists(IsChallenged)
+            && concurrent.Exists(other => other.Index < checkpoint && (IsChallenged(other) || other is { IsDemotion: true, Target.Role: CircleRole.Admin }));
+    }
 
     // The entries on which another member has built. They are exempt from the flood limits, or a flooding member could make peers reject its removal.
     private HashSet<string> FindEndorsed(List<(SignedEnvelope Envelope, CircleEntry? Entry)> entries)
@@ -166,187 +182,14 @@ internal sealed class MembershipLog
 
     private static List<string> GetParentIds(CircleEntry? entry) => [.. entry?.Parents.Select(id => Convert.ToHexStringLower(id.Span)) ?? []];
 
-    private MembershipLog Append(SignedEnvelope envelope, CircleEntry? entry, bool isEndorsed)
+    private MembershipLog? Append(SignedEnvelope envelope, CircleEntry? content)
     {
-        if (Contains(envelope.Id) || Count >= CircleLimits.MaxLogEntries || entry is not { Parents.Count: > 0 })
-        {
-            return this;
-        }
-
-        var parentIds = GetParentIds(entry);
-        if (!parentIds.TrueForAll(Contains))
-        {
-            return this;
-        }
-
-        var ancestors = new BitArray(Count);
-        foreach (var parent in parentIds.Select(id => _byId[id]))
-        {
-            ancestors.Or(new BitArray(parent.Ancestors) { Length = Count }).Set(parent.Index, true);
-        }
-
-        var node = new Node(envelope, entry, Count, ancestors);
-        if (!isEndorsed && IsFlood(node))
-        {
-            return this;
-        }
-
-        // An entry is authorized by its ancestors only, so every peer reaches the same verdict.
-        var past = ancestors.HasAllSet() ? Current : new View([.. _nodes.Where(node.Follows)]);
-        return IsAuthorized(node, past) ? new MembershipLog(_nodes.Add(node), _byId.Add(envelope.Id, node), _heads.Except(parentIds).Add(envelope.Id)) : this;
-    }
-
-    // An honest peer's entries follow each other, except after it is restored from a backup. The second half of the log is reserved for removals.
-    private bool IsFlood(Node node) =>
-        _nodes.Count(other => other.Author == node.Author && !node.Follows(other)) >= CircleLimits.MaxConcurrentEntries
-        || (Count >= CircleLimits.MaxLogEntries / 2 && (node.GrantsMembership || node.GrantsAdmin || node.SetsReview));
-
-    private static bool IsAuthorized(Node node, View past) =>
-        past.FindMember(node.Author) is { } author
-        && node.Entry.ActionCase switch
-        {
-            ActionOneofCase.Admit => author.IsAdmin && IsCanonicalPeerId(node.Subject) && past.FindMember(node.Subject) is null,
-            ActionOneofCase.Promote => author.IsAdmin && past.FindMember(node.Subject) is { IsAdmin: false },
-            ActionOneofCase.Remove => (author.IsAdmin || node.Subject == node.Author) && past.HasAdmitted(node.Subject),
-            ActionOneofCase.Rotate => node.Entry.Rotate.Length == KeyBytes && past.Key is null,
-            ActionOneofCase.ReviewLessons => author.IsAdmin,
-            _ => false,
-        };
-
-    private static bool IsCanonicalPeerId(string text) => Libp2p.PeerId.TryParse(text, out var peer) && peer.ToString() == text;
-
-    private static CircleEntry? Parse(SignedEnvelope envelope)
-    {
-        try
-        {
-            return envelope is { Type: EnvelopeTypes.CircleEntry, Bytes.Length: <= CircleLimits.MaxEntryBytes }
-                ? Parser.ParseFrom(envelope.Payload.Span)
-                : null;
-        }
-        catch (InvalidProtocolBufferException)
+        if (_byId.ContainsKey(envelope.Id) || GetParentIds(content) is not { Count: > 0 } parents || !parents.TrueForAll(_byId.ContainsKey))
         {
             return null;
         }
-    }
 
-    private sealed class Node(SignedEnvelope envelope, CircleEntry entry, int index, BitArray ancestors)
-    {
-        public SignedEnvelope Envelope => envelope;
-
-        public CircleEntry Entry => entry;
-
-        public int Index => index;
-
-        // One bit for each earlier index. Never modified after construction.
-        public BitArray Ancestors => ancestors;
-
-        public string Author => envelope.Author.ToString();
-
-        public string Subject =>
-            entry.ActionCase switch
-            {
-                ActionOneofCase.Admit => entry.Admit.PeerId,
-                ActionOneofCase.Promote => entry.Promote,
-                ActionOneofCase.Remove => entry.Remove,
-                _ => Author,
-            };
-
-        public bool IsRemoval => entry.ActionCase == ActionOneofCase.Remove;
-
-        public bool SetsReview => entry.ActionCase == ActionOneofCase.ReviewLessons;
-
-        public bool GrantsMembership => entry.ActionCase is ActionOneofCase.Create or ActionOneofCase.Admit;
-
-        public bool GrantsAdmin => entry.ActionCase is ActionOneofCase.Create or ActionOneofCase.Promote;
-
-        public bool Follows(Node other) => other.Index < ancestors.Length && ancestors[other.Index];
-    }
-
-    /// <summary>The members and the key that result from a causally closed set of entries.</summary>
-    private sealed class View
-    {
-        private readonly Node[] _nodes;
-        private readonly ILookup<string, Node> _removals;
-        private readonly ILookup<string, Node> _grants;
-
-        // Grants that are void because their author was removed concurrently, with the removal that caused it.
-        private readonly Dictionary<Node, Node> _voided = [];
-        private readonly Dictionary<string, AdmittedPeer> _members;
-
-        public View(Node[] nodes)
-        {
-            _nodes = nodes;
-            _removals = nodes.Where(node => node.IsRemoval).ToLookup(node => node.Subject);
-            _grants = nodes.Where(node => node.GrantsMembership || node.GrantsAdmin).ToLookup(node => node.Subject);
-            foreach (var grant in nodes.Skip(1).Where(node => node.GrantsMembership || node.GrantsAdmin))
-            {
-                if (FindVoidingRemoval(grant) is { } removal)
-                {
-                    _voided.Add(grant, removal);
-                }
-            }
-
-            Members =
-            [
-                .. from grants in _grants
-                let active = grants.Where(grant => !_voided.ContainsKey(grant) && _removals[grants.Key].All(grant.Follows)).ToList()
-                let admission = active.Where(grant => grant.GrantsMembership).MinBy(grant => grant.Envelope.Id, StringComparer.Ordinal)
-                where admission is not null
-                let profile = admission.Entry.Admit?.Profile ?? admission.Entry.Create?.Profile ?? new MemberProfile()
-                select new AdmittedPeer(grants.Key, active.Exists(grant => grant.GrantsAdmin), profile),
-            ];
-            _members = Members.ToDictionary(member => member.PeerId);
-            var removals = nodes.Where(node => node.IsRemoval).Reverse().ToList();
-            var key = nodes
-                .Where(node => node.Entry.ActionCase is ActionOneofCase.Create or ActionOneofCase.Rotate && removals.TrueForAll(node.Follows))
-                .MinBy(node => node.Envelope.Id, StringComparer.Ordinal);
-            Key = (key?.Entry.Create?.Key ?? key?.Entry.Rotate)?.ToByteArray();
-        }
-
-        public IReadOnlyList<AdmittedPeer> Members { get; }
-
-        public byte[]? Key { get; }
-
-        public AdmittedPeer? FindMember(string peerId) => _members.GetValueOrDefault(peerId);
-
-        public bool HasAdmitted(string peerId) => _grants.Contains(peerId);
-
-        // Among concurrent settings, review wins.
-        public ulong? GetReviewStart()
-        {
-            var settings = _nodes.Where(node => node.SetsReview && FindVoidingRemoval(node) is null).ToList();
-            return settings
-                .Where(node => node.Entry.ReviewLessons && !settings.Exists(later => later.Follows(node)))
-                .Min(node => (ulong?)node.Envelope.Time.WallMs);
-        }
-
-        public IReadOnlyList<string> GetReviewers() =>
-            [
-                .. _grants
-                    .Where(grants => FindMember(grants.Key)?.IsAdmin ?? grants.Any(grant => grant.GrantsAdmin && !_voided.ContainsKey(grant)))
-                    .Select(grants => grants.Key),
-            ];
-
-        // The first removal that ends the peer's latest admission. A key that follows such a removal is never among its ancestors.
-        public Node? FindRemovalOf(string peerId) =>
-            _grants[peerId].LastOrDefault(grant => grant.GrantsMembership) is { } admission
-                ? _nodes.FirstOrDefault(node =>
-                    node.IsRemoval && ((node.Subject == peerId && !admission.Follows(node)) || node == _voided.GetValueOrDefault(admission))
-                )
-                : null;
-
-        private Node? FindVoidingRemoval(Node grant)
-        {
-            var removals = _removals[grant.Author];
-            if (removals.FirstOrDefault(removal => !removal.Follows(grant) && !grant.Follows(removal)) is { } concurrent)
-            {
-                return concurrent;
-            }
-
-            // The grants under which the author acted. If they turn out to be void, so is this one.
-            var held = _grants[grant.Author].Where(own => grant.Follows(own) && removals.Where(grant.Follows).All(own.Follows)).ToList();
-            var valid = held.FindAll(own => !_voided.ContainsKey(own));
-            return valid.Exists(own => own.GrantsMembership) && valid.Exists(own => own.GrantsAdmin) ? null : _voided[held.First(_voided.ContainsKey)];
-        }
+        var entry = new LogEntry(envelope, content!, Count, parents.ConvertAll(id => _byId[id]));
+        return entry.IsAuthorized(Recovery) ? new MembershipLog(this, entry) : null;
     }
 }

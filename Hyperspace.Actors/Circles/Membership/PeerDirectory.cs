@@ -10,6 +10,9 @@ namespace Hyperspace.Actors.Circles.Membership;
 /// <param name="Bindings">The audiences that the user chose. The empty folder holds the choice for the whole peer.</param>
 internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<ProjectBinding> Bindings)
 {
+    /// <summary>The names of current and former members, by circle ID. Only the leader has them.</summary>
+    public Dictionary<string, CircleNames> Names { get; init; } = [];
+
     /// <summary>Rebuilds the content in a cluster member, which does not need the bindings.</summary>
     public static DirectoryCopy From(IReadOnlyList<object> values)
     {
@@ -33,7 +36,7 @@ internal sealed record DirectoryCopy(CircleList Circles, IReadOnlyList<ProjectBi
 /// <param name="displayName">This peer's display name.</param>
 internal sealed class PeerDirectory(string self, string displayName) : IPeerDirectory
 {
-    private volatile Snapshot _current = new(new DirectoryCopy(new CircleList([], [], []), []), 0);
+    private volatile Snapshot _current = new(new DirectoryCopy(new CircleList([], [], []), []), 0, self);
 
     /// <inheritdoc/>
     public event Action? Changed;
@@ -54,7 +57,16 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     public PeerRelation GetRelation(string peerId) => peerId == self ? PeerRelation.Self : _current.Relations.GetValueOrDefault(peerId);
 
     /// <inheritdoc/>
-    public string? GetDisplayName(string peerId) => peerId == self ? displayName : _current.Names.GetValueOrDefault(peerId);
+    public string? GetDisplayName(string peerId) =>
+        peerId == self
+            ? displayName
+            : _current.Names.GetValueOrDefault(peerId) ?? Copy.Names.Values.Select(names => names.GetName(peerId)).FirstOrDefault(name => name is not null);
+
+    /// <inheritdoc/>
+    public string? GetDisplayName(string peerId, Audience audience) => Copy.Names.GetValueOrDefault(audience.Value)?.GetName(peerId);
+
+    /// <inheritdoc/>
+    public string GetPerson(string peerId, Audience audience) => Copy.Names.GetValueOrDefault(audience.Value)?.GetPerson(peerId) ?? peerId;
 
     /// <inheritdoc/>
     public Audience DefaultAudience => Projects.Resolve(null).Audience;
@@ -65,22 +77,31 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     /// <summary>Replaces the content. Calls must not overlap.</summary>
     public void Update(DirectoryCopy copy)
     {
-        _current = new Snapshot(copy, _current.Version + 1);
+        _current = new Snapshot(copy, _current.Version + 1, self);
         Changed?.Invoke();
     }
 
     private sealed class Snapshot
     {
-        public Snapshot(DirectoryCopy copy, long version)
+        public Snapshot(DirectoryCopy copy, long version, string self)
         {
             (Copy, Version) = (copy, version);
             var (circles, trusted, blocked) = copy.Circles;
+
+            // Tools, models, tasks and credit are offered to CircleInfo.Members, so leaving the readers out enforces their role for every feature.
+            bool IsFullMember(CircleView circle, CircleMemberView member) => member.PeerId == self || (member.Role > CircleRole.Reader && !circle.NeedsUpgrade);
             Circles =
             [
-                .. circles.Select(c => new CircleInfo(c.Id, c.Name, c.Members.Select(member => member.PeerId).ToFrozenSet(), c.SharesResults)
+                .. circles.Select(c => new CircleInfo(
+                    c.Id,
+                    c.Name,
+                    c.Members.Where(member => IsFullMember(c, member)).Select(member => member.PeerId).ToFrozenSet(),
+                    c.SharesResults
+                )
                 {
-                    ReviewSinceMs = c.ReviewSinceMs,
-                    Reviewers = c.Reviewers,
+                    IsReviewed = c.IsReviewed,
+                    Admins = [.. c.Members.Where(member => member.Role == CircleRole.Admin).Select(member => member.PeerId)],
+                    Guests = [.. c.Members.Where(member => member.ExpiresAt is not null).Select(member => member.PeerId)],
                 }),
             ];
 
@@ -90,7 +111,9 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
             {
                 foreach (var member in circle.Members)
                 {
-                    Relations[member.PeerId] = PeerRelation.Member;
+                    Relations[member.PeerId] = IsFullMember(circle, member)
+                        ? PeerRelation.Member
+                        : Relations.GetValueOrDefault(member.PeerId, PeerRelation.Reader);
 
                     // The first circle wins, so that the admin of a later circle cannot rename a known peer.
                     Names.TryAdd(member.PeerId, member.DisplayName);

@@ -2,6 +2,8 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 
 namespace Hyperspace.Actors.Circles.Membership;
@@ -12,6 +14,13 @@ internal static class Tickets
     /// <summary>The size of a ticket's secret, in bytes.</summary>
     public const int SecretBytes = 16;
 
+    /// <summary>The size of a ticket's public key, in bytes.</summary>
+    public const int KeyBytes = 32;
+
+    /// <summary>The number of bytes of the circle's ID that a ticket contains.</summary>
+    public const int CircleIdBytes = 16;
+
+    private const string RecoveryPrefix = "hsrecovery1";
     private const string Prefix = "hscircle1";
     private const int ChecksumBytes = 4;
 
@@ -60,8 +69,21 @@ internal static class Tickets
         }
     }
 
-    /// <summary>Returns the hash under which the inviter stores a ticket. The secret itself is never stored.</summary>
-    public static string GetId(ReadOnlySpan<byte> secret) => Convert.ToHexStringLower(SHA256.HashData(secret));
+    /// <summary>Returns the key pair of a ticket's secret. The log holds the public key, and the secret is never stored or sent.</summary>
+    public static KeyPair GetKeys(ByteString secret) => KeyPair.FromSeed(SHA256.HashData(secret.Span));
+
+    /// <summary>Returns the ID by which users refer to the ticket that has a public key.</summary>
+    public static string GetId(ByteString key) => Convert.ToHexStringLower(key.Span[..6]);
+
+    /// <summary>Returns the text of a new recovery key.</summary>
+    public static string CreateRecoveryKey() => RecoveryPrefix + RandomNumberGenerator.GetHexString(48, lowercase: true);
+
+    /// <summary>Returns the key pair that the text of a recovery key stands for.</summary>
+    public static KeyPair GetRecoveryKeys(string text) => GetKeys(ByteString.CopyFromUtf8(text.Trim()));
+
+    /// <summary>Converts an untrusted time in Unix seconds, limiting it to the representable range.</summary>
+    public static DateTimeOffset ToTime(long seconds) =>
+        DateTimeOffset.FromUnixTimeSeconds(Math.Clamp(seconds, 0, DateTimeOffset.MaxValue.ToUnixTimeSeconds()));
 
     private static byte[] GetChecksum(ReadOnlySpan<byte> bytes) => SHA256.HashData(bytes)[..ChecksumBytes];
 }

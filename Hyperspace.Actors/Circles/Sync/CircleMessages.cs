@@ -1,3 +1,4 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts.Wire;
 
@@ -6,11 +7,14 @@ namespace Hyperspace.Actors.Circles.Sync;
 /// <summary>The messages that pass other peers' requests and replies to the circles actor. The actor can reply to any of them with a refusal.</summary>
 internal static class CircleMessages
 {
-    /// <summary>Admits the holder of a ticket. Replies with <see cref="Done"/>.</summary>
-    public sealed record Admit(string TicketId, string PeerId, MemberProfile Profile);
+    /// <summary>Admits the holder of a ticket. Replies with <see cref="Admitted"/>.</summary>
+    public sealed record Admit(ByteString Ticket, string PeerId, MemberProfile? Profile);
 
-    /// <summary>Adopts the log that an inviter returned. Replies with the circle's view.</summary>
-    public sealed record Adopt(string Inviter, IReadOnlyList<SignedEnvelope> Entries);
+    /// <summary>Confirms an admission. Only a guest reader receives a pass.</summary>
+    public sealed record Admitted(SignedEnvelope? Pass);
+
+    /// <summary>Adopts the log that an admin returned. Replies with the circle's view.</summary>
+    public sealed record Adopt(string Admin, IReadOnlyList<SignedEnvelope> Entries, int Checkpoint, SignedEnvelope? Pass);
 
     /// <summary>Merges log entries from another peer. Replies with <see cref="Done"/>.</summary>
     public sealed record Merge(string CircleId, string Sender, IReadOnlyList<SignedEnvelope> Entries);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Google.Protobuf;
@@ -18,6 +19,9 @@ internal sealed record CircleServices(
     CurrentCircles Circles,
     IPeerDirectory Directory,
     MembershipRpc Membership,
+    JoinRpc Joins,
+    CircleHealth Health,
+    CircleModeration Moderation,
     CircleRecords Records,
     RecordStore Store,
     RecordExchange Exchange,
@@ -44,12 +48,13 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private readonly CircleServices _services;
     private readonly Dictionary<Link, LinkState> _links = [];
     private readonly Dictionary<string, MemberProfile> _publishedProfiles = [];
-    private readonly Dictionary<string, byte[]> _digests = [];
+    private readonly HashSet<Link> _unnotified = [];
     private readonly Dictionary<string, int> _checksSinceSync = [];
     private readonly HashSet<Link> _backlogs = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private List<string>? _prunedFor;
+    private ImmutableList<LocalCircle> _known = [];
     private Action? _unsubscribe;
 
     public CircleSyncActor(CircleServices services)
@@ -123,11 +128,20 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             _ = network.DisconnectAsync(peer);
         }
 
-        var circles = state.Circles.Where(circle => circle.HasLeft || state.IsActive(circle)).ToList();
+        var circles = state.Circles;
+        var changed = circles.Where(circle => circle != _known.Find(old => old.Id == circle.Id)).Select(circle => circle.Id).ToHashSet();
+        _known = circles;
+        IEnumerable<Link> ToLinks(LocalCircle circle, IEnumerable<AdmittedPeer> peers) =>
+            from peer in peers
+            where _services.Directory.GetRelation(peer.PeerId) is not (PeerRelation.Self or PeerRelation.Blocked)
+            select new Link(circle.Id, PeerId.Parse(peer.PeerId));
+
+        _unnotified.RemoveWhere(link => changed.Contains(link.CircleId) || state.Find(link.CircleId) is null);
+        _unnotified.UnionWith(circles.Where(c => changed.Contains(c.Id)).SelectMany(c => ToLinks(c, c.GetPeersToNotify(state.Self, state.Now))));
         var wanted = circles
-            .SelectMany(circle => circle.Log.Members.Select(member => (circle, member.PeerId)))
-            .Where(member => member.PeerId != state.Self && _services.Circles.IsMember(member.circle, member.PeerId))
-            .Select(member => new Link(member.circle.Id, PeerId.Parse(member.PeerId)))
+            .Where(c => c.HasLeft || state.IsActive(c))
+            .SelectMany(c => ToLinks(c, _services.Circles.GetMembers(c)))
+            .Concat(_unnotified)
             .ToHashSet();
         foreach (var link in _links.Keys.Where(link => !wanted.Contains(link)).ToList())
         {
@@ -135,9 +149,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             network.Protect(link.Peer, ProtectionTag + link.CircleId, false);
         }
 
-        var changed = circles.Where(circle => !circle.Log.Digest.SequenceEqual(_digests.GetValueOrDefault(circle.Id, []))).Select(c => c.Id).ToHashSet();
-        _digests.Clear();
-        circles.ForEach(circle => _digests[circle.Id] = circle.Log.Digest);
         foreach (var link in wanted.Where(link => _links.TryAdd(link, new LinkState()) || changed.Contains(link.CircleId)))
         {
             network.Protect(link.Peer, ProtectionTag + link.CircleId, true);
@@ -167,12 +178,17 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         }
         else
         {
+            DropGuests();
             Timers.StartSingleTimer(link, new SyncRequested(link, PullBack: false), InitialBackoff);
         }
     }
 
+    private void DropGuests() =>
+        _services.Circles.DropGuests(id => _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).Contains(PeerId.Parse(id)));
+
     private void SyncWithRandomMembers()
     {
+        DropGuests();
         var connected = _services.Network.ConnectedPeers.Concat(_services.Network.LimitedPeers).ToHashSet();
 
         // The end of a limited circuit is not reported, so no retry is scheduled for a member that was lost that way.
@@ -202,7 +218,7 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         UpdateRendezvous();
     }
 
-    private void UpdateRendezvous() => _services.Rendezvous.SetCircleTopics(CircleTopics.Create(State, _services.Time.GetUtcNow()));
+    private void UpdateRendezvous() => _services.Rendezvous.SetCircleTopics(CircleTopics.Create(State));
 
     private void Sync(Link link, bool pullBack)
     {
@@ -224,16 +240,21 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private async Task<string?> SyncAsync(Link link, bool pullBack)
     {
-        if (State.Find(link.CircleId) is not { } circle || circle.Log.FindMember(link.Peer.ToString()) is not { } member)
+        var (circles, id) = (_services.Circles, link.Peer.ToString());
+        if (State.Find(link.CircleId) is not { } circle)
         {
             return null;
         }
 
-        _services.Network.AddAddresses(link.Peer, MemberProfiles.ParseAddresses(_services.Circles.GetProfile(circle, member).Addresses));
+        var member = circle.Log.Roster.Find(id) ?? circle.Log.Entries.FindLast(entry => entry.Subject == id)?.After.Find(id);
+        _services.Network.AddAddresses(link.Peer, member is null ? [] : MemberProfiles.ParseAddresses(circles.GetProfile(circle, member).Addresses));
         await _services.Membership.ExchangeLogsAsync(link.CircleId, link.Peer, pullBack).ConfigureAwait(false);
-        return circle.HasLeft
-            ? "No member has confirmed that this peer left."
-            : await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false);
+
+        // A guest reader is not in the log, and has no records of its own.
+        return circle.HasLeft ? "No member has confirmed that this peer left."
+            : State.Find(link.CircleId) is { Log.Roster.NeedsUpgrade: false } merged && State.IsActive(merged) && merged.Log.FindMember(id) is not null
+                ? await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false)
+            : null;
     }
 
     private void OnSyncCompleted(SyncCompleted completed)
@@ -252,6 +273,10 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         else if (completed.Error is null)
         {
             state.Backoff = InitialBackoff;
+            if (_unnotified.Remove(completed.Link))
+            {
+                OnDirectoryChanged();
+            }
         }
         else
         {
@@ -266,7 +291,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private void PublishProfile()
     {
-        foreach (var circle in State.Active)
+        // A guest's profile would stay at every member for good.
+        foreach (var circle in State.Active.Where(circle => circle.Log.FindMember(State.Self) is { IsGuest: false }))
         {
             var profile = _services.Membership.Profile;
             if (!profile.Equals(_publishedProfiles.GetValueOrDefault(circle.Id)))
@@ -332,7 +358,11 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
         private void Notify(PeerId peer, bool isConnected)
         {
-            if (circles.State.Circles.Exists(circle => circle.Log.FindMember(peer.ToString()) is not null))
+            if (
+                circles.State.Circles.Exists(circle =>
+                    circle.Log.Roster.Find(peer.ToString()) is not null || circles.GetPass(circle, peer.ToString()) is not null
+                )
+            )
             {
                 actor.Tell(new ConnectionChanged(peer, isConnected));
             }

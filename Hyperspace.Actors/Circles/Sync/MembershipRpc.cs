@@ -1,105 +1,46 @@
 using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Circles.Sync;
 
-/// <summary>Both sides of <c>circle.join</c>, which redeems a ticket, and of <c>circle.log</c>, which reconciles two membership logs.</summary>
+/// <summary>Both sides of <c>circle.log</c>, which reconciles two membership logs.</summary>
 internal sealed class MembershipRpc(
     CurrentCircles circles,
     IRpc rpc,
     ISwitch network,
-    IRendezvous rendezvous,
+    CircleHealth health,
     ActorRegistry registry,
     PeerOptions options,
     TimeProvider time
 )
 {
+    // Leaves room for the other fields in an RPC message. The next exchange carries any further entries.
+    private const int MaxBatchBytes = 4_000_000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private readonly ulong _instance = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>Raised when a member asks this peer to fetch records from it, with the circle's ID and the member.</summary>
     public event Action<string, PeerId>? PullRequested;
 
     /// <summary>This peer's current display name and addresses.</summary>
     public MemberProfile Profile =>
-        MemberProfiles.Create(options.DisplayName, AddressRanking.Diversify(network.ListenAddresses.VisibleFrom(network.NetworkScope)));
+        MemberProfiles.Create(options.DisplayName, AddressRanking.Diversify(network.ListenAddresses.VisibleFrom(network.NetworkScope)), options.AgentVersion);
 
-    /// <summary>Registers the RPC handlers.</summary>
-    public void Serve()
-    {
-        rpc.Handle(RpcMethods.CircleJoin, ServeJoinAsync);
-        rpc.Handle(RpcMethods.CircleLog, ServeLogAsync);
-    }
-
-    /// <summary>Redeems a ticket with its inviter and adopts the circle's log.</summary>
-    public async Task<Reply<CircleView>> JoinAsync(string text)
-    {
-        if (Tickets.Parse(text) is not { Secret.Length: Tickets.SecretBytes } ticket || ParsePeer(ticket.Inviter) is not { } inviter)
-        {
-            return new Refusal(ErrorCodes.InvalidParams, "The ticket is damaged or incomplete. Copy the whole ticket, which starts with 'hscircle1'.");
-        }
-
-        if ((ulong)time.GetUtcNow().ToUnixTimeSeconds() >= ticket.ExpiresS)
-        {
-            return new Refusal(ErrorCodes.OperationDenied, "The ticket has expired. Ask an admin of the circle for a new ticket.");
-        }
-
-        if (inviter == network.LocalPeer)
-        {
-            return new Refusal(ErrorCodes.Conflict, "This peer issued the ticket and is already a member. Use the ticket on the peer that you want to add.");
-        }
-
-        if (circles.State.CheckCapacity() is { } full)
-        {
-            return full;
-        }
-
-        CircleJoinReply reply;
-        try
-        {
-            var addresses = new PeerAddresses(inviter, [.. MemberProfiles.ParseAddresses(ticket.Addresses)]);
-            network.AddAddresses(inviter, addresses.Addresses, AddressScope.Loopback);
-            await rendezvous.ConnectAsync(addresses, CircleTopics.GetInviterSecret(inviter)).ConfigureAwait(false);
-
-            // The inviter must learn that this peer left before it can admit it again.
-            foreach (var left in circles.State.Circles.Where(circle => circle.HasLeft && circle.Log.FindMember(inviter.ToString()) is not null))
-            {
-                await ExchangeLogsAsync(left.Id, inviter).ConfigureAwait(false);
-            }
-
-            var request = new CircleJoinRequest { Secret = ticket.Secret, Profile = Profile };
-            reply = await CallAsync(inviter, RpcMethods.CircleJoin, request, CircleJoinReply.Parser).ConfigureAwait(false);
-        }
-        catch (RpcException e)
-        {
-            var remedy = MemberProfiles.ParseAddresses(ticket.Addresses).Any(AddressRanking.IsGlobal)
-                ? "Check that its peer is running and reachable, then retry with the same ticket."
-                : "The ticket contains only local addresses. If the inviter is on another network, it was offline or its network mode was 'off': "
-                    + "ask for a new ticket. Otherwise, check that its peer is running, then retry with the same ticket.";
-            return new Refusal(ErrorCodes.PeerUnreachable, $"Failed to reach the inviter {inviter}: {e.Message} {remedy}");
-        }
-
-        return reply.ErrorCode.Length > 0
-            ? new Refusal(
-                reply.ErrorCode == ErrorCodes.TooLarge ? ErrorCodes.TooLarge : ErrorCodes.OperationDenied,
-                Truncation.ToLength(reply.ErrorMessage, 256)
-            )
-            : await AskAsync<CircleView>(new CircleMessages.Adopt(inviter.ToString(), Verify(reply.Entries, null))).ConfigureAwait(false);
-    }
+    /// <summary>Registers the RPC handler.</summary>
+    public void Serve() => rpc.Handle(RpcMethods.CircleLog, ServeAsync);
 
     /// <summary>
     /// Reconciles a circle's log with a peer, in one round trip if the logs are equal and in two otherwise. A former member receives only the entries up to its
@@ -111,77 +52,63 @@ internal sealed class MembershipRpc(
     /// <exception cref="RpcException">The peer is unreachable or its reply is malformed.</exception>
     public async Task ExchangeLogsAsync(string circleId, PeerId peer, bool pullBack = false)
     {
-        if (circles.State.Find(circleId) is not { } circle)
+        var (id, summary) = (peer.ToString(), default(IEnumerable<ByteString>));
+
+        // The second call reads the log again, because the peer may have been removed during the first.
+        while (circles.State.Find(circleId) is { } circle)
         {
+            var request = new CircleLogRequest
+            {
+                CircleId = MembershipLog.ToBytes(circleId),
+                Summary = { circle.Log.Summarize() },
+                Entries = { summary is null ? [] : GetEntriesFor(circle, id, circles.GetPass(circle, id), summary, []) ?? [] },
+                PullBack = pullBack,
+                Pass = ToBytes(circle.Pass),
+                Instance = _instance,
+            };
+            var reply = await CallAsync(peer, RpcMethods.CircleLog, request, CircleLogReply.Parser).ConfigureAwait(false);
+            var rejected = await MergeAsync(circleId, id, reply.Entries).ConfigureAwait(false);
+            if (!reply.IsComplete && summary is null)
+            {
+                summary = reply.Summary;
+                continue;
+            }
+
+            if (reply.IsMember && circle.HasLeft)
+            {
+                await PersistAsync(new CircleMessages.Forget(circleId)).ConfigureAwait(false);
+            }
+            else if (reply.IsMember && HasSeat(circle, id) && HasSeat(circle, circles.State.Self))
+            {
+                health.ReportFork(circleId, id, rejected.Count > 0 || !reply.IsComplete);
+                health.ObserveInstance(id, reply.Instance);
+                if (reply.IsDuplicate)
+                {
+                    health.ReportDuplicate(circles.State.Self);
+                }
+            }
+
             return;
         }
-
-        var request = new CircleLogRequest { CircleId = ByteString.CopyFrom(Convert.FromHexString(circleId)), PullBack = pullBack };
-        if (!circle.HasLeft && circle.Log.FindMember(peer.ToString()) is not null)
-        {
-            request.Digest = ByteString.CopyFrom(circle.Log.Digest);
-            if ((await CallAsync(peer, RpcMethods.CircleLog, request, CircleLogReply.Parser).ConfigureAwait(false)).IsSame)
-            {
-                return;
-            }
-        }
-
-        // Read the log again: the peer may have been removed during the first call.
-        request.Entries.AddRange(circles.State.Find(circleId)?.Log.GetEntriesFor(peer.ToString()).Select(ToBytes) ?? []);
-        var reply = await CallAsync(peer, RpcMethods.CircleLog, request, CircleLogReply.Parser).ConfigureAwait(false);
-        if (circle.HasLeft ? reply.IsMerged : reply.Entries.Count > 0)
-        {
-            await PersistAsync(
-                    circle.HasLeft
-                        ? new CircleMessages.Forget(circleId)
-                        : new CircleMessages.Merge(circleId, peer.ToString(), Verify(reply.Entries, circle.Log))
-                )
-                .ConfigureAwait(false);
-        }
     }
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeJoinAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
-    {
-        var request = CircleRecords.Parse(CircleJoinRequest.Parser, call.Payload.Span);
-        var (ticketId, caller) = (Tickets.GetId(request.Secret.Span), call.Caller.ToString());
-
-        // Guessed tickets never reach the actor's mailbox.
-        var refusal = circles.State.FindByTicket(ticketId) is null
-            ? CirclesState.UnknownTicket
-            : (await AskAsync<CircleMessages.Done>(new CircleMessages.Admit(ticketId, caller, request.Profile)).ConfigureAwait(false)).Refusal;
-        var reply = new CircleJoinReply { ErrorCode = refusal?.Code ?? "", ErrorMessage = refusal?.Message ?? "" };
-        if (refusal is null && circles.State.FindByTicket(ticketId) is { } circle)
-        {
-            reply.Entries.AddRange(circle.Log.GetEntriesFor(caller).Select(ToBytes));
-        }
-
-        yield return reply.ToByteArray();
-    }
-
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeLogAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
     {
         var request = CircleRecords.Parse(CircleLogRequest.Parser, call.Payload.Span);
-        var (circleId, caller) = (Convert.ToHexStringLower(request.CircleId.Span), call.Caller.ToString());
-        var reply = new CircleLogReply();
-
-        // Evaluate the entries here first, so that a removed peer cannot keep the actor busy.
-        if (circles.State.Find(circleId)?.Log is { } known && Verify(request.Entries, known) is var entries && known.MergeFrom(caller, entries) != known)
-        {
-            await PersistAsync(new CircleMessages.Merge(circleId, caller, entries)).ConfigureAwait(false);
-        }
+        var (circleId, caller, reply) = (Convert.ToHexStringLower(request.CircleId.Span), call.Caller.ToString(), new CircleLogReply());
+        var rejected = await MergeAsync(circleId, caller, request.Entries).ConfigureAwait(false);
 
         // The reply to a stranger is empty, whether or not this peer knows the circle.
-        if (circles.State.Find(circleId) is { } circle && circle.Log.HasAdmitted(caller))
+        var (state, pass) = (circles.State, Verify([request.Pass]).FirstOrDefault());
+        if (state.Find(circleId) is { } circle && GetEntriesFor(circle, caller, pass, request.Summary, rejected) is { } entries)
         {
-            var (isMember, isActive) = (circle.Log.FindMember(caller) is not null, circles.State.IsActive(circle));
-            reply.IsSame = isMember && request.Digest.Span.SequenceEqual(circle.Log.Digest);
-            reply.IsMerged = isActive && request.Entries.Count > 0;
-            if (request.Entries.Count > 0)
-            {
-                reply.Entries.AddRange(circle.Log.GetEntriesFor(caller).Select(ToBytes).Except(request.Entries));
-            }
-
-            if (isMember && isActive && request.PullBack && (reply.IsSame || reply.IsMerged))
+            circles.AddGuest(circle, caller, pass);
+            reply.Entries.AddRange(entries);
+            reply.IsComplete = request.Summary.All(id => circle.Log.Find(id) is not null);
+            reply.Summary.AddRange(reply.IsComplete ? [] : circle.Log.Summarize());
+            reply.IsDuplicate = HasSeat(circle, caller) && health.ObserveInstance(caller, request.Instance);
+            (reply.IsMember, reply.Instance) = (HasSeat(circle, state.Self), _instance);
+            if (request.PullBack && reply.IsComplete && state.IsActive(circle) && circles.IsMember(circle, caller))
             {
                 PullRequested?.Invoke(circleId, call.Caller);
             }
@@ -190,7 +117,48 @@ internal sealed class MembershipRpc(
         yield return reply.ToByteArray();
     }
 
-    private async Task<TReply> CallAsync<TReply>(PeerId peer, string method, IMessage request, MessageParser<TReply> parser)
+    private static bool HasSeat(LocalCircle circle, string peerId) => circle.Log.FindMember(peerId) is { IsGuest: false };
+
+    // Returns null for a stranger or an expired guest.
+    private List<ByteString>? GetEntriesFor(
+        LocalCircle circle,
+        string peerId,
+        SignedEnvelope? pass,
+        IEnumerable<ByteString> summary,
+        List<SignedEnvelope> rejected
+    )
+    {
+        var bytes = 0;
+        return circle
+            .GetEntriesFor(peerId, pass, summary, rejected, time.GetUtcNow())
+            ?.TakeWhile(entry => (bytes += entry.Bytes.Length) <= MaxBatchBytes)
+            .Select(ToBytes)
+            .ToList();
+    }
+
+    // Returns the entries that were rejected.
+    private async Task<List<SignedEnvelope>> MergeAsync(string circleId, string sender, IReadOnlyList<ByteString> received)
+    {
+        if (received.Count == 0 || circles.State.Find(circleId) is not { HasLeft: false, Log: var log } circle)
+        {
+            return [];
+        }
+
+        var unknown = received.Except(log.Entries.Select(entry => ToBytes(entry.Envelope)));
+        var entries = Verify(HasSeat(circle, sender) ? unknown : unknown.Take(CircleLimits.MaxEntriesFromNonMember)).ToList();
+
+        // Evaluate the entries here first, so that a removed peer cannot keep the actor busy.
+        var merged = log.MergeFrom(sender, entries, circle.GetCheckpoint(time.GetUtcNow()));
+        if (merged != log)
+        {
+            await PersistAsync(new CircleMessages.Merge(circleId, sender, entries)).ConfigureAwait(false);
+        }
+
+        return entries.FindAll(entry => merged.Find(MembershipLog.ToBytes(entry.Id)) is null);
+    }
+
+    /// <summary>Calls another peer and parses its reply.</summary>
+    public async Task<TReply> CallAsync<TReply>(PeerId peer, string method, IMessage request, MessageParser<TReply> parser)
         where TReply : IMessage<TReply> =>
         CircleRecords.Parse(parser, (await rpc.CallUnaryAsync(peer, method, request.ToByteArray(), Timeout).ConfigureAwait(false)).Span);
 
@@ -202,7 +170,8 @@ internal sealed class MembershipRpc(
         }
     }
 
-    private async Task<Reply<T>> AskAsync<T>(object message)
+    /// <summary>Sends a message to the circles actor.</summary>
+    public async Task<Reply<T>> AskAsync<T>(object message)
         where T : class
     {
         try
@@ -215,28 +184,13 @@ internal sealed class MembershipRpc(
         }
     }
 
-    // Entries are not checked against the local clock, because members with different clocks must accept the same entries.
-    private static List<SignedEnvelope> Verify(IEnumerable<ByteString> entries, MembershipLog? known) =>
-        [
-            .. entries
-                .Take(CircleLimits.MaxLogEntries)
-                .Where(bytes => bytes.Length <= CircleLimits.MaxEntryBytes)
-                .Except(known?.Entries.Select(ToBytes) ?? [])
-                .Select(bytes => SignedEnvelope.OpenAnyAudience(bytes.Memory, null, out _))
-                .OfType<SignedEnvelope>(),
-        ];
+    /// <summary>Returns the entries whose signatures are valid. Dates are not checked, because members with different clocks must agree.</summary>
+    public static IEnumerable<SignedEnvelope> Verify(IEnumerable<ByteString> entries) =>
+        entries
+            .Where(bytes => bytes.Length <= CircleLimits.MaxEntryBytes)
+            .Select(bytes => SignedEnvelope.OpenAnyAudience(bytes.Memory, null, out _))
+            .OfType<SignedEnvelope>();
 
-    private static ByteString ToBytes(SignedEnvelope entry) => UnsafeByteOperations.UnsafeWrap(entry.Bytes);
-
-    private static PeerId? ParsePeer(ByteString bytes)
-    {
-        try
-        {
-            return PeerId.FromBytes(bytes.Span);
-        }
-        catch (FormatException)
-        {
-            return null;
-        }
-    }
+    /// <summary>Returns the wire form of an entry or a pass, which is empty for null.</summary>
+    public static ByteString ToBytes(SignedEnvelope? entry) => UnsafeByteOperations.UnsafeWrap(entry?.Bytes ?? default);
 }

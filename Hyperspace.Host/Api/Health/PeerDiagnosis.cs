@@ -45,6 +45,7 @@ internal sealed class PeerDiagnosis(
         var models = ModelFindings.CheckAsync(actors, cancellationToken);
         var cluster = ClusterFindings.CheckAsync(options.Database, cancellationToken);
         var notes = CheckNotesAsync(cancellationToken);
+        var circles = CheckCirclesAsync(cancellationToken);
         var chains = ChainFindings.CheckAsync(options with { Chains = chainSettings.All }, identity.Wallet.Address, cancellationToken);
         var channels = CheckChannelsAsync(cancellationToken);
         var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
@@ -75,6 +76,7 @@ internal sealed class PeerDiagnosis(
                 .. ConnectivityFindings.Check(state),
                 NetworkFindings.CheckTraffic(monitor.Traffic.Budget.State),
                 .. await cluster,
+                .. await circles,
                 .. await servers,
                 .. await models,
                 .. await chains,
@@ -178,6 +180,27 @@ internal sealed class PeerDiagnosis(
         {
             // The check of the components reports that the memory is not responding.
             return null;
+        }
+    }
+
+    private async Task<IEnumerable<Finding>> CheckCirclesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var list = await actors.AskAsync<ActorKeys.Circles, Contracts.Circles.CircleList>(
+                new Contracts.Circles.CircleCommands.List(),
+                McpCheckTimeout,
+                cancellationToken
+            );
+            return list
+                .Circles.SelectMany(circle => circle.Problems)
+                .Select(found =>
+                    found.IsBroken ? Findings.Broken("circles", found.Problem, found.Remedy) : Findings.Warning("circles", found.Problem, found.Remedy)
+                );
+        }
+        catch (JsonRpcException e)
+        {
+            return [Findings.Warning("circles", $"The circles could not be checked. {e.Message}", "Try again.")];
         }
     }
 

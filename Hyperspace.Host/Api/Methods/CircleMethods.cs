@@ -13,15 +13,24 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
 {
     // Joining and announcing a change wait for other peers.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(10);
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.CircleCreate r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Create(r.Name), ct)),
+            ApiMethod.Create(
+                async (Dto.CircleCreate r, CancellationToken ct) =>
+                {
+                    var created = await AskAsync<CircleCreated>(new CircleCommands.Create(r.Name), ct);
+                    return ToApi(created.Circle) with { RecoveryKey = created.RecoveryKey };
+                }
+            ),
             ApiMethod.Create(
                 async (Dto.CircleInvite r, CancellationToken ct) =>
                 {
-                    var issued = await AskAsync<TicketIssued>(new CircleCommands.Invite(r.Name, TimeSpan.FromSeconds(r.ExpiresInSeconds), r.Reusable), ct);
-                    return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt);
+                    var (canWrite, stay) = (r.Role is null ? r.GuestSeconds is null : r.Role == "member", r.GuestSeconds * TimeSpan.FromSeconds(1));
+                    var invite = new CircleCommands.Invite(r.Name, TimeSpan.FromSeconds(r.ExpiresInSeconds), r.Reusable, canWrite, stay, r.DeviceOf);
+                    var issued = await AskAsync<TicketIssued>(invite, ct);
+                    return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt, issued.Id);
                 }
             ),
             ApiMethod.Create((Dto.CircleJoin r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Join(r.Ticket), ct)),
@@ -31,13 +40,16 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
                     ApiResults.MapAll((await AskAsync<CircleView>(new CircleCommands.Get(r.Name), ct)).Members, ToApi)
             ),
             ApiMethod.Create(
-                async (Dto.CirclePromote r, CancellationToken ct) =>
-                    await AskForCircleAsync(new CircleCommands.Promote(r.Name, await FindPeerAsync(r.PeerId, r.Name, ct)), ct)
+                (Dto.CirclePromote r, CancellationToken ct) =>
+                    AskForCircleAsync(new CircleCommands.SetRole(r.Name, r.PeerId, Enum.Parse<CircleRole>(r.Role, ignoreCase: true)), ct)
             ),
             ApiMethod.Create(
-                async (Dto.CircleRemove r, CancellationToken ct) =>
-                    await AskForCircleAsync(new CircleCommands.Remove(r.Name, await FindPeerAsync(r.PeerId, r.Name, ct)), ct)
+                (Dto.CircleRemove r, CancellationToken ct) =>
+                    AskForCircleAsync(new CircleCommands.SetRole(r.Name, r.PeerId, CircleRole.None, r.Compromised, r.AllDevices), ct)
             ),
+            ApiMethod.Create((Dto.CircleTickets r, CancellationToken ct) => AskForTicketsAsync(new CircleCommands.ListTickets(r.Name), ct)),
+            ApiMethod.Create((Dto.CircleRevoke r, CancellationToken ct) => AskForTicketsAsync(new CircleCommands.Revoke(r.Name, r.TicketId), ct)),
+            ApiMethod.Create((Dto.CircleRecover r, CancellationToken ct) => AskForCircleAsync(new CircleCommands.Recover(r.Name, r.RecoveryKey), ct)),
             ApiMethod.Create((Dto.CircleLeave r, CancellationToken ct) => AskForCirclesAsync(new CircleCommands.Leave(r.Name), ct)),
             ApiMethod.Create((Dto.CircleSetDefault r, CancellationToken ct) => AskForCirclesAsync(ToCommand(r), ct)),
             ApiMethod.Create(
@@ -55,7 +67,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
             ApiMethod.Create(
                 async (Dto.TrustSet r, CancellationToken ct) =>
                     await AskForTrustAsync(
-                        new CircleCommands.SetRelation(await FindPeerAsync(r.PeerId, null, ct), Enum.Parse<PeerRelation>(r.Relation, ignoreCase: true)),
+                        new CircleCommands.SetRelation(await FindPeerAsync(r.PeerId, ct), Enum.Parse<PeerRelation>(r.Relation, ignoreCase: true)),
                         ct
                     )
             ),
@@ -63,7 +75,7 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         ];
 
     private Task<T> AskAsync<T>(object command, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Circles, T>(command, Timeout, cancellationToken);
+        actors.AskAsync<ActorKeys.Circles, T>(command, command is CircleCommands.Join ? JoinTimeout : Timeout, cancellationToken);
 
     private async Task<Dto.Circle> AskForCircleAsync(object command, CancellationToken cancellationToken) =>
         ToApi(await AskAsync<CircleView>(command, cancellationToken));
@@ -76,6 +88,18 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         var list = await AskAsync<CircleList>(command, cancellationToken);
         return [.. list.Trusted.Select(peer => new Dto.TrustSetting(peer, "trusted")), .. list.Blocked.Select(peer => new Dto.TrustSetting(peer, "blocked"))];
     }
+
+    private async Task<IReadOnlyList<Dto.OpenTicket>> AskForTicketsAsync(object command, CancellationToken cancellationToken) =>
+        [
+            .. (await AskAsync<TicketList>(command, cancellationToken)).Tickets.Select(t => new Dto.OpenTicket(
+                t.Id,
+                t.IssuedBy,
+                GetName(t.Role),
+                t.ExpiresAt,
+                t.IsReusable,
+                t.IsForGuests
+            )),
+        ];
 
     private static CircleCommands.SetDefault ToCommand(Dto.CircleSetDefault request)
     {
@@ -90,17 +114,14 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         return new(request.Name, folder, ProjectBindings.Scan(folder));
     }
 
-    // Members choose their names per circle, so a name from another circle must not select a member of this one.
-    private async Task<string> FindPeerAsync(string idOrName, string? circleName, CancellationToken cancellationToken)
+    private async Task<string> FindPeerAsync(string idOrName, CancellationToken cancellationToken)
     {
         if (PeerId.TryParse(idOrName, out var peer))
         {
             return peer.ToString();
         }
 
-        var circles = circleName is null
-            ? (await AskAsync<CircleList>(new CircleCommands.List(), cancellationToken)).Circles
-            : [await AskAsync<CircleView>(new CircleCommands.Get(circleName), cancellationToken)];
+        var circles = (await AskAsync<CircleList>(new CircleCommands.List(), cancellationToken)).Circles;
         return circles.SelectMany(circle => circle.Members).Where(m => m.DisplayName == idOrName).Select(m => m.PeerId).Distinct().ToList() switch
         {
             [var only] => only,
@@ -114,12 +135,14 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         var self = circle.Members.FirstOrDefault(member => directory.GetRelation(member.PeerId) == PeerRelation.Self);
         return new Dto.Circle(
             circle.Name,
-            self is null ? "removed" : GetRole(self),
+            self is null ? "removed" : GetName(self.Role),
             circle.Members.Count,
             circle.IsDefault,
             circle.SharesResults,
             circle.Folders,
-            circle.ReviewSinceMs is not null
+            circle.IsReviewed,
+            circle.Records,
+            [.. circle.Problems.Select(problem => $"{problem.Problem} {problem.Remedy}")]
         );
     }
 
@@ -127,14 +150,18 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
         new(
             member.PeerId,
             member.DisplayName,
-            GetRole(member),
+            GetName(member.Role),
             directory.GetRelation(member.PeerId) switch
             {
                 PeerRelation.Self => "this peer",
                 PeerRelation.Blocked => "blocked",
                 _ => network.ConnectedPeers.Concat(network.LimitedPeers).Contains(PeerId.Parse(member.PeerId)) ? "online" : "offline",
-            }
+            },
+            member.Person,
+            member.Version,
+            member.LastSync,
+            member.ExpiresAt
         );
 
-    private static string GetRole(CircleMemberView member) => member.IsAdmin ? "admin" : "member";
+    private static string GetName(CircleRole role) => role.ToString().ToLowerInvariant();
 }

@@ -3,14 +3,20 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>The <c>hyperspace circle</c>, <c>hyperspace trust</c> and <c>hyperspace block</c> commands.</summary>
 internal static class CircleCommand
 {
+    private const string TicketVariable = "HYPERSPACE_TICKET";
+
+    private static string? TicketFromEnvironment => Environment.GetEnvironmentVariable(TicketVariable) is { Length: > 0 } ticket ? ticket : null;
+
     public static IEnumerable<Command> All() =>
         [
             new Command("circle", "Manage circles, which are private groups of peers.")
@@ -20,8 +26,11 @@ internal static class CircleCommand
                 Join(),
                 List(),
                 Members(),
-                ChangeMember("promote", "Make a member an admin.", peer => $"{peer} is now an admin."),
-                ChangeMember("remove", "Remove a member and rotate the circle's key.", peer => $"Removed {peer}, rotated the key and revoked all tickets."),
+                Promote(),
+                Remove(),
+                Tickets(),
+                Revoke(),
+                Recover(),
                 Leave(),
                 Use(),
                 ShareResults(),
@@ -33,13 +42,20 @@ internal static class CircleCommand
 
     private static Argument<string> Name() => new("NAME") { Description = "The circle's name." };
 
+    private static Argument<string> Member() => new("PEER") { Description = "The member's peer ID or display name." };
+
     private static Command Create()
     {
         var name = new Argument<string>("NAME") { Description = "The circle's name: lowercase letters, digits and hyphens." };
         return new Command("create", "Create a circle with this peer as its admin.") { name }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("circle.create", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
             circle =>
-                Print.Lines($"Created circle '{circle!["name"]}'. {DescribeDefault(circle)}\nTo add a peer, run: hyperspace circle invite {circle["name"]}")
+                Print.Lines(
+                    $"Created circle '{circle!["name"]}'. {DescribeDefault(circle)}\n"
+                        + $"Recovery key: {circle["recoveryKey"]}\n"
+                        + "Store this key away from this machine. It is shown only once, and restores the circle if its admins are lost.\n"
+                        + $"To add a peer, run: hyperspace circle invite {circle["name"]}"
+                )
         );
     }
 
@@ -47,8 +63,14 @@ internal static class CircleCommand
     {
         var name = Name();
         var expires = new Option<string?>("--expires") { Description = "The ticket's lifetime, such as 30m, 12h or 7d (default: 24h)." };
-        var reusable = new Option<bool>("--reusable") { Description = "Admit any number of peers, such as servers or CI jobs (default: one peer)." };
-        return new Command("invite", "Print a ticket that admits a peer to a circle.") { name, expires, reusable }.WithApiCall(
+        var reusable = new Option<bool>("--reusable") { Description = "Admit any number of peers, such as servers (default: one peer)." };
+        var guest = new Option<string?>("--guest") { Description = "Admit any number of guests, such as CI jobs, each for this duration, such as 6h." };
+        var role = new Option<string?>("--role") { Description = "The role (default: reader for guests, otherwise member)." }.AcceptOnlyFromAmong(
+            "member",
+            "reader"
+        );
+        var owner = new Option<string?>("--device-of") { Description = "Link the new peer to this member, as another device of the same person." };
+        return new Command("invite", "Print a ticket that admits a peer to a circle.") { name, expires, reusable, guest, role, owner }.WithApiCall(
             async (parsed, client, ct) =>
             {
                 var invitation = await client.CallAsync(
@@ -58,6 +80,9 @@ internal static class CircleCommand
                         ["name"] = parsed.GetValue(name),
                         ["expiresInSeconds"] = ParseSeconds(parsed.GetValue(expires) ?? "24h"),
                         ["reusable"] = parsed.GetValue(reusable),
+                        ["guestSeconds"] = parsed.GetValue(guest) is { } stay ? ParseSeconds(stay, guest.Name) : null,
+                        ["role"] = parsed.GetValue(role),
+                        ["deviceOf"] = parsed.GetValue(owner),
                     },
                     ct
                 );
@@ -76,9 +101,9 @@ internal static class CircleCommand
             {
                 // Only the ticket goes to stdout, so that a script can capture it.
                 Console.Error.WriteLine(
-                    $"This ticket admits {(parsed.GetValue(reusable) ? "any number of peers" : "one peer")} until "
+                    $"This ticket admits {(parsed.GetValue(reusable) || parsed.GetValue(guest) is not null ? "any number of peers" : "one peer")} until "
                         + $"{invitation!["expiresAt"]!.GetValue<DateTimeOffset>().ToLocalTime():yyyy-MM-dd HH:mm}.\n"
-                        + "Send it privately and keep this peer running. On the other machine, run: hyperspace circle join TICKET"
+                        + "Send it privately and keep an admin online. On the other machine, run: hyperspace circle join TICKET"
                 );
                 Print.Lines($"{invitation["ticket"]}");
             }
@@ -87,11 +112,57 @@ internal static class CircleCommand
 
     private static Command Join()
     {
-        var ticket = new Argument<string>("TICKET") { Description = "The ticket from 'hyperspace circle invite'." };
-        return new Command("join", "Join a circle with a ticket.") { ticket }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("circle.join", new JsonObject { ["ticket"] = parsed.GetValue(ticket) }, ct),
+        var ticket = new Argument<string?>("TICKET")
+        {
+            Description = $"The ticket from 'hyperspace circle invite' (default: {TicketVariable}).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        return new Command("join", "Join a circle with a ticket, and fetch its lessons.") { ticket }.WithApiCall(
+            (parsed, client, ct) =>
+                JoinAsync(
+                    client,
+                    parsed.GetValue(ticket) ?? TicketFromEnvironment ?? throw CommandException.Usage($"Pass a TICKET, or set {TicketVariable}."),
+                    ct
+                ),
             circle => Print.Lines($"Joined circle '{circle!["name"]}', which has {circle["members"]} members. {DescribeDefault(circle)}")
         );
+    }
+
+    /// <summary>
+    /// Joins the circle whose ticket is in the environment, if any. A failure is only a warning, so that an old ticket cannot stop a restart.
+    /// </summary>
+    public static async Task JoinFromEnvironmentAsync(string dataDirectory, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (TicketFromEnvironment is { } ticket)
+            {
+                using var client = ApiClient.ForDataDirectory(dataDirectory);
+                await JoinAsync(client, ticket, cancellationToken);
+            }
+        }
+        catch (CommandException e)
+        {
+            await Console.Error.WriteLineAsync($"Failed to join the circle in {TicketVariable}: {Print.EscapeLine(e.Message)}");
+        }
+    }
+
+    private static async Task<JsonNode?> JoinAsync(ApiClient client, string ticket, CancellationToken cancellationToken)
+    {
+        async Task<int> CountAsync() => (await client.CallAsync("circle.list", null, cancellationToken))!.AsArray().Sum(circle => (int)circle!["records"]!);
+
+        var before = await CountAsync();
+        var join = client.CallAsync("circle.join", new JsonObject { ["ticket"] = ticket }, cancellationToken);
+        using (var progress = ProgressIndicator.Start("Contacting an admin"))
+        {
+            while (progress is not null && await Task.WhenAny(join, Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken)) != join)
+            {
+                progress.Message = await CountAsync() - before is > 0 and var count ? $"Receiving and indexing records ({count} so far)" : progress.Message;
+            }
+        }
+
+        PrintProblems(await join);
+        return await join;
     }
 
     private static Command List() =>
@@ -102,18 +173,89 @@ internal static class CircleCommand
         var name = Name();
         return new Command("members", "List a circle's members.") { name }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("circle.members", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
-            members => Print.Table(members, ["displayName", "role", "status", "peerId"])
+            members => Print.Table(members, ["displayName", "person", "role", "status", "lastSync", "version", "peerId"])
         );
     }
 
-    private static Command ChangeMember(string command, string description, Func<string, string> describeResult)
+    private static Command Promote()
+    {
+        var (name, peer) = (Name(), Member());
+        var role = new Option<string?>("--to") { Description = "The new role, which can also be lower (default: admin)." }.AcceptOnlyFromAmong(
+            "admin",
+            "member",
+            "reader"
+        );
+        return new Command("promote", "Make a member an admin, or give it another role.") { name, peer, role }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "circle.promote",
+                    new()
+                    {
+                        ["name"] = parsed.GetValue(name),
+                        ["peerId"] = parsed.GetValue(peer),
+                        ["role"] = parsed.GetValue(role) ?? "admin",
+                    },
+                    ct
+                ),
+            (parsed, _) => Print.Lines($"{parsed.GetValue(peer)} now has the role '{parsed.GetValue(role) ?? "admin"}'.")
+        );
+    }
+
+    private static Command Remove()
+    {
+        var (name, peer) = (Name(), Member());
+        var compromised = new Option<bool>("--compromised") { Description = "Also withdraw everything that the member wrote." };
+        var all = new Option<bool>("--all-devices") { Description = "Also remove the other devices of the same person." };
+        return new Command("remove", "Remove a member and rotate the circle's key.") { name, peer, compromised, all }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "circle.remove",
+                    new()
+                    {
+                        ["name"] = parsed.GetValue(name),
+                        ["peerId"] = parsed.GetValue(peer),
+                        ["compromised"] = parsed.GetValue(compromised),
+                        ["allDevices"] = parsed.GetValue(all),
+                    },
+                    ct
+                ),
+            (parsed, _) => Print.Lines($"Removed {parsed.GetValue(peer)}, rotated the key and revoked all tickets.")
+        );
+    }
+
+    private static Command Tickets()
     {
         var name = Name();
-        var peer = new Argument<string>("PEER") { Description = "The member's peer ID or display name." };
-        return new Command(command, description) { name, peer }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync($"circle.{command}", new JsonObject { ["name"] = parsed.GetValue(name), ["peerId"] = parsed.GetValue(peer) }, ct),
-            (parsed, _) => Print.Lines(describeResult(parsed.GetValue(peer)!))
+        return new Command("tickets", "List a circle's open tickets.") { name }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("circle.tickets", new() { ["name"] = parsed.GetValue(name) }, ct),
+            tickets => Print.Table(tickets, ["id", "issuedBy", "role", "reusable", "guests", "expiresAt"])
+        );
+    }
+
+    private static Command Revoke()
+    {
+        var (name, id) = (Name(), new Argument<string>("ID") { Description = "The ID from 'hyperspace circle tickets'." });
+        return new Command("revoke", "Revoke a ticket and the access of its guest readers.") { name, id }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("circle.revoke", new() { ["name"] = parsed.GetValue(name), ["ticketId"] = parsed.GetValue(id) }, ct),
+            (parsed, _) => Print.Lines($"Revoked ticket {parsed.GetValue(id)}.")
+        );
+    }
+
+    // The key is not an argument, which would stay in the shell's history.
+    private static Command Recover()
+    {
+        var name = Name();
+        return new Command("recover", "Become an admin with the recovery key, which is read from standard input.") { name }.WithApiCall(
+            async (parsed, client, ct) =>
+            {
+                await Console.Error.WriteAsync(Console.IsInputRedirected ? "" : "Recovery key: ");
+                return await client.CallAsync(
+                    "circle.recover",
+                    new() { ["name"] = parsed.GetValue(name), ["recoveryKey"] = await Console.In.ReadLineAsync(ct) },
+                    ct
+                );
+            },
+            circle => Print.Lines($"This peer is now an admin. To check the other members, run: hyperspace circle members {circle!["name"]}")
         );
     }
 
@@ -223,17 +365,21 @@ internal static class CircleCommand
         }
 
         Print.Table(circles, ["name", "role", "members", "isDefault", "shareResults", "reviewLessons", "folders"]);
+        circles.AsArray().ToList().ForEach(PrintProblems);
     }
+
+    private static void PrintProblems(JsonNode? circle) =>
+        circle!["problems"]!.AsArray().ToList().ForEach(problem => Console.Error.WriteLine(Print.EscapeLine($"{problem}")));
 
     private static bool IsDefault(JsonNode? circle) => circle!["isDefault"]!.GetValue<bool>();
 
     private static string DescribeDefault(JsonNode circle) =>
-        IsDefault(circle)
-            ? "New runs, lessons and shared notes go to its members."
-            : $"To use it in a project, run 'hyperspace circle use {circle["name"]} --folder .' there. Every other project "
-                + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.";
+        IsDefault(circle) && (string?)circle["role"] == "reader" ? "This peer can read its lessons, but cannot write."
+        : IsDefault(circle) ? "New runs, lessons and shared notes go to its members."
+        : $"To use it in a project, run 'hyperspace circle use {circle["name"]} --folder .' there. Every other project "
+            + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.";
 
-    public static long ParseSeconds(string text)
+    public static long ParseSeconds(string text, string option = "--expires")
     {
         var unitSeconds = text.LastOrDefault() switch
         {
@@ -248,6 +394,6 @@ internal static class CircleCommand
             && int.TryParse(text[..^1], NumberStyles.None, CultureInfo.InvariantCulture, out var count)
             && count * unitSeconds is > 0 and <= 366 * 86_400
             ? count * unitSeconds
-            : throw CommandException.Usage($"--expires: invalid duration '{text}'. Specify a number and a unit, such as 30m, 12h or 7d. The maximum is 366d.");
+            : throw CommandException.Usage($"{option}: invalid duration '{text}'. Specify a number and a unit, such as 30m, 12h or 7d. The maximum is 366d.");
     }
 }

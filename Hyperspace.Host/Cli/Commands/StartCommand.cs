@@ -82,6 +82,7 @@ internal static class StartCommand
 
                     settings.SaveAll();
                     MarkNoticeShown(parsed, peerOptions);
+                    await CircleCommand.JoinFromEnvironmentAsync(peerOptions.DataDirectory, stop.Token);
                     PrintReady(peer, parsed.GetValue(CommonOptions.Json));
                     await peer.RunAsync(stop.Token);
                     if (!peer.HasLostLeadership)
@@ -130,6 +131,9 @@ internal static class StartCommand
         settings.SaveAll();
         MarkNoticeShown(parsed, peerOptions);
         DataNotices.Read(data).ToList().ForEach(Console.Error.WriteLine);
+
+        // The background process joins too. Joining again waits for the lessons, and shows a failure here.
+        await CircleCommand.JoinFromEnvironmentAsync(data, cancellationToken);
         using var client = ApiClient.ForDataDirectory(data);
         var info = await client.CallAsync("node.info", null, cancellationToken);
         Console.Out.WriteLine(

@@ -22,6 +22,8 @@ internal static partial class CliErrorTranslator
             ["circle.list"] = "circle list",
             ["circle.members"] = "circle members",
             ["circle.promote"] = "circle promote",
+            ["circle.revoke"] = "circle revoke",
+            ["circle.tickets"] = "circle tickets",
             ["learning.context"] = "context",
             ["lessons.add"] = "lessons add",
             ["lessons.list"] = "lessons list",

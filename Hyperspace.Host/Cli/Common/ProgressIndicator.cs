@@ -13,15 +13,17 @@ internal sealed class ProgressIndicator : IDisposable
     private readonly TimeProvider _time;
     private readonly long _startedAt;
     private readonly ITimer _timer;
-    private readonly string _message;
     private bool _isShown;
     private bool _isDisposed;
 
     private ProgressIndicator(string message, TextWriter terminal, TimeProvider time)
     {
-        (_message, _terminal, _time, _startedAt) = (message, terminal, time, time.GetTimestamp());
+        (Message, _terminal, _time, _startedAt) = (message, terminal, time, time.GetTimestamp());
         _timer = time.CreateTimer(_ => Show(), null, InitialDelay, RefreshInterval);
     }
+
+    /// <summary>The message that the next refresh shows.</summary>
+    public string Message { get; set; }
 
     /// <summary>Starts a progress indicator on stderr, or returns null if stderr is not a terminal.</summary>
     /// <param name="message">The message to show, such as "Starting the peer".</param>
@@ -50,7 +52,7 @@ internal sealed class ProgressIndicator : IDisposable
             if (!_isDisposed)
             {
                 _isShown = true;
-                _terminal.Write($"{EraseLine}{_message}: {_time.GetElapsedTime(_startedAt).TotalSeconds:0} s");
+                _terminal.Write($"{EraseLine}{Message}: {_time.GetElapsedTime(_startedAt).TotalSeconds:0} s");
             }
         }
     }

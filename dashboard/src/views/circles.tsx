@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { Circle, CircleMember } from '../../../sdk/typescript/src/api'
-import { Card, Commands, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status } from '../components'
+import type { Circle, CircleMember, OpenTicket } from '../../../sdk/typescript/src/api'
+import { Card, Commands, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status, When } from '../components'
 import { refreshNames, useQuery } from '../data'
 import { peer } from '../peer'
 
@@ -9,13 +9,18 @@ type Change =
   | { kind: 'invite' | 'leave'; circle: string }
   | { kind: 'review'; circle: string; isOn: boolean }
   | { kind: 'promote' | 'remove'; circle: string; member: CircleMember }
+  | { kind: 'revoke'; circle: string; ticketId: string }
   | { kind: 'clear'; peerId: string }
 
 const pollInterval = 3000
 
 async function loadCircles() {
   const circles = await peer.circle.list()
-  return Promise.all(circles.map(async circle => ({ circle, members: circle.role === 'removed' ? [] : await peer.circle.members({ name: circle.name }) })))
+  return Promise.all(circles.map(async circle => ({
+    circle,
+    members: await peer.circle.members({ name: circle.name }),
+    tickets: circle.role === 'admin' ? await peer.circle.tickets({ name: circle.name }) : [],
+  })))
 }
 
 export function Circles() {
@@ -50,7 +55,7 @@ export function Circles() {
           }
         </QueryResult>
       </Card>
-      {circles.data?.map(({ circle, members }) => <Members key={circle.name} circle={circle} members={members} setChange={setChange} />)}
+      {circles.data?.map(loaded => <Members key={loaded.circle.name} {...loaded} setChange={setChange} />)}
       <Card title="Trusted and blocked peers" note={<button onClick={() => setChange({ kind: 'trust' })}>Trust or block a peer</button>}>
         <QueryResult of={settings}>
           {list =>
@@ -86,7 +91,7 @@ export function Circles() {
   )
 }
 
-function Members({ circle, members, setChange }: { circle: Circle; members: CircleMember[]; setChange(change: Change): void }) {
+function Members({ circle, members, tickets, setChange }: { circle: Circle; members: CircleMember[]; tickets: OpenTicket[]; setChange(change: Change): void }) {
   const isAdmin = circle.role === 'admin'
   return (
     <Card
@@ -99,9 +104,8 @@ function Members({ circle, members, setChange }: { circle: Circle; members: Circ
         </span>
       }
     >
-      {circle.role === 'removed' ? (
-        <Empty title="This peer was removed">Ask an admin for a new ticket, or leave the circle to delete it from this list.</Empty>
-      ) : (
+      {circle.problems.map(problem => <p key={problem} class="warn" role="status">{problem}</p>)}
+      {members.length > 0 && (
         <div class="scroll" tabIndex={0} role="region" aria-label={`Members of ${circle.name}`}>
           <table class="stack">
             <thead>
@@ -109,6 +113,8 @@ function Members({ circle, members, setChange }: { circle: Circle; members: Circ
                 <th>Member</th>
                 <th>Role</th>
                 <th>Status</th>
+                <th>Last sync</th>
+                <th>Version</th>
                 <th>Peer ID</th>
                 <th><span class="sr-only">Actions</span></th>
               </tr>
@@ -116,15 +122,17 @@ function Members({ circle, members, setChange }: { circle: Circle; members: Circ
             <tbody>
               {members.map(member => (
                 <tr key={member.peerId}>
-                  <td><b>{member.displayName}</b></td>
-                  <td data-name="Role">{member.role}</td>
+                  <td><b>{member.displayName}</b>{member.person !== member.displayName && <span class="muted"> linked to {member.person}</span>}</td>
+                  <td data-name="Role">{member.role}{member.expiresAt && <>, guest until <When at={member.expiresAt} /></>}</td>
                   <td data-name="Status"><Status of={member.status} /></td>
+                  <td data-name="Last sync">{member.lastSync ? <When at={member.lastSync} /> : '–'}</td>
+                  <td data-name="Version">{member.version}</td>
                   <td class="muted"><code>{member.peerId}</code></td>
                   <td class="actions">
-                    {isAdmin && member.role !== 'admin' && (
+                    {isAdmin && member.role !== 'admin' && !member.expiresAt && (
                       <button aria-label={`Promote ${member.displayName}`} onClick={() => setChange({ kind: 'promote', circle: circle.name, member })}>Promote</button>
                     )}
-                    {isAdmin && member.status !== 'this peer' && (
+                    {isAdmin && member.status !== 'this peer' && !(member.expiresAt && member.role === 'reader') && (
                       <button aria-label={`Remove ${member.displayName}`} onClick={() => setChange({ kind: 'remove', circle: circle.name, member })}>Remove</button>
                     )}
                   </td>
@@ -134,6 +142,12 @@ function Members({ circle, members, setChange }: { circle: Circle; members: Circ
           </table>
         </div>
       )}
+      {tickets.map(ticket => (
+        <p key={ticket.id}>
+          Ticket <code>{ticket.id}</code> from {ticket.issuedBy} admits {ticket.reusable ? `${ticket.guests ? 'guest ' : ''}${ticket.role}s` : `one ${ticket.role}`} until <When at={ticket.expiresAt} />.{' '}
+          <button aria-label={`Revoke ticket ${ticket.id}`} onClick={() => setChange({ kind: 'revoke', circle: circle.name, ticketId: ticket.id })}>Revoke</button>
+        </p>
+      ))}
     </Card>
   )
 }
@@ -141,7 +155,7 @@ function Members({ circle, members, setChange }: { circle: Circle; members: Circ
 function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
   switch (change.kind) {
     case 'create':
-      return <Prompt {...dialog} title="Create a circle" action="Create" label="Name" hint="Lowercase letters, digits and hyphens. Only members see the name." submit={name => peer.circle.create({ name })} />
+      return <CreateDialog {...dialog} />
     case 'join':
       return <Commands {...dialog} title="Join a circle" commands={['circle join TICKET']} />
     case 'trust':
@@ -165,7 +179,13 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
     case 'remove':
       return (
         <Confirm {...dialog} title={`Remove ${change.member.displayName}?`} action="Remove" danger submit={() => peer.circle.remove({ name: change.circle, peerId: change.member.peerId })}>
-          The circle’s key is rotated and reusable tickets are revoked. The peer keeps the records that it has already received.
+          The circle’s key is rotated and all tickets are revoked. The peer keeps the records that it has already received.
+        </Confirm>
+      )
+    case 'revoke':
+      return (
+        <Confirm {...dialog} title="Revoke the ticket?" action="Revoke" danger submit={() => peer.circle.revoke({ name: change.circle, ticketId: change.ticketId })}>
+          The ticket admits no further peers, and its guest readers lose access.
         </Confirm>
       )
     case 'clear':
@@ -173,13 +193,24 @@ function ChangeDialog({ change, ...dialog }: DialogProps & { change: Change }) {
   }
 }
 
-function Prompt(props: DialogProps & { title: string; action: string; label: string; hint: string; submit(value: string): Promise<unknown> }) {
-  const [value, setValue] = useState('')
-  return (
-    <Dialog title={props.title} onClose={props.onClose}>
-      <Form action={props.action} submit={() => props.submit(value.trim())} onDone={props.onDone} onCancel={props.onClose}>
-        <Field label={props.label} hint={props.hint}>
-          {id => <input id={id} required autofocus autocomplete="off" value={value} onInput={e => setValue(e.currentTarget.value)} />}
+function CreateDialog(props: DialogProps) {
+  const [name, setName] = useState('')
+  const [created, setCreated] = useState<Circle>()
+  return created ? (
+    <Dialog key="created" title="Save the recovery key" onClose={props.onDone}>
+      <form method="dialog">
+        <p>Store this key away from this machine. It is shown only once, and restores the circle if its admins are lost.</p>
+        <pre><code>{created.recoveryKey}</code></pre>
+        <footer>
+          <button class="primary">I have saved the key</button>
+        </footer>
+      </form>
+    </Dialog>
+  ) : (
+    <Dialog title="Create a circle" onClose={props.onClose}>
+      <Form action="Create" submit={() => peer.circle.create({ name: name.trim() })} onDone={circle => setCreated(circle as Circle)} onCancel={props.onClose}>
+        <Field label="Name" hint="Lowercase letters, digits and hyphens. Only members see the name.">
+          {id => <input id={id} required autofocus autocomplete="off" value={name} onInput={e => setName(e.currentTarget.value)} />}
         </Field>
       </Form>
     </Dialog>

@@ -432,7 +432,7 @@ class Circle(Record):
     name: str
     """The circle's name on this peer."""
     role: str
-    """This peer's role: "admin", "member" or "removed"."""
+    """This peer's role: "admin", "member", "reader" or "removed"."""
     members: int
     """The number of members, including this peer."""
     is_default: bool
@@ -443,15 +443,23 @@ class Circle(Record):
     """The project folders that use this circle by default."""
     review_lessons: bool
     """Whether members' new lessons need an admin's approval."""
+    records: int
+    """The number of the circle's records on this peer."""
+    problems: List[str]
+    """The conditions that need attention, each with its remedy."""
+    recovery_key: Optional[str]
+    """The secret for circle.recover. Only circle.create returns it, and no peer stores it."""
 
 
 class CircleInvitation(Record):
     """An invitation to a circle."""
 
     ticket: str
-    """The secret to pass to circle.join. It contains this peer's addresses."""
+    """The secret to pass to circle.join. It contains the addresses of a few members."""
     expires_at: str
     """The time at which the ticket expires."""
+    id: str
+    """The ID to pass to circle.revoke."""
 
 
 class CircleMember(Record):
@@ -460,11 +468,19 @@ class CircleMember(Record):
     peer_id: str
     """The member's peer ID."""
     display_name: str
-    """The name that the member chose. It is not unique."""
+    """The member's name, which is unique in the circle."""
     role: str
-    """"admin" or "member"."""
+    """"admin", "member" or "reader"."""
     status: str
     """"this peer", "online", "offline" or "blocked"."""
+    person: str
+    """The name of the first device of the member's owner. Linked devices have the same value."""
+    version: str
+    """The member's software and its version."""
+    last_sync: Optional[str]
+    """The time at which this peer last had all of the member's records, or null if that has not happened since it started."""
+    expires_at: Optional[str]
+    """The end of a guest's membership, or null. Guests are listed only while they are connected."""
 
 
 class ConnectedPeer(Record):
@@ -1203,6 +1219,23 @@ class OpenQuestion(Record):
     """Whether the plan requests an approval. Otherwise, a worker asked the question."""
     round: int
     """The number of earlier questions in the step's attempt. Use it to distinguish questions that have the same text."""
+
+
+class OpenTicket(Record):
+    """A ticket that can still admit a peer."""
+
+    id: str
+    """The ID to pass to circle.revoke."""
+    issued_by: str
+    """The name of the admin that issued the ticket."""
+    role: str
+    """The role of the admitted peers: "member" or "reader"."""
+    expires_at: str
+    """The time at which the ticket expires."""
+    reusable: bool
+    """Whether the ticket admits any number of peers."""
+    guests: bool
+    """Whether the admitted peers are guests."""
 
 
 class PartHealth(Record):
@@ -2297,7 +2330,9 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "circle.list",
         "circle.members",
         "circle.promote",
+        "circle.revoke",
         "circle.setDefault",
+        "circle.tickets",
         "gossip.subscribe",
         "gossip.unsubscribe",
         "guard.check",

@@ -65,8 +65,11 @@ export const methods = {
   "circle.list": true,
   "circle.members": true,
   "circle.promote": true,
+  "circle.recover": false,
   "circle.remove": false,
+  "circle.revoke": true,
   "circle.setDefault": true,
+  "circle.tickets": true,
   "dashboard.link": false,
   "gossip.publish": false,
   "gossip.subscribe": true,
@@ -202,9 +205,9 @@ export interface Api {
     create(params: CircleCreateParams, options?: CallOptions): Promise<Circle>
     /** Returns the default audience for runs, lessons and shared notes. */
     getDefault(params?: CircleGetDefaultParams, options?: CallOptions): Promise<DefaultAudience>
-    /** Issues a ticket that admits a peer to a circle. Only admins can invite. This peer must be running when the ticket is used. */
+    /** Issues a ticket that admits a peer to a circle. Only admins can invite. Any admin that is online can honor the ticket. */
     invite(params: CircleInviteParams, options?: CallOptions): Promise<CircleInvitation>
-    /** Joins a circle with a ticket. Returns when this peer is a member. */
+    /** Joins a circle with a ticket. Returns when the circle's lessons are searchable. */
     join(params: CircleJoinParams, options?: CallOptions): Promise<Circle>
     /** Leaves a circle, and returns the remaining circles. The last admin must promote another member first. */
     leave(params: CircleLeaveParams, options?: CallOptions): Promise<Circle[]>
@@ -212,12 +215,18 @@ export interface Api {
     list(params?: Record<string, never>, options?: CallOptions): Promise<Circle[]>
     /** Lists the members of a circle. */
     members(params: CircleMembersParams, options?: CallOptions): Promise<CircleMember[]>
-    /** Makes a member an admin, who can invite, remove and promote members. Only admins can promote. */
+    /** Changes another member's role. Only admins can change roles. */
     promote(params: CirclePromoteParams, options?: CallOptions): Promise<Circle>
-    /** Removes a member, rotates the circle's key and revokes all tickets. The removed member keeps the records that it already has. Only admins can remove members. */
+    /** Makes this peer an admin of a circle of which it is a member, or from which it was removed. */
+    recover(params: CircleRecoverParams, options?: CallOptions): Promise<Circle>
+    /** Removes a member, rotates the circle's key and revokes all tickets. The circle keeps the member's records that this peer has, and accepts no others. Only admins can remove members. */
     remove(params: CircleRemoveParams, options?: CallOptions): Promise<Circle>
+    /** Revokes a ticket and the access of its guest readers, and returns the open tickets. Only admins can revoke tickets. */
+    revoke(params: CircleRevokeParams, options?: CallOptions): Promise<OpenTicket[]>
     /** Sets the default audience for runs, lessons and shared notes, and returns all circles. */
     setDefault(params: CircleSetDefaultParams, options?: CallOptions): Promise<Circle[]>
+    /** Lists the open tickets of all admins of a circle. The list contains no secrets. */
+    tickets(params: CircleTicketsParams, options?: CallOptions): Promise<OpenTicket[]>
   }
   dashboard: {
     /** Creates a sign-in link that opens the dashboard in a browser on this machine. The link can be used once and expires after two minutes. The dashboard session lasts twelve hours. */
@@ -595,8 +604,14 @@ export interface CircleInviteParams {
   name: string
   /** The ticket's lifetime, in seconds. Default: 86400. */
   expiresInSeconds?: number | null | undefined
-  /** Whether the ticket admits any number of peers, such as servers or CI jobs. Default: false. */
+  /** Whether the ticket admits any number of peers, such as servers. Default: false. */
   reusable?: boolean | null | undefined
+  /** The role of the admitted peers. The default is "reader" for guests, and "member" otherwise. */
+  role?: "member" | "reader" | null | undefined
+  /** If set, the ticket admits any number of guests, such as CI jobs, whose memberships expire after this time. */
+  guestSeconds?: number | null | undefined
+  /** The peer ID or name of a member. The admitted peers are further devices of that member's owner. */
+  deviceOf?: string | null | undefined
 }
 
 /** The parameters of circle.join. */
@@ -623,6 +638,16 @@ export interface CirclePromoteParams {
   name: string
   /** The member's peer ID or display name. */
   peerId: string
+  /** An admin manages the circle. A reader receives its records, but cannot write or use its tools, models and workers. Default: "admin". */
+  role?: "admin" | "member" | "reader" | null | undefined
+}
+
+/** The parameters of circle.recover. */
+export interface CircleRecoverParams {
+  /** The circle's name. */
+  name: string
+  /** The key that circle.create returned. */
+  recoveryKey: string
 }
 
 /** The parameters of circle.remove. */
@@ -631,6 +656,18 @@ export interface CircleRemoveParams {
   name: string
   /** The member's peer ID or display name. */
   peerId: string
+  /** Whether to exclude the member's earlier records too. This also works for a member that was removed before. Default: false. */
+  compromised?: boolean | null | undefined
+  /** Whether to remove all linked devices of the member's owner, except this peer. Default: false. */
+  allDevices?: boolean | null | undefined
+}
+
+/** The parameters of circle.revoke. */
+export interface CircleRevokeParams {
+  /** The circle's name. */
+  name: string
+  /** The ID from circle.invite or circle.tickets. */
+  ticketId: string
 }
 
 /** The parameters of circle.setDefault. */
@@ -639,6 +676,12 @@ export interface CircleSetDefaultParams {
   name: string
   /** The absolute path of a project folder. If set, the default applies only to agents that work in this folder or its subfolders. */
   folder?: string | null | undefined
+}
+
+/** The parameters of circle.tickets. */
+export interface CircleTicketsParams {
+  /** The circle's name. */
+  name: string
 }
 
 /** The parameters of gossip.publish. */
@@ -2025,7 +2068,7 @@ export interface ChannelTransfer {
 export interface Circle {
   /** The circle's name on this peer. */
   name: string
-  /** This peer's role: "admin", "member" or "removed". */
+  /** This peer's role: "admin", "member", "reader" or "removed". */
   role: string
   /** The number of members, including this peer. */
   members: number
@@ -2037,26 +2080,42 @@ export interface Circle {
   folders: string[]
   /** Whether members' new lessons need an admin's approval. */
   reviewLessons: boolean
+  /** The number of the circle's records on this peer. */
+  records: number
+  /** The conditions that need attention, each with its remedy. */
+  problems: string[]
+  /** The secret for circle.recover. Only circle.create returns it, and no peer stores it. */
+  recoveryKey?: string | null
 }
 
 /** An invitation to a circle. */
 export interface CircleInvitation {
-  /** The secret to pass to circle.join. It contains this peer's addresses. */
+  /** The secret to pass to circle.join. It contains the addresses of a few members. */
   ticket: string
   /** The time at which the ticket expires. */
   expiresAt: string
+  /** The ID to pass to circle.revoke. */
+  id: string
 }
 
 /** A member of a circle. */
 export interface CircleMember {
   /** The member's peer ID. */
   peerId: string
-  /** The name that the member chose. It is not unique. */
+  /** The member's name, which is unique in the circle. */
   displayName: string
-  /** "admin" or "member". */
+  /** "admin", "member" or "reader". */
   role: string
   /** "this peer", "online", "offline" or "blocked". */
   status: string
+  /** The name of the first device of the member's owner. Linked devices have the same value. */
+  person: string
+  /** The member's software and its version. */
+  version: string
+  /** The time at which this peer last had all of the member's records, or null if that has not happened since it started. */
+  lastSync: string | null
+  /** The end of a guest's membership, or null. Guests are listed only while they are connected. */
+  expiresAt: string | null
 }
 
 /** A connected peer. */
@@ -2741,6 +2800,22 @@ export interface OpenQuestion {
   approval: boolean
   /** The number of earlier questions in the step's attempt. Use it to distinguish questions that have the same text. */
   round: number
+}
+
+/** A ticket that can still admit a peer. */
+export interface OpenTicket {
+  /** The ID to pass to circle.revoke. */
+  id: string
+  /** The name of the admin that issued the ticket. */
+  issuedBy: string
+  /** The role of the admitted peers: "member" or "reader". */
+  role: string
+  /** The time at which the ticket expires. */
+  expiresAt: string
+  /** Whether the ticket admits any number of peers. */
+  reusable: boolean
+  /** Whether the admitted peers are guests. */
+  guests: boolean
 }
 
 /** The health of one component of a peer. */

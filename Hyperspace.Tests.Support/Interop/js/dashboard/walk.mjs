@@ -87,6 +87,8 @@ try {
   await page.getByRole('button', { name: 'Create a circle' }).click()
   await page.getByLabel('Name').fill('team')
   await page.getByRole('button', { name: 'Create', exact: true }).click()
+  await page.getByText('hsrecovery1').waitFor()
+  await page.getByRole('button', { name: 'I have saved the key' }).click()
   await page.getByRole('button', { name: 'Invite a peer to team' }).click()
   await page.getByText('hyperspace circle invite team').waitFor()
   await buy('circle.join', { ticket: (await sell('circle.invite', { name: 'team' })).ticket })

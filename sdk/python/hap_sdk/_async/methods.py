@@ -219,18 +219,37 @@ class CircleMethods(Methods):
         params = {"folder": folder}
         return await self._caller.call("circle.getDefault", params, api.DefaultAudience)
 
-    async def invite(self, name: str, *, expires_in_seconds: Optional[int] = None, reusable: Optional[bool] = None) -> api.CircleInvitation:
-        """Issues a ticket that admits a peer to a circle. Only admins can invite. This peer must be running when the ticket is used.
+    async def invite(
+        self,
+        name: str,
+        *,
+        expires_in_seconds: Optional[int] = None,
+        reusable: Optional[bool] = None,
+        role: Optional[Literal["member", "reader"]] = None,
+        guest_seconds: Optional[int] = None,
+        device_of: Optional[str] = None,
+    ) -> api.CircleInvitation:
+        """Issues a ticket that admits a peer to a circle. Only admins can invite. Any admin that is online can honor the ticket.
 
         name: The circle's name.
         expires_in_seconds: The ticket's lifetime, in seconds. Default: 86400.
-        reusable: Whether the ticket admits any number of peers, such as servers or CI jobs. Default: False.
+        reusable: Whether the ticket admits any number of peers, such as servers. Default: False.
+        role: The role of the admitted peers. The default is "reader" for guests, and "member" otherwise.
+        guest_seconds: If set, the ticket admits any number of guests, such as CI jobs, whose memberships expire after this time.
+        device_of: The peer ID or name of a member. The admitted peers are further devices of that member's owner.
         """
-        params = {"name": name, "expiresInSeconds": expires_in_seconds, "reusable": reusable}
+        params = {
+            "name": name,
+            "expiresInSeconds": expires_in_seconds,
+            "reusable": reusable,
+            "role": role,
+            "guestSeconds": guest_seconds,
+            "deviceOf": device_of,
+        }
         return await self._caller.call("circle.invite", params, api.CircleInvitation)
 
     async def join(self, ticket: str) -> api.Circle:
-        """Joins a circle with a ticket. Returns when this peer is a member.
+        """Joins a circle with a ticket. Returns when the circle's lessons are searchable.
 
         ticket: The ticket from circle.invite.
         """
@@ -257,24 +276,54 @@ class CircleMethods(Methods):
         params = {"name": name}
         return await self._caller.call("circle.members", params, api.CircleMember)
 
-    async def promote(self, name: str, peer_id: str) -> api.Circle:
-        """Makes a member an admin, who can invite, remove and promote members. Only admins can promote.
+    async def promote(self, name: str, peer_id: str, *, role: Optional[Literal["admin", "member", "reader"]] = None) -> api.Circle:
+        """Changes another member's role. Only admins can change roles.
 
         name: The circle's name.
         peer_id: The member's peer ID or display name.
+        role: An admin manages the circle. A reader receives its records, but cannot write or use its tools, models and workers.
+            Default: admin.
         """
-        params = {"name": name, "peerId": peer_id}
+        params = {"name": name, "peerId": peer_id, "role": role}
         return await self._caller.call("circle.promote", params, api.Circle)
 
-    async def remove(self, name: str, peer_id: str) -> api.Circle:
-        """Removes a member, rotates the circle's key and revokes all tickets. The removed member keeps the records that it already has.
-        Only admins can remove members.
+    async def recover(self, name: str, recovery_key: str) -> api.Circle:
+        """Makes this peer an admin of a circle of which it is a member, or from which it was removed.
+
+        name: The circle's name.
+        recovery_key: The key that circle.create returned.
+        """
+        params = {"name": name, "recoveryKey": recovery_key}
+        return await self._caller.call("circle.recover", params, api.Circle)
+
+    async def remove(
+        self,
+        name: str,
+        peer_id: str,
+        *,
+        compromised: Optional[bool] = None,
+        all_devices: Optional[bool] = None,
+    ) -> api.Circle:
+        """Removes a member, rotates the circle's key and revokes all tickets. The circle keeps the member's records that this peer has,
+        and accepts no others. Only admins can remove members.
 
         name: The circle's name.
         peer_id: The member's peer ID or display name.
+        compromised: Whether to exclude the member's earlier records too. This also works for a member that was removed before. Default:
+            False.
+        all_devices: Whether to remove all linked devices of the member's owner, except this peer. Default: False.
         """
-        params = {"name": name, "peerId": peer_id}
+        params = {"name": name, "peerId": peer_id, "compromised": compromised, "allDevices": all_devices}
         return await self._caller.call("circle.remove", params, api.Circle)
+
+    async def revoke(self, name: str, ticket_id: str) -> List[api.OpenTicket]:
+        """Revokes a ticket and the access of its guest readers, and returns the open tickets. Only admins can revoke tickets.
+
+        name: The circle's name.
+        ticket_id: The ID from circle.invite or circle.tickets.
+        """
+        params = {"name": name, "ticketId": ticket_id}
+        return await self._caller.call("circle.revoke", params, api.OpenTicket)
 
     async def set_default(self, name: str, *, folder: Optional[str] = None) -> List[api.Circle]:
         """Sets the default audience for runs, lessons and shared notes, and returns all circles.
@@ -285,6 +334,14 @@ class CircleMethods(Methods):
         """
         params = {"name": name, "folder": folder}
         return await self._caller.call("circle.setDefault", params, api.Circle)
+
+    async def tickets(self, name: str) -> List[api.OpenTicket]:
+        """Lists the open tickets of all admins of a circle. The list contains no secrets.
+
+        name: The circle's name.
+        """
+        params = {"name": name}
+        return await self._caller.call("circle.tickets", params, api.OpenTicket)
 
 
 class DashboardMethods(Methods):

@@ -1,0 +1,102 @@
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>Decides which concurrent entries of a membership log are void (docs/protocol.md, "Membership log").</summary>
+internal sealed class ConflictRules
+{
+    private readonly List<LogEntry> _entries;
+    private readonly HashSet<LogEntry> _undecided;
+    private readonly ILookup<string, LogEntry> _demotions;
+
+    // Each void entry, with the entry that caused this.
+    private readonly Dictionary<LogEntry, LogEntry> _void = [];
+
+    private ConflictRules(List<LogEntry> entries) =>
+        (_entries, _undecided, _demotions) = (entries, [.. entries.Where(e => e.NeedsAdmin)], entries.Where(e => e.IsDemotion).ToLookup(e => e.Subject));
+
+    /// <summary>Returns the state that some entries and their ancestors produce. Only the entries since the branches diverged are evaluated.</summary>
+    public static Roster Resolve(IEnumerable<LogEntry> heads)
+    {
+        var (frontier, branches) = (new SortedSet<LogEntry>(heads, Comparer<LogEntry>.Create((a, b) => a.Index - b.Index)), new List<LogEntry>());
+        while (frontier is { Count: > 1, Max: { } latest })
+        {
+            branches.Add(latest);
+            frontier.Remove(latest);
+            frontier.UnionWith(latest.Parents);
+        }
+
+        var common = frontier.Max?.After ?? new Roster();
+        return branches.Count == 0 ? common : new ConflictRules([.. branches.OrderBy(e => e.Depth).ThenBy(e => e.Id, StringComparer.Ordinal)]).ApplyTo(common);
+    }
+
+    private Roster ApplyTo(Roster common)
+    {
+        // A demotion that follows its subject's readmission is not part of the dispute. It would otherwise defeat every later readmission.
+        var cyclic = _demotions.SelectMany(group => group).Where(DependsOnItself).ToList();
+        var mutual = cyclic.FindAll(e => !cyclic.Exists(first => first.Subject == e.Subject && first.Epoch < e.Epoch && e.Follows(first)));
+        _undecided.ExceptWith(mutual);
+        while (_undecided.Count > 0)
+        {
+            var count = _undecided.Count;
+            _entries.FindAll(_undecided.Contains).ForEach(Decide);
+            if (_undecided.Count == count)
+            {
+                _undecided.Remove(cyclic.First(_undecided.Contains));
+            }
+        }
+
+        VoidAdmissions();
+        return common.Apply(_entries, _void, mutual);
+    }
+
+    // The demotions of an entry's author that neither acknowledge the entry nor precede the author's appointment.
+    private IEnumerable<LogEntry> GetChallenges(LogEntry entry) =>
+        _demotions[entry.Author].Where(d => d.Epoch >= entry.Actor!.Epoch && !d.Includes(entry) && !entry.Actor.Grants.TrueForAll(grant => grant.Follows(d)));
+
+    private bool DependsOnItself(LogEntry demotion)
+    {
+        var (waiting, seen) = (new Stack<LogEntry>([demotion]), new HashSet<LogEntry>());
+        while (!seen.Contains(demotion) && waiting.TryPop(out var entry))
+        {
+            var causes = _undecided.Contains(entry) ? GetChallenges(entry).Concat(entry.Actor!.Grants) : [];
+            causes.Where(seen.Add).ToList().ForEach(waiting.Push);
+        }
+
+        return seen.Contains(demotion);
+    }
+
+    private bool IsValid(LogEntry entry) => !_undecided.Contains(entry) && !_void.ContainsKey(entry);
+
+    private void Decide(LogEntry entry)
+    {
+        var grants = entry.Actor!.Grants;
+        if ((GetChallenges(entry).FirstOrDefault(IsValid) ?? (grants.TrueForAll(_void.ContainsKey) ? _void[grants[0]] : null)) is { } cause)
+        {
+            _void[entry] = cause;
+        }
+
+        if (_void.ContainsKey(entry) || (grants.Exists(IsValid) && GetChallenges(entry).All(_void.ContainsKey)))
+        {
+            _undecided.Remove(entry);
+        }
+    }
+
+    // An admin can honor a ticket while it is unaware that the ticket is void, revoked or used. Tickets appoint no admins, so no other entry depends on this.
+    private void VoidAdmissions()
+    {
+        var revocations = _entries.FindAll(entry => entry.IsRevocation && IsValid(entry));
+        foreach (var uses in _entries.Where(entry => entry is { IsAdmission: true, Ticket: not null } && IsValid(entry)).ToLookup(entry => entry.Ticket!))
+        {
+            var (ticket, isReusable) = (uses.Key, uses.Key.Content.Ticket.IsReusable);
+            foreach (var use in uses)
+            {
+                var cause = _void.GetValueOrDefault(ticket)
+                    ?? revocations.Find(r => !r.Follows(use) && (isReusable ? r.Revokes(ticket) : r.Withdraws(ticket)))
+                    ?? (isReusable ? null : uses.FirstOrDefault(other => other.Subject != use.Subject && !other.Follows(use) && !use.Follows(other)));
+                if (cause is not null)
+                {
+                    _void[use] = cause;
+                }
+            }
+        }
+    }
+}

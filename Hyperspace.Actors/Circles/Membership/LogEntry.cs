@@ -1,0 +1,134 @@
+using System.Numerics;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+using static Hyperspace.Contracts.Wire.CircleEntry;
+
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>An entry of a <see cref="MembershipLog"/>, with the meaning that its ancestors give it. This type is immutable.</summary>
+internal sealed class LogEntry
+{
+    // Every index below _prefix is an ancestor, and _others has one bit for each further index. Without concurrency, this takes constant space.
+    private readonly int _prefix;
+    private readonly BigInteger _others;
+
+    public LogEntry(SignedEnvelope envelope, CircleEntry content, int index, IReadOnlyList<LogEntry> parents)
+    {
+        (Envelope, Content, Index, Parents, Author) = (envelope, content, index, parents, envelope.Author.ToString());
+        var bits = parents.Aggregate(BigInteger.Zero, (all, p) => all | (((p._others + 1) << p._prefix) - 1) | (BigInteger.One << p.Index));
+        _prefix = (int)BigInteger.TrailingZeroCount(bits + 1);
+        _others = bits >> _prefix;
+        Depth = parents.Select(parent => parent.Depth + 1).DefaultIfEmpty().Max();
+        Before = ConflictRules.Resolve(parents);
+        Change = content.Create?.Founder ?? (content.Member is { Role: <= (uint)CircleRole.Admin } member ? member : null);
+        (Actor, Target) = (Before.Find(Author), Before.Find(Subject));
+    }
+
+    public SignedEnvelope Envelope { get; }
+
+    public string Id => Envelope.Id;
+
+    public string Author { get; }
+
+    public CircleEntry Content { get; }
+
+    /// <summary>The position in this peer's copy of the log. Other peers may have another order.</summary>
+    public int Index { get; }
+
+    /// <summary>The length of the longest path to the first entry, which is the same on every peer.</summary>
+    public int Depth { get; }
+
+    public IReadOnlyList<LogEntry> Parents { get; }
+
+    /// <summary>The state that the ancestors produce.</summary>
+    public Roster Before { get; }
+
+    /// <summary>The state that this entry and its ancestors produce.</summary>
+    public Roster After => field ??= Before.Apply([this], [], []);
+
+    /// <summary>The change of a peer's role, or null for an entry of another kind.</summary>
+    public Types.Member? Change { get; }
+
+    /// <summary>The ID of the peer whose role changes, or an empty string.</summary>
+    public string Subject => Change?.PeerId ?? "";
+
+    /// <summary>The subject's new role.</summary>
+    public CircleRole Role => (CircleRole)(Change?.Role ?? 0);
+
+    /// <summary>The author's state before this entry.</summary>
+    public AdmittedPeer? Actor { get; }
+
+    /// <summary>The subject's state before this entry.</summary>
+    public AdmittedPeer? Target { get; }
+
+    /// <summary>The number of the subject's admission to which this entry applies.</summary>
+    public int Epoch => (Target?.Epoch ?? 0) + (IsAdmission ? 1 : 0);
+
+    /// <summary>The entry that issued the ticket that this entry redeems, or null.</summary>
+    public LogEntry? Ticket => Change is null ? null : Before.Tickets.GetValueOrDefault(Change.Ticket);
+
+    public bool IsAdmission => Change?.Profile is not null;
+
+    public bool IsRemoval => Change is not null && Role == CircleRole.None;
+
+    public bool IsDeparture => IsRemoval && Subject == Author;
+
+    /// <summary>Whether the entry lowers a member's role, which voids that member's concurrent actions.</summary>
+    public bool IsDemotion => !IsAdmission && Role < Target?.Role;
+
+    /// <summary>Whether the entry can end a peer's access, so that the circle needs a new key.</summary>
+    public bool IsRevocation => IsRemoval || IsDemotion || Content.HasRevoke;
+
+    /// <summary>Whether a later version defines the entry's kind or role.</summary>
+    public bool IsUnknown => Change is null && Content.ActionCase is ActionOneofCase.None or ActionOneofCase.Member;
+
+    /// <summary>Whether the entry is valid only if its author is an admin.</summary>
+    public bool NeedsAdmin => Actor?.Role == CircleRole.Admin && !IsDeparture && !Content.HasKey;
+
+    /// <summary>Returns whether another entry is an ancestor of this entry.</summary>
+    public bool Follows(LogEntry other) => other.Index < _prefix || !(_others >> (other.Index - _prefix)).IsEven;
+
+    /// <summary>Returns whether another entry is this entry or an ancestor of it.</summary>
+    public bool Includes(LogEntry other) => other == this || Follows(other);
+
+    /// <summary>Returns whether this entry revokes a ticket by naming the ticket or by demoting its issuer.</summary>
+    public bool Withdraws(LogEntry ticket) => Content.Revoke == ticket.Content.Ticket.Key || (IsDemotion && Subject == ticket.Author && !ticket.Follows(this));
+
+    /// <summary>Returns whether this entry revokes a ticket. A removed peer may hold any ticket, so its removal revokes all of them.</summary>
+    public bool Revokes(LogEntry ticket) => Withdraws(ticket) || (IsRemoval && !IsDeparture && !ticket.Follows(this));
+
+    /// <summary>Returns whether the ancestors permit this entry. Every peer reaches the same verdict.</summary>
+    /// <param name="recovery">The peer ID of the circle's recovery key.</param>
+    public bool IsAuthorized(string recovery)
+    {
+        var hasRoom = Before.Bytes < (Change?.ExpiresS > 0 ? CircleLimits.MaxLogBytesForGuests : CircleLimits.MaxLogBytes);
+        var isValidAdmission = IsAdmission && Subject != recovery && Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
+        if (Author == recovery)
+        {
+            return isValidAdmission && Content.Member is { Role: (uint)CircleRole.Admin, ExpiresS: 0, Ticket.IsEmpty: true };
+        }
+
+        return Actor?.Role > CircleRole.None
+            && Content.ActionCase switch
+            {
+                _ when IsUnknown => hasRoom && (NeedsAdmin || Before.UnknownEntries.Count(e => e.Author == Author) < CircleLimits.MaxUnknownEntries),
+                ActionOneofCase.Key => Content.Key.Length == MembershipLog.KeyBytes && Before.Key is null,
+                ActionOneofCase.Member when IsAdmission => NeedsAdmin
+                    && hasRoom
+                    && isValidAdmission
+                    && Ticket is not null
+                    && Role is CircleRole.Reader or CircleRole.Member
+                    && Target is not { Role: > CircleRole.None, IsGuest: false },
+                ActionOneofCase.Member when IsRemoval => IsDeparture || (NeedsAdmin && Target is not null && (IsDemotion || hasRoom)),
+                ActionOneofCase.Member => NeedsAdmin && Subject != Author && Target is { Role: > CircleRole.None, IsGuest: false } && (IsDemotion || hasRoom),
+                ActionOneofCase.Ticket => NeedsAdmin
+                    && hasRoom
+                    && Content.Ticket.Key.Length == Tickets.KeyBytes
+                    && !Before.Tickets.ContainsKey(Content.Ticket.Key),
+                ActionOneofCase.Revoke => NeedsAdmin && Before.Tickets.TryGetValue(Content.Revoke, out var ticket) && Before.FindRevocation(ticket) is null,
+                ActionOneofCase.Review => NeedsAdmin && hasRoom,
+                _ => false,
+            };
+    }
+}

@@ -1,0 +1,215 @@
+using System.Collections.Immutable;
+using Google.Protobuf;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Circles.Membership;
+
+/// <summary>A current or former member of a circle.</summary>
+/// <param name="Admission">The content of the peer's latest admission.</param>
+/// <param name="Name">The name that is reserved for the peer in this circle.</param>
+/// <param name="Role">The current role. A guest keeps its role after it has expired.</param>
+internal sealed record AdmittedPeer(CircleEntry.Types.Member Admission, string Name, CircleRole Role)
+{
+    public string PeerId => Admission.PeerId;
+
+    /// <summary>The peer ID of the first device of the person who owns this peer.</summary>
+    public string Person => Admission.Person.Length > 0 ? Admission.Person : PeerId;
+
+    public bool IsGuest => Admission.ExpiresS > 0;
+
+    /// <summary>The number of times that the peer was admitted.</summary>
+    public int Epoch { get; init; }
+
+    /// <summary>The entries that decide the role: the latest concurrent changes, or the first removal.</summary>
+    public ImmutableList<LogEntry> Grants { get; init; } = [];
+
+    /// <summary>The latest concurrent entries by which admins ended the peer's right to write.</summary>
+    public ImmutableList<LogEntry> Cutoffs { get; init; } = [];
+
+    /// <summary>The last role in which the peer could write, or none.</summary>
+    public CircleRole WritingRole { get; init; }
+
+    /// <summary>Returns whether the peer is a member at a time on the verifier's clock.</summary>
+    public bool IsMemberAt(DateTimeOffset now) => Role > CircleRole.None && (!IsGuest || now.ToUnixTimeSeconds() < Admission.ExpiresS);
+}
+
+/// <summary>The state that a set of membership entries produces. It is the same on every peer that has these entries. This type is immutable.</summary>
+internal sealed record Roster
+{
+    /// <summary>The current and former members, by peer ID.</summary>
+    public ImmutableDictionary<string, AdmittedPeer> Peers { get; private init; } = [];
+
+    /// <summary>The current members other than guests, in the order of their admission.</summary>
+    public IEnumerable<AdmittedPeer> Members => Seats.Select(id => Peers[id]);
+
+    /// <summary>The ID of the peer for which a name is reserved, by <see cref="MemberProfiles.GetSkeleton"/>.</summary>
+    public ImmutableDictionary<string, string> Names { get; private init; } = [];
+
+    /// <summary>The entries that issued tickets, by the ticket's public key.</summary>
+    public ImmutableDictionary<ByteString, LogEntry> Tickets { get; private init; } = [];
+
+    /// <summary>The keys of the tickets that have admitted a peer.</summary>
+    public ImmutableHashSet<ByteString> UsedTickets { get; private init; } = [];
+
+    /// <summary>The entries that a key must follow, because they may have ended a peer's access.</summary>
+    public ImmutableList<LogEntry> Barriers { get; private init; } = [];
+
+    /// <summary>The demotions and removals with which admins removed each other.</summary>
+    public ImmutableList<LogEntry> Mutual { get; private init; } = [];
+
+    /// <summary>The valid entries that this version does not understand.</summary>
+    public ImmutableList<LogEntry> UnknownEntries { get; private init; } = [];
+
+    /// <summary>The current key, or null if a member must add one.</summary>
+    public byte[]? Key { get; private init; }
+
+    /// <summary>The total size of the entries.</summary>
+    public int Bytes { get; private init; }
+
+    /// <summary>Whether members' text needs an admin's approval. Among concurrent settings, review wins.</summary>
+    public bool IsReviewed => ReviewSettings.Exists(entry => entry.Content.Review);
+
+    /// <summary>Whether an admin has added a critical entry that this version does not understand.</summary>
+    public bool NeedsUpgrade => UnknownEntries.Exists(entry => entry.NeedsAdmin && entry.Content.IsCritical);
+
+    private ImmutableList<string> Seats { get; init; } = [];
+
+    private ImmutableList<LogEntry> Revocations { get; init; } = [];
+
+    private ImmutableList<LogEntry> ReviewSettings { get; init; } = [];
+
+    // The number of a peer's latest void admission, and the entry that voided it.
+    private ImmutableDictionary<string, (int Epoch, LogEntry Cause)> VoidedBy { get; init; } = [];
+
+    /// <summary>Returns a current or former member, or null.</summary>
+    public AdmittedPeer? Find(string peerId) => Peers.GetValueOrDefault(peerId);
+
+    /// <summary>Returns the entry that revoked a ticket, or null.</summary>
+    public LogEntry? FindRevocation(LogEntry ticket) => Revocations.Find(entry => entry.Revokes(ticket));
+
+    /// <summary>Returns the entry that removed a peer or voided its admission, or null for a member or a stranger.</summary>
+    public LogEntry? FindEnd(string peerId) =>
+        Find(peerId)?.Role > CircleRole.None ? null
+        : VoidedBy.TryGetValue(peerId, out var voided) && voided.Epoch > (Find(peerId)?.Epoch ?? 0) ? voided.Cause
+        : Find(peerId)?.Grants[0];
+
+    /// <summary>Returns the reason why a ticket admits nobody at a time on the verifier's clock, or null if the ticket is open.</summary>
+    public string? ValidateTicket(LogEntry ticket, DateTimeOffset now) =>
+        now.ToUnixTimeSeconds() >= ticket.Content.Ticket.ExpiresS ? "The ticket has expired."
+        : !ticket.Content.Ticket.IsReusable && UsedTickets.Contains(ticket.Content.Ticket.Key) ? "The ticket was already used."
+        : FindRevocation(ticket) is { } revocation ? $"The ticket was revoked{(revocation.IsRemoval ? " when a member was removed" : "")}."
+        : null;
+
+    /// <summary>Returns the tickets that can admit a peer.</summary>
+    public IEnumerable<LogEntry> GetOpenTickets(DateTimeOffset now) => Tickets.Values.Where(ticket => ValidateTicket(ticket, now) is null);
+
+    /// <summary>Returns the authors whose records the circle accepts.</summary>
+    public CircleAuthors GetAuthors(string circleId)
+    {
+        HashSet<string> Select(Func<AdmittedPeer, bool> matches) => [.. Peers.Values.Where(matches).Select(peer => peer.PeerId)];
+        return new CircleAuthors(circleId)
+        {
+            Writers = Select(peer => peer.WritingRole > CircleRole.None && peer.Cutoffs.IsEmpty),
+            Readers = Select(peer => peer.Role == CircleRole.Reader),
+            Admins = Select(peer => peer.WritingRole == CircleRole.Admin),
+            Former =
+            [
+                // In a mutual removal, neither admin's claim that the other is compromised can be believed.
+                .. from peer in Peers.Values
+                where !peer.Cutoffs.Exists(entry => entry.Change!.IsCompromised && !Mutual.Contains(entry))
+                from entry in peer.Cutoffs
+                select (peer.PeerId, Convert.ToHexStringLower(entry.Change!.Accepted.Span)),
+            ],
+            IsReviewed = IsReviewed,
+            IsFrozen = NeedsUpgrade,
+        };
+    }
+
+    /// <summary>Returns the state after further entries.</summary>
+    /// <param name="entries">The entries, parents first. Each of them follows all entries of this state.</param>
+    /// <param name="voided">The void entries, each with its cause.</param>
+    /// <param name="mutual">The entries with which admins removed each other.</param>
+    public Roster Apply(List<LogEntry> entries, Dictionary<LogEntry, LogEntry> voided, List<LogEntry> mutual)
+    {
+        var barriers = entries.Where(entry => entry.IsRevocation).Union(voided.Values).ToList();
+        var key = entries.Find(entry => entry.Content is { HasKey: true } or { Create: not null } && barriers.TrueForAll(entry.Follows))?.Content;
+        return entries.Aggregate(this, (roster, entry) => voided.TryGetValue(entry, out var cause) ? roster.Skip(entry, cause) : roster.Apply(entry)) with
+        {
+            Key = (barriers.Count == 0 ? Key : null) ?? (key?.Create?.Key ?? key?.Key)?.ToByteArray(),
+            Barriers = Barriers.AddRange(barriers),
+            Mutual = Mutual.AddRange(mutual),
+            Revocations = Revocations.AddRange(entries.Where(entry => entry.IsRevocation && !voided.ContainsKey(entry))),
+            UsedTickets = UsedTickets.Union(entries.Where(entry => entry.IsAdmission).Select(entry => entry.Change!.Ticket)),
+            Bytes = Bytes + entries.Sum(entry => entry.Envelope.Bytes.Length),
+        };
+    }
+
+    private Roster Skip(LogEntry entry, LogEntry cause) =>
+        entry.IsAdmission && entry.Epoch >= VoidedBy.GetValueOrDefault(entry.Subject).Epoch
+            ? this with
+            {
+                VoidedBy = VoidedBy.SetItem(entry.Subject, (entry.Epoch, cause)),
+            }
+            : this;
+
+    private Roster Apply(LogEntry entry) =>
+        entry switch
+        {
+            { Change: not null } => entry.Epoch < Find(entry.Subject)?.Epoch ? this : ChangeRole(entry),
+            { IsUnknown: true } => this with { UnknownEntries = UnknownEntries.Add(entry) },
+            { Content.Ticket: { } ticket } => this with { Tickets = Tickets.SetItem(ticket.Key, entry) },
+            { Content.HasReview: true } => this with { ReviewSettings = ReviewSettings.RemoveAll(entry.Follows).Add(entry) },
+            _ => this,
+        };
+
+    private Roster ChangeRole(LogEntry entry)
+    {
+        var (id, peer) = (entry.Subject, Find(entry.Subject));
+        if (peer is null || peer.Epoch < entry.Epoch)
+        {
+            var admission = entry.IsAdmission ? entry.Change! : entry.Target!.Admission;
+            peer = (peer ?? new AdmittedPeer(admission, ChooseName(admission), entry.Role)) with { Admission = admission, Epoch = entry.Epoch, Grants = [] };
+        }
+
+        // Only a new admission undoes a removal. Among other concurrent changes, the lowest role wins.
+        var grants =
+            peer.Grants is [{ IsRemoval: true }] ? peer.Grants
+            : entry.IsRemoval ? [entry]
+            : peer.Grants.RemoveAll(entry.Follows).Add(entry);
+        var role = grants.Min(grant => grant.Role);
+        peer = peer with
+        {
+            Role = role,
+            Grants = grants,
+            WritingRole = role >= CircleRole.Member ? role : peer.WritingRole,
+            Cutoffs =
+                role >= CircleRole.Member ? []
+                : entry.Role >= CircleRole.Member || entry.IsDeparture || peer.WritingRole == CircleRole.None ? peer.Cutoffs
+                : peer.Cutoffs.RemoveAll(entry.Follows).Add(entry),
+        };
+        return this with
+        {
+            Peers = Peers.SetItem(id, peer),
+            Seats =
+                role == CircleRole.None || peer.IsGuest ? Seats.Remove(id)
+                : Seats.Contains(id) ? Seats
+                : Seats.Add(id),
+            Names = Names.SetItem(MemberProfiles.GetSkeleton(peer.Name), id),
+        };
+    }
+
+    /// <summary>Returns the name that a new peer asks for. If that name is taken, or the peer is a guest, the end of its ID is appended.</summary>
+    public string ChooseName(CircleEntry.Types.Member admission)
+    {
+        var (name, suffix) = (MemberProfiles.Clean(admission.Profile).DisplayName, "#" + admission.PeerId[^6..]);
+        name += admission.ExpiresS > 0 || name.Length == 0 ? suffix : "";
+        while (Names.ContainsKey(MemberProfiles.GetSkeleton(name)))
+        {
+            name += suffix;
+        }
+
+        return name;
+    }
+}

@@ -1,0 +1,92 @@
+using System.Collections.Concurrent;
+using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Actors.Circles.Sync;
+
+/// <summary>Finds the problems of a circle, from its log and from what the exchanges of logs revealed. This type is thread-safe.</summary>
+internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
+{
+    private const int MaxInstances = 4;
+    private static readonly TimeSpan DuplicateLifetime = 3 * CircleLimits.SyncInterval;
+
+    // Only peers with a seat are tracked, so the log bounds these tables.
+    private readonly ConcurrentDictionary<string, ulong[]> _instances = new();
+    private readonly ConcurrentDictionary<string, long> _duplicates = new();
+    private readonly ConcurrentDictionary<(string CircleId, string PeerId), bool> _forks = new();
+
+    /// <summary>Records the instance number that a member sent. Returns true if an earlier number has returned, which a restart never causes.</summary>
+    public bool ObserveInstance(string peerId, ulong instance)
+    {
+        var seen = _instances.GetValueOrDefault(peerId, []);
+        _instances[peerId] = [.. seen.Prepend(instance).Distinct().Take(MaxInstances)];
+        if (Array.IndexOf(seen, instance) > 0)
+        {
+            ReportDuplicate(peerId);
+        }
+
+        return IsDuplicate(peerId);
+    }
+
+    /// <summary>Records that an identity runs in two places.</summary>
+    public void ReportDuplicate(string peerId) => _duplicates[peerId] = time.GetTimestamp();
+
+    /// <summary>Records whether this peer or a member rejected the other's log entries in their latest exchange.</summary>
+    public void ReportFork(string circleId, string peerId, bool isForked) => _forks[(circleId, peerId)] = isForked;
+
+    /// <summary>Returns the problems of a circle.</summary>
+    public IEnumerable<CircleProblem> GetProblems(LocalCircle circle)
+    {
+        var (state, roster, names, name) = (circles.State, circle.Log.Roster, circles.GetNames(circle), circle.Name);
+        var recover = $"run 'hyperspace circle recover {name}' with the recovery key";
+        if (!state.IsActive(circle))
+        {
+            yield return new(false, circle.DescribeEnd(state.Self), $"Ask an admin for a new ticket, {recover}, or run 'hyperspace circle leave {name}'.");
+            yield break;
+        }
+
+        if (roster.NeedsUpgrade)
+        {
+            yield return new(true, $"Sharing with '{name}' has stopped, because the circle uses a feature of a later version.", "Upgrade Hyperspace.");
+        }
+
+        var admins = roster.Members.Where(member => member.Role == CircleRole.Admin).ToList();
+        if (admins.Count == 0)
+        {
+            yield return new(true, $"'{name}' has no admin.", $"On one member, {recover}.");
+        }
+        else if (admins is [var only] && only.PeerId == state.Self && roster.Members.Count() > 1)
+        {
+            yield return new(false, $"This peer is the only admin of '{name}'.", $"In case it is lost, run 'hyperspace circle promote {name} PEER'.");
+        }
+
+        if (roster.Mutual.FindAll(entry => entry.Index >= circle.GetCheckpoint(state.Now)) is { Count: > 0 } mutual)
+        {
+            yield return new(
+                false,
+                $"'{name}' had a fork: {string.Join(" and ", mutual.Select(entry => names.GetName(entry.Subject)).Distinct())} removed each other.",
+                $"Their other concurrent changes are void. Check 'hyperspace circle members {name}'."
+            );
+        }
+
+        foreach (var member in roster.Members.Where(member => _forks.GetValueOrDefault((circle.Id, member.PeerId))))
+        {
+            yield return new(
+                true,
+                $"'{name}' has a fork: this peer and {names.GetName(member.PeerId)} have membership logs that cannot be merged.",
+                $"Compare 'hyperspace circle members {name}' on both. The peer with the wrong list must leave the circle and join again."
+            );
+        }
+
+        foreach (var member in roster.Members.Where(member => IsDuplicate(member.PeerId)))
+        {
+            yield return new(
+                false,
+                $"The identity of {(member.PeerId == state.Self ? "this peer" : names.GetName(member.PeerId))} in '{name}' runs in two places.",
+                "Stop the copy, and let it join with a new data directory. If nobody made a copy, remove the member with --compromised."
+            );
+        }
+    }
+
+    private bool IsDuplicate(string peerId) => _duplicates.TryGetValue(peerId, out var at) && time.GetElapsedTime(at) < DuplicateLifetime;
+}
