@@ -82,7 +82,8 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         {
             followed.Tell(start);
 
-            // An approval, or an edit on a linked device, makes a report obsolete without a local command.
+            // An approval, the end of review or an edit on a linked device makes a report obsolete without a local command.
+            _ = _lessons.WaitAsync();
             _lessons
                 .Read(state => state.Obsolete.Select(report => new PlaybookMessages.WithdrawObsolete(report.TaskType)).Distinct().ToList())
                 .ForEach(taskTypes.Tell);
