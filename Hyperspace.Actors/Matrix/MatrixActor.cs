@@ -122,9 +122,11 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Timers.StartPeriodicTimer(Tick.Expire, Tick.Expire, ExpiryInterval);
         _services.Directory.Changed += _onDirectoryChanged;
         var self = Self;
+        var stored = _services.Exchange.Records.Subscribe([EnvelopeTypes.MatrixDelta], self.DeliverAsync);
+        stored.WaitAsync().PipeTo(self, success: _ => Tick.Expire);
         _subscriptions =
         [
-            _services.Exchange.Records.Subscribe([EnvelopeTypes.MatrixDelta], self.DeliverAsync),
+            stored,
             _services.Exchange.Subscribe([EnvelopeTypes.MatrixDelta], (records, token) => self.DeliverAsync(new PublicSums(records), token)),
         ];
     }
@@ -183,11 +185,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         var (replyTo, self, sharing) = (Sender, Self, _state.Restrict(vote.Id, vote.Sharing));
-        var (records, recorded) = (Share(vote.Id, sharing), new MatrixVoteRecorded(outcomes) { Redacted = redactor.Report });
-        _commits.Schedule(
-            () => PublishAsync(records).PipeTo(replyTo, self, isShared => recorded with { Sharing = isShared ? sharing : OutcomeSharing.None }),
-            replyTo
-        );
+        var (records, recorded) = (Share(vote.Id, sharing), new MatrixVoteRecorded(outcomes) { Sharing = sharing, Redacted = redactor.Report });
+        _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => recorded), replyTo);
         NotifyOutcomesChanged();
     }
 
@@ -206,25 +205,26 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         var (replyTo, self) = (Sender, Self);
-        _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, _ => new RunObserved(run.RunId)), ActorRefs.Nobody);
+        _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => new RunObserved(run.RunId)), ActorRefs.Nobody);
     }
 
     private List<SignedEnvelope> Share(string capability, OutcomeSharing sharing)
     {
         // A read discloses that this peer uses the capability, so it follows the same rule as the counts.
         Fetch(sharing.PublishesCounts ? [capability] : []);
-        return
-        [
-            .. from audience in new[] { sharing.Audience, sharing.PublishesCounts ? Audience.Public : Audience.Private }.Distinct()
-            let sums = _state.Model.Find(OutcomeSource.Create(_localPeerId, audience), capability)
-            where !audience.IsPrivate && sums.Outcomes > 0
-            select MatrixRecords.Sign(_services.Exchange.Records, sums.ToWire(capability), audience),
-        ];
+        return Sign([(sharing.Audience, capability), (sharing.PublishesCounts ? Audience.Public : Audience.Private, capability)]);
     }
 
-    // Sums are totals, so the next outcome makes up for a refused record.
-    private async Task<bool> PublishAsync(List<SignedEnvelope> records) =>
-        records.Count == 0 || !(await _services.Exchange.Records.PublishAsync(records).ConfigureAwait(false)).IsRefused;
+    private List<SignedEnvelope> Sign(IEnumerable<(Audience Audience, string Capability)> shares) =>
+        [
+            .. from share in shares.Distinct()
+            let sums = _state.Model.Find(OutcomeSource.Create(_localPeerId, share.Audience), share.Capability)
+            where !share.Audience.IsPrivate && sums.Outcomes > 0
+            select MatrixRecords.Sign(_services.Exchange.Records, sums.ToWire(share.Capability), share.Audience),
+        ];
+
+    // The sums are already committed. If their record is refused, they stay unsigned, and the next tick signs them again.
+    private Task PublishAsync(List<SignedEnvelope> records) => records.Count == 0 ? Task.CompletedTask : _services.Exchange.Records.PublishAsync(records);
 
     // Sums cannot change the order of a single hit.
     private void FetchCandidates(IEnumerable<string> bestFirst) =>
@@ -283,7 +283,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         else if (ReferenceEquals(tick, Tick.Expire))
         {
             _state.Index.Expire(_services.Time.GetUtcNow().ToUnixTimeMilliseconds());
-            _commits.Schedule();
+            var missed = Sign(_state.Unsigned);
+            _commits.Schedule(missed.Count == 0 ? null : () => missed.ForEach(record => _ = PublishAsync([record])));
         }
         else
         {

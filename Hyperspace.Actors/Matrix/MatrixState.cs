@@ -26,6 +26,7 @@ internal sealed class MatrixState : IDisposable
     private readonly RecentSums _recent = new();
     private readonly Dictionary<string, Tally> _predictions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, (string Source, string Capability, ulong Outcomes)> _circleRecords = [];
+    private readonly HashSet<(string Source, string Capability)> _unsigned = [];
     private Func<string, double> _weightOf;
     private long _trustVersion = -1;
     private int _weightedAuthorCount;
@@ -50,6 +51,11 @@ internal sealed class MatrixState : IDisposable
             if (OutcomeSource.IsPublic(change.Author) || _model.IsSelf(change.Author))
             {
                 saved.Apply(change);
+            }
+
+            if (OutcomeSource.GetPeer(change.Author) == self)
+            {
+                _unsigned.Add((change.Author, change.Capability));
             }
         };
         store.LoadSums(_model);
@@ -89,6 +95,10 @@ internal sealed class MatrixState : IDisposable
 
     /// <summary>Returns whether this peer may write to a circle. If it may not, its outcomes for that circle stay private.</summary>
     public Func<Audience, bool> CanWrite { private get; init; } = _ => true;
+
+    /// <summary>This peer's shared sums that are newer than their stored records, for example because of a crash or a full disk.</summary>
+    public IEnumerable<(Audience Audience, string Capability)> Unsigned =>
+        _unsigned.Select(sums => (Audience: OutcomeSource.GetCircle(sums.Source) ?? Audience.Public, sums.Capability)).Where(sums => CanWrite(sums.Audience));
 
     /// <summary>Returns the capabilities that match a query, best first.</summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null)
@@ -180,11 +190,22 @@ internal sealed class MatrixState : IDisposable
         foreach (var record in changes.Added.Where(record => !record.Audience.IsPrivate))
         {
             var source = OutcomeSource.Create(record.Author.ToString(), record.Audience);
-            if (MatrixRecords.Read(record) is var (capability, sums) && Merge(source, capability, sums) && !_model.IsSelf(source))
+            if (MatrixRecords.Read(record) is not var (capability, sums))
+            {
+                continue;
+            }
+
+            if (_eviction.TryAdmit(source, sums.Outcomes) && _model.Merge(source, capability, sums) && !_model.IsSelf(source))
             {
                 _circleRecords[record.Id] = (source, capability, sums.Outcomes);
             }
+            else if (_model.Find(source, capability).Outcomes <= sums.Outcomes)
+            {
+                _unsigned.Remove((source, capability));
+            }
         }
+
+        _eviction.Shrink();
     }
 
     /// <summary>Reapplies the storage quotas for strangers after the user's trust decisions change.</summary>

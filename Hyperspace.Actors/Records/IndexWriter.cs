@@ -40,14 +40,17 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
     }
 
     /// <summary>Publishes stored records again after a restart, starting with the most recently used subjects.</summary>
-    public void AddBacklog(IEnumerable<IndexEntry> entries)
+    public void AddBacklog(IReadOnlyList<IndexEntry> entries)
     {
+        // Records from this time on may still have been waiting when the peer stopped.
+        var unsentMs = entries.Max(entry => (double?)entry.Envelope.Time.WallMs) - MaxBackoff.TotalMilliseconds;
         lock (_gate)
         {
             foreach (var (rank, group) in entries.OrderByDescending(entry => entry.Envelope.Time).GroupBy(entry => entry.Placement.Subject).Index())
             {
                 var (subject, delay) = (GetSubject(group.Key), MaxBackoff * Math.Max(0, rank + 1 - ExchangeLimits.RepublishedSubjects));
-                subject.Hold = subject.Pending.Count == 0 ? (network.Now, delay, true) : subject.Hold;
+                subject.Hold =
+                    subject.Pending.Count == 0 ? (network.Now, group.First().Envelope.Time.WallMs >= unsentMs ? TimeSpan.Zero : delay, true) : subject.Hold;
                 group.ToList().ForEach(entry => subject.Queue(entry, ExchangeLimits.MaxBatchRecords));
             }
         }

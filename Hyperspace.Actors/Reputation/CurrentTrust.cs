@@ -27,7 +27,7 @@ internal sealed class CurrentTrust(string self, IPeerDirectory? directory = null
     public static double? GetAssignedWeight(IPeerDirectory? directory, string peerId) =>
         directory?.GetRelation(peerId) switch
         {
-            null or PeerRelation.Stranger => null,
+            null or PeerRelation.Stranger or PeerRelation.Reader => null,
             PeerRelation.Blocked => 0,
             _ => 1,
         };

@@ -132,8 +132,28 @@ public class MatrixActorTests : VirtualTimeTest
         Assert.Equal(new MatrixVoteRecorded(3) { Sharing = Public }, await alice.AskMatrixAsync<object>(PublicVote(Sky.Id, Query, 1)));
     }
 
-    [Fact]
-    public async Task Restart_publishes_the_latest_sums_immediately_and_older_sums_one_by_one()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Sums_whose_record_could_not_be_stored_are_published_later(bool restarts)
+    {
+        var alice = await StartAsync();
+        Offer(alice);
+        alice.Disk.Fail(file: Actors.Records.RecordStore.FileName);
+        await alice.AskMatrixAsync<MatrixVoteRecorded>(PublicVote(Sky.Id, Query, 1));
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        Assert.Empty(Index.Published);
+
+        alice.Disk.Repair();
+        await (restarts ? alice.RestartAsync() : Task.CompletedTask);
+        await Network.PassAsync(TimeSpan.FromSeconds(restarts ? 5 : 150));
+        Assert.Single(Index.Published);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task Restart_publishes_the_latest_sums_immediately_and_older_sums_one_by_one(int older)
     {
         var alice = await StartAsync();
         alice.Options = alice.Options with { Learning = alice.Options.Learning with { RefreshInterval = TimeSpan.FromMinutes(1) } };
@@ -142,12 +162,13 @@ public class MatrixActorTests : VirtualTimeTest
         foreach (var tool in tools)
         {
             await alice.AskMatrixAsync<MatrixVoteRecorded>(PublicVote(tool.Id, Query, 1));
+            await Network.PassAsync(TimeSpan.FromSeconds(tools.IndexOf(tool) < older ? 61 : 0));
         }
 
         await alice.KillAsync();
-        Assert.Empty(Index.Published);
+        Index.Published.Clear();
         await alice.StartAsync();
-        for (var waiting = 2; waiting >= 0; waiting--)
+        for (var waiting = older; waiting >= 0; waiting--)
         {
             await Network.PassAsync(TimeSpan.FromSeconds(45));
             Assert.Equal(tools.Skip(waiting).Select(tool => tool.Id).Order(), Index.Published.Select(r => MatrixRecords.Read(r)!.Value.Capability).Order());

@@ -1,5 +1,7 @@
 using System.Text.Json;
+using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Matrix;
 using Hyperspace.Tests.Network;
@@ -48,6 +50,44 @@ public class CircleViewTests : VirtualTimeTest
         await UntilEvidenceAsync(observer, buyer, seller, isKnown: false);
         await observer.RestartAsync();
         await UntilEvidenceAsync(observer, buyer, seller, isKnown: false);
+    }
+
+    [Fact]
+    public async Task Evidence_of_a_compromised_member_is_taken_away()
+    {
+        var (buyer, observer, seller) = await StartWithEvidenceAsync();
+        await seller.CallAsync(new CircleRemove(TestNetwork.CircleName, buyer.Id, Compromised: true));
+        await UntilEvidenceAsync(observer, buyer, seller, isKnown: false);
+    }
+
+    [Fact]
+    public async Task Readers_votes_ratings_and_settlements_go_to_nobody()
+    {
+        var peers = await Network.StartCircleAsync(2, (_, options) => options with { Share = Actors.Configuration.ShareMode.None });
+        var (seller, reader) = (peers[0], peers[1]);
+        await seller.CallAsync(new CirclePromote(TestNetwork.CircleName, reader.Id, "reader"));
+        await OfferAsync(seller, "count", "public");
+        await reader.DiscoverAsync($"{seller.Id}/count");
+        await (await reader.BeginAsync(seller)).BuyAsync();
+
+        Assert.Equal("private", (await reader.CallAsync(new MatrixFeedback(1, $"{seller.Id}/count", Query))).Audience);
+        Assert.Equal(0, (int)(await reader.CallAsync("reputation.rate", new { peerId = seller.Id, value = 1 }))["gossiped"]!);
+        await reader.CallAsync("ledger.closeRound");
+        await Network.PollAsync(() => reader.CallAsync(new LedgerSettlements()), view => view.Own.Single().Published);
+        Assert.Empty(reader.Get<RecordStore>().List([EnvelopeTypes.MatrixDelta, EnvelopeTypes.Rating, EnvelopeTypes.Settlement]));
+    }
+
+    [Fact]
+    public async Task Tool_that_was_registered_on_a_full_disk_reaches_the_circle_afterwards()
+    {
+        var peers = await Network.StartCircleAsync(2);
+        peers[0].Disk.Fail(file: RecordStore.FileName);
+        await OfferAsync(peers[0], "count", TestNetwork.CircleName);
+        Assert.False(peers[1].Wiretap.HasReceived("Counts how often"));
+
+        peers[0].Disk.Repair();
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        await peers[1].DiscoverAsync($"{peers[0].Id}/count");
     }
 
     private async Task<(TestPeer Buyer, TestPeer Observer, TestPeer Seller)> StartWithEvidenceAsync(int skewMinutes = 0)

@@ -64,7 +64,9 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
     /// </summary>
     public async Task<PeerCapabilities?> ReadIndexAsync(PeerId provider) =>
         // A key would disclose a circle's member to strangers, and the circle already distributes its members' addresses.
-        peer.Directory.GetRelation(provider.ToString()) == PeerRelation.Member
+        peer.Directory.GetRelation(provider.ToString())
+            is PeerRelation.Member
+                or PeerRelation.Reader
             ? null
             : (await ReadIndexAsync([ProviderIndex.GetKey(provider)]).ConfigureAwait(false)).Items.FirstOrDefault(record => record.Peer == provider);
 
