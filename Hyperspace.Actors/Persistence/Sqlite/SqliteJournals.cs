@@ -59,9 +59,6 @@ internal static class SqliteJournals
         return SqliteFile.Open(Path.Combine(dataDirectory, file), $"PRAGMA {pragma}", canShrink: true);
     }
 
-    /// <summary>Erases residual data of deleted events and snapshots from <see cref="DefaultFile"/>. Does nothing if the peer uses PostgreSQL.</summary>
-    public static void EraseDeleted(ActorSystem system) => system.Settings.Setup.Get<Stores>().GetOrElse(null!)?.Get(Journals.Default).Erase();
-
     /// <summary>Returns the SQL that creates any missing tables in a journal file.</summary>
     internal static string GetSchema(string journal) =>
         SqliteJournal.Schema + SqliteSnapshots.Schema + (journal == Journals.Payments ? SqliteOutcomes.Schema : "");

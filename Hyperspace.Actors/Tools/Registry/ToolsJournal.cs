@@ -35,7 +35,7 @@ internal static class ToolsJournal
 
     private static string ToEntry(Audience audience) => audience.IsPublic ? Published : audience.Value;
 
-    // Earlier versions wrote an empty audience for offers that were public by default. Nothing shows that the user chose to publish them.
+    // An offer is public only if its entry says so.
     private static Audience ReadAudience(string entry) =>
         entry switch
         {
