@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
+using Hyperspace.Contracts;
 using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Records;
@@ -34,6 +35,8 @@ internal sealed record FollowRules(Func<string, string> GetTopic, int MaxTopics,
 /// <param name="types">The envelope types, each with its parser, key, slot, topic and lifetime.</param>
 internal sealed class RecordKind(params IReadOnlyList<IndexKind> types)
 {
+    private static readonly HashSet<string> KnownTypes = [.. typeof(EnvelopeTypes).GetFields().Select(type => type.GetValue(null)).OfType<string>()];
+
     /// <summary>The envelope types. They share their subjects and budgets.</summary>
     public IReadOnlyList<IndexKind> Types => types;
 
@@ -76,7 +79,8 @@ internal sealed class RecordKind(params IReadOnlyList<IndexKind> types)
         }
 
         var hasExpired = record.ExpiresMs != 0 && record.ExpiresMs < (ulong)now.ToUnixTimeMilliseconds();
-        return !hasExpired && (FindType(record) is not { } known || known.Place(record, now)?.Topic == message.Topic) ? Validation.Ignore : Validation.Reject;
+        var isPlausible = FindType(record) is { } known ? known.Place(record, now)?.Topic == message.Topic : !KnownTypes.Contains(record.Type);
+        return isPlausible && !hasExpired ? Validation.Ignore : Validation.Reject;
     }
 
     private IndexKind? FindType(SignedEnvelope record) => types.FirstOrDefault(type => type.EnvelopeType == record.Type);

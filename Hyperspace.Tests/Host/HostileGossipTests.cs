@@ -69,9 +69,7 @@ public class HostileGossipTests(TargetPeer target)
     [InlineData("mis-signed", Runs)]
     [InlineData("version 2", Runs)]
     [InlineData("expired", Runs)]
-    [InlineData("from the future", Runs)]
     [InlineData("a capability record", Runs)]
-    [InlineData("unknown type", Runs)]
     [InlineData("garbage inside", Runs)]
     [InlineData("over 512 KiB", Runs)]
     [InlineData("another task type", Runs)]
@@ -87,6 +85,21 @@ public class HostileGossipTests(TargetPeer target)
         await RejectedReachesAsync(rejected + 1);
         Assert.Equal(known, await target.SnapshotAsync());
         await target.AssertHealthyAsync();
+    }
+
+    [Theory]
+    [InlineData("from the future")]
+    [InlineData("unknown type")]
+    public async Task Record_of_a_faster_clock_or_a_later_version_is_dropped_without_a_penalty(string what)
+    {
+        await using var neighbour = await HostileNeighbor.ConnectAsync(target);
+        using var author = KeyPair.Generate();
+        var (rejected, delivered) = (await target.GossipCounterAsync("rejected"), await target.GossipCounterAsync("delivered"));
+        await using var stream = await neighbour.OpenAsync(HostileNeighbor.MeshSub);
+        await stream.WriteAsync(HostileNeighbor.Frame(neighbour.Sign(Runs, Payload(what, Runs, neighbour.Keys)).Encoded.Span));
+        await stream.WriteAsync(HostileNeighbor.Frame(neighbour.Sign(Runs, SignedRun(author, Now)).Encoded.Span));
+        await Eventually.TrueAsync(async () => (await target.SnapshotAsync()).Contains(author.PeerId.ToString(), StringComparison.Ordinal));
+        Assert.Equal((rejected, delivered + 1), (await target.GossipCounterAsync("rejected"), await target.GossipCounterAsync("delivered")));
     }
 
     [Fact]

@@ -91,7 +91,7 @@ public class SettlementRecordsTests
         Rejected(s => s.Lines[0].Counterparty = "nobody");
         Rejected(s => s.Lines[0].Currency = "usdc");
         Rejected(s => s.Lines[0].NetMicro = long.MinValue);
-        Assert.Equal(Validation.Ignore, Validate(topic, Sealed(_ => { }, EnvelopeTypes.Trajectory)));
+        Assert.Equal(Validation.Reject, Validate(topic, Sealed(_ => { }, EnvelopeTypes.Trajectory)));
         Assert.Equal(Validation.Reject, Validate(topic, new byte[SettlementRecords.MaxBytes + 1]));
         var forged = Sealed(_ => { });
         forged[^1] ^= 1;
