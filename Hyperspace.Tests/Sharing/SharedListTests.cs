@@ -58,17 +58,17 @@ public sealed class SharedListTests : RealTimeTest
     public async Task Commands_show_display_names_and_keep_ids_that_are_arguments()
     {
         var peers = await Network.StartCircleAsync(3, (i, o) => o with { DisplayName = i == 0 ? "ada" : "laptop" });
-        var (ada, bob) = (peers[0], peers[1]);
-        var (id, name) = (bob.Id, $"laptop…{bob.Id[^6..]}");
+        var (ada, bob) = (peers[0], peers[2]);
+        var (id, name) = (bob.Id, $"laptop#{bob.Id[^6..]}");
         async Task<string> RunAsync(params string[] arguments) => (await Cli.RunAsync(null, [.. arguments, "--data", ada.DataDirectory])).Output;
 
         using var client = Connect(ada);
         Assert.Contains(new PeerName(id, name, IsSelf: false), await client.CallAsync(new NodeNames()));
         var peer = Assert.Single(await client.CallAsync(new NodePeers()), peer => peer.PeerId == id);
-        Assert.Equal(("laptop", "member"), (peer.DisplayName, peer.Relation));
+        Assert.Equal((name, "member"), (peer.DisplayName, peer.Relation));
         Assert.Matches(@"displayName +ada\ncircles +team\n", await RunAsync("status"));
         Assert.Matches($"{name} +│ {id}", await RunAsync("trust", id));
-        Assert.Contains($"sync to peer {name}", await RunAsync("shared", "--all", "--to", "laptop"), StringComparison.Ordinal);
+        Assert.Contains($"sync to peer {name}", await RunAsync("shared", "--all", "--to", name), StringComparison.Ordinal);
     }
 
     private static HyperspaceClient Connect(TestPeer member) => new(new HyperspaceClientOptions { DataDirectory = member.DataDirectory });
