@@ -127,7 +127,7 @@ internal sealed class CirclePolicy
         // Until all of a former author's lists have arrived, its stored records stay and no others are added.
         var isAccepted =
             IsAccepted(author, id)
-            || _namedLists.Contains(id)
+            || (type == EnvelopeTypes.RecordList && _namedLists.Contains(id))
             || (type == EnvelopeTypes.MemberProfile && Authors.Readers.Contains(author))
             || (record.IsServed && _undecidedAuthors.Contains(author));
         return author == _self ? (isAccepted ? RecordStatus.Accepted : RecordStatus.Private)

@@ -1,3 +1,5 @@
+using Hyperspace.Contracts.Circles;
+
 namespace Hyperspace.Actors.Circles.Membership;
 
 /// <summary>Decides which concurrent entries of a membership log are void (docs/protocol.md, "Membership log").</summary>
@@ -44,6 +46,7 @@ internal sealed class ConflictRules
             }
         }
 
+        VoidPuppetDemotions(mutual);
         VoidAdmissions();
         return common.Apply(_entries, _void, mutual);
     }
@@ -77,6 +80,17 @@ internal sealed class ConflictRules
         if (_void.ContainsKey(entry) || (grants.Exists(IsValid) && GetChallenges(entry).All(_void.ContainsKey)))
         {
             _undecided.Remove(entry);
+        }
+    }
+
+    // A removed admin could otherwise appoint a puppet that removes it again, with a list of accepted records that includes its later ones.
+    private void VoidPuppetDemotions(List<LogEntry> mutual)
+    {
+        var byPuppet = mutual.ToLookup(entry => entry.Actor!.Grants.TrueForAll(_void.ContainsKey));
+        foreach (var entry in byPuppet[true].Where(e => byPuppet[false].Any(other => other.Subject == e.Subject && other.Role < CircleRole.Member)))
+        {
+            _void[entry] = _void[entry.Actor!.Grants[0]];
+            mutual.Remove(entry);
         }
     }
 

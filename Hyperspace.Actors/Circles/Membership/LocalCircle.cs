@@ -46,7 +46,7 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
 
     /// <summary>Returns a peer that is a member now, according to the log or to the guest pass that it has presented. Otherwise, returns null.</summary>
     public AdmittedPeer? FindMember(string peerId, SignedEnvelope? pass, DateTimeOffset now) =>
-        Log.Roster.Find(peerId) is { } member && member.IsMemberAt(now) ? member
+        Log.Roster.Find(peerId) is { } member && member.IsMemberAt(now) && Log.Roster.FindGuestRevocation(peerId) is null ? member
         : ReadPass(peerId, pass, now) is ({ } guest, null) ? new AdmittedPeer(guest, Log.Roster.ChooseName(guest), CircleRole.Reader)
         : null;
 
@@ -69,7 +69,8 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
             return Log.GetMissing(summary);
         }
 
-        LogEntry?[] ends = [ReadPass(peerId, pass, now).End, Log.Roster.FindEnd(peerId), Log.Merge(rejected).Roster.FindEnd(peerId)];
+        var revocation = Log.Roster.Find(peerId)?.IsMemberAt(now) == true ? Log.Roster.FindGuestRevocation(peerId) : null;
+        LogEntry?[] ends = [ReadPass(peerId, pass, now).End, revocation, Log.Roster.FindEnd(peerId), Log.Merge(rejected).Roster.FindEnd(peerId)];
         return ends.Where(entry => entry?.Index < Log.Count).MaxBy(entry => entry!.Depth) is { } end ? Log.GetMissing(summary, end) : null;
     }
 

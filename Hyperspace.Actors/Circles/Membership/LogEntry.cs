@@ -109,7 +109,8 @@ internal sealed class LogEntry
             return isValidAdmission && Content.Member is { Role: (uint)CircleRole.Admin, ExpiresS: 0, Ticket.IsEmpty: true };
         }
 
-        return Actor?.Role > CircleRole.None
+        // One ticket yields any number of guests, which could fill the log together.
+        return Actor is { Role: > CircleRole.None, IsGuest: false }
             && Content.ActionCase switch
             {
                 _ when IsUnknown => hasRoom && (NeedsAdmin || Before.UnknownEntries.Count(e => e.Author == Author) < CircleLimits.MaxUnknownEntries),

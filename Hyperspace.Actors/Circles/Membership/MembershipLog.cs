@@ -126,10 +126,9 @@ internal sealed class MembershipLog
         var (merged, endorsed) = (this, FindEndorsed(parsed));
         foreach (var (envelope, content) in parsed)
         {
-            // An honest peer's entries follow each other, except after it is restored from a backup.
             if (
                 merged.Append(envelope, content) is { _bytes: <= CircleLimits.MaxStoredLogBytes, _entries: [.., var entry] } next
-                && (endorsed.Contains(entry.Id) || next._headsByAuthor[entry.Author].Count <= CircleLimits.MaxConcurrentEntries)
+                && (endorsed.Contains(entry.Id) || !next.IsHostileBranch(entry, isMember))
                 && !merged.IsTooLate(entry, checkpoint)
             )
             {
@@ -142,6 +141,17 @@ internal sealed class MembershipLog
         return isMember || merged.FindMember(sender)?.Epoch > (FindMember(sender)?.Epoch ?? 0) || !GetRoles(merged).ToHashSet().SetEquals(GetRoles(this))
             ? merged
             : this;
+    }
+
+    // An honest peer's entries follow each other, except after it is restored from a backup.
+    private bool IsHostileBranch(LogEntry entry, bool isFromMember)
+    {
+        var heads = _headsByAuthor[entry.Author].Count;
+        var ignored = heads == 1 ? [] : _entries.FindAll(other => other.Author == entry.Author && !entry.Includes(other));
+
+        // Merging resets the number of heads, so only admins are judged by it. An admin that backdates its own exit would void its remover's appointment.
+        return (entry.Actor?.Role == CircleRole.Admin ? heads - 1 : ignored.Count) >= CircleLimits.MaxConcurrentEntries
+            || ((entry.IsDeparture || !isFromMember) && ignored.Exists(other => other.NeedsAdmin));
     }
 
     // Dates prove nothing: a former admin can sign a "concurrent" removal years later, which would void everything that its subject has done since.
@@ -165,7 +175,7 @@ internal sealed class MembershipLog
                 endorsed.Add(envelope.Id);
             }
 
-            if (FindMember(author) is not null)
+            if (FindMember(author) is { IsGuest: false } || author == Recovery)
             {
                 members.Add(author);
             }

@@ -89,6 +89,10 @@ internal sealed record Roster
     /// <summary>Returns the entry that revoked a ticket, or null.</summary>
     public LogEntry? FindRevocation(LogEntry ticket) => Revocations.Find(entry => entry.Revokes(ticket));
 
+    /// <summary>Returns the entry that revoked a guest's ticket. Returns null for any other peer.</summary>
+    public LogEntry? FindGuestRevocation(string peerId) =>
+        Find(peerId) is { IsGuest: true } guest && Tickets.TryGetValue(guest.Admission.Ticket, out var ticket) ? FindRevocation(ticket) : null;
+
     /// <summary>Returns the entry that removed a peer or voided its admission, or null for a member or a stranger.</summary>
     public LogEntry? FindEnd(string peerId) =>
         Find(peerId)?.Role > CircleRole.None ? null
@@ -169,15 +173,21 @@ internal sealed record Roster
         var (id, peer) = (entry.Subject, Find(entry.Subject));
         if (peer is null || peer.Epoch < entry.Epoch)
         {
+            // The admission is void. A removed admin can make its own demotion of a puppet valid by placing it in a cycle, which must not admit the puppet.
+            if (entry is { IsDemotion: true, IsRemoval: false })
+            {
+                return this;
+            }
+
             var admission = entry.IsAdmission ? entry.Change! : entry.Target!.Admission;
             peer = (peer ?? new AdmittedPeer(admission, ChooseName(admission), entry.Role)) with { Admission = admission, Epoch = entry.Epoch, Grants = [] };
         }
 
-        // Only a new admission undoes a removal. Among other concurrent changes, the lowest role wins.
+        // Only a new admission undoes a removal, and a demotion never raises a role. Among other concurrent changes, the lowest role wins.
         var grants =
             peer.Grants is [{ IsRemoval: true }] ? peer.Grants
             : entry.IsRemoval ? [entry]
-            : peer.Grants.RemoveAll(entry.Follows).Add(entry);
+            : peer.Grants.RemoveAll(grant => entry.Follows(grant) && !(entry.IsDemotion && grant.Role < entry.Role)).Add(entry);
         var role = grants.Min(grant => grant.Role);
         peer = peer with
         {
