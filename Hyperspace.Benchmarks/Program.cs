@@ -2,6 +2,7 @@ using System.CommandLine;
 using BenchmarkDotNet.Running;
 using Hyperspace.Benchmarks;
 using Hyperspace.Benchmarks.Churn;
+using Hyperspace.Benchmarks.Circles;
 using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
 using Hyperspace.Benchmarks.Dashboard;
@@ -137,6 +138,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
     InferenceCommand.Create(json),
     LearnCommand.Create(json),
     LessonsCommand.Create(json),
+    CircleCommand.Create(json),
     churn,
     SoakCommand.Create(json),
     WorkloadCommand.Create(json),
