@@ -79,7 +79,7 @@ public static class PeerDirectoryExtensions
 
     /// <summary>
     /// Returns whether a record is trusted. A circle record stays trusted after its author leaves, unless the author is blocked. Use this overload only for
-    /// records that arrived through <see cref="ICircleRecords"/> or that are public.
+    /// records that come from the record store or that are public.
     /// </summary>
     public static bool IsTrusted(this IPeerDirectory directory, string author, Audience audience) =>
         directory.GetRelation(author) switch

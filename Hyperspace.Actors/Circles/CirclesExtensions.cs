@@ -26,7 +26,7 @@ public static class CirclesExtensions
             .AddSingleton(s => new PeerDirectory(s.GetRequiredService<PeerIdentity>().PeerId.ToString(), s.GetRequiredService<PeerOptions>().DisplayName))
             .AddSingleton<IPeerDirectory>(s => s.GetRequiredService<PeerDirectory>());
 
-    /// <summary>Registers <see cref="IPeerDirectory"/>, <see cref="ICircleRecords"/> and the leader's other circle services.</summary>
+    /// <summary>Registers <see cref="IPeerDirectory"/> and the leader's other circle services.</summary>
     public static IServiceCollection AddCircles(this IServiceCollection services) =>
         services
             .AddPeerDirectory()
@@ -35,7 +35,6 @@ public static class CirclesExtensions
             .AddSingleton<JoinRpc>()
             .AddSingleton<CircleHealth>()
             .AddSingleton<CircleRecords>()
-            .AddSingleton<ICircleRecords, CircleRecordsAdapter>()
             .AddSingleton(s => ActivatorUtilities.CreateInstance<CircleServices>(s, Random.Shared));
 
     /// <summary>

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
@@ -177,20 +177,20 @@ public sealed class CircleTests : VirtualTimeTest
 
     private static byte[] GetKey(TestPeer peer) => peer.Get<CurrentCircles>().State.Circles.Single().Log.Key!;
 
-    private static Task<int> PublishAsync(TestPeer peer, string text, string slot = "")
+    private static async Task<int> PublishAsync(TestPeer peer, string text, string slot = "")
     {
-        var (keys, audience) = (peer.Get<PeerIdentity>().Keys, peer.Get<IPeerDirectory>().DefaultAudience);
-        var record = SignedEnvelope.Seal(keys, RecordType, Encoding.UTF8.GetBytes(text), peer.Get<HybridClock>().Next(), null, audience, slot);
-        return peer.Network.RunAsync(peer.Get<ICircleRecords>().PublishAsync(record));
+        var records = peer.Get<RecordExchange>();
+        var reply = await records.PublishAsync(records.Sign(RecordType, Encoding.UTF8.GetBytes(text), peer.Get<IPeerDirectory>().DefaultAudience, slot));
+        return 1 + await peer.Network.RunAsync(reply.Value!.Confirmations);
     }
 
     private static ConcurrentQueue<string> Subscribe(TestPeer peer)
     {
         var received = new ConcurrentQueue<string>();
-        peer.Get<ICircleRecords>()
-            .Subscribe(null, [RecordType], (records, _) =>
+        peer.Get<RecordExchange>()
+            .Subscribe([RecordType], (changes, _) =>
             {
-                records.ToList().ForEach(record => received.Enqueue(Encoding.UTF8.GetString(record.Payload.Span)));
+                changes.Added.ToList().ForEach(record => received.Enqueue(Encoding.UTF8.GetString(record.Payload.Span)));
                 return Task.CompletedTask;
             });
         return received;
