@@ -69,7 +69,6 @@ internal sealed partial class RecordFeed(
         {
             var pass = Interlocked.Exchange(ref _nextPass, new(TaskCreationOptions.RunContinuationsAsynchronously));
             var isComplete = await TryDeliverAllAsync(retriesFailed: retry.IsCompleted).ConfigureAwait(false);
-            pass.SetResult(isComplete);
             if (isComplete)
             {
                 backoff = InitialBackoff;
@@ -80,6 +79,8 @@ internal sealed partial class RecordFeed(
                 _ = retry.ContinueWith(_ => _signal.Writer.TryWrite(true), TaskScheduler.Default);
                 backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
             }
+
+            pass.SetResult(isComplete);
         } while (await _signal.Reader.WaitToReadAsync().ConfigureAwait(false) && _signal.Reader.TryRead(out _) && !IsStopped);
 
         _nextPass.SetResult(false);
