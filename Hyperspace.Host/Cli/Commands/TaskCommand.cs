@@ -290,7 +290,7 @@ internal static class TaskCommand
         if (task["sharedWith"]?.GetValue<string>() is { } audience and not "private")
         {
             var results = task["sharedResults"]!.GetValue<bool>() ? "with" : "without";
-            Console.Error.WriteLine($"The run was shared with '{Print.EscapeLine(audience)}', {results} results.");
+            Console.Error.WriteLine($"The run was recorded for '{Print.EscapeLine(audience)}', {results} results.");
         }
     }
 
