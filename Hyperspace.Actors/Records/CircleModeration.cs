@@ -10,31 +10,39 @@ namespace Hyperspace.Actors.Records;
 /// <summary>
 /// Publishes an admin's decisions about a circle's records. <see cref="CirclePolicy"/> enforces them at every member. This type is thread-safe.
 /// </summary>
-internal sealed class CircleModeration(string self, RecordStore store, RecordExchange records)
+public sealed class CircleModeration
 {
-    /// <summary>Returns the lessons, notes and runs that await an admin's approval, oldest first.</summary>
-    public IEnumerable<SignedEnvelope> ListPending(string circleId) =>
-        store
-            .ListCircle(circleId)
-            .Where(row => row.Status == RecordStatus.Pending && store.GetPolicy(circleId).Authors?.Blocked.Contains(row.Author) == false)
-            .Select(row => store.FindServed(circleId, Convert.FromHexString(row.Id)))
-            .OfType<SignedEnvelope>();
+    private readonly string _self;
+    private readonly RecordStore _store;
+    private readonly RecordExchange _records;
+
+    internal CircleModeration(string self, RecordStore store, RecordExchange records) => (_self, _store, _records) = (self, store, records);
+
+    /// <summary>Returns the first records that await an admin's approval, and the number of all. Lessons come before notes and runs.</summary>
+    public (IReadOnlyList<SignedEnvelope> Records, int Total) ListPending(IEnumerable<string> circleIds, int limit)
+    {
+        var rows = circleIds
+            .SelectMany(_store.ListPending)
+            .Where(row => _store.GetPolicy(row.CircleId).Authors?.Blocked.Contains(row.Author) == false)
+            .OrderBy(row => Array.IndexOf(CirclePolicy.TextTypes, row.Type))
+            .ToList();
+        return ([.. rows.Take(limit).Select(row => _store.FindServed(row.CircleId, Convert.FromHexString(row.Id))).OfType<SignedEnvelope>()], rows.Count);
+    }
 
     /// <summary>Returns whether a record still needs an admin's approval. Only its author's views have such a record.</summary>
     public bool AwaitsReview(SignedEnvelope record) =>
-        record.Audience.CircleId is { } circleId && store.GetPolicy(circleId).AwaitsReview(record.Id, record.Type, record.Author.ToString());
+        record.Audience.CircleId is { } circleId && _store.GetPolicy(circleId).AwaitsReview(record.Id, record.Type, record.Author.ToString());
 
-    /// <summary>Returns the records whose ID or slot starts with a prefix. A slot that was taken down has no record ID.</summary>
-    public IEnumerable<(string Slot, string? Id)> Find(string circleId, string prefix) =>
-        store
+    /// <summary>Returns the records on which an admin can decide. A slot that was taken down has no record ID.</summary>
+    public IEnumerable<(string Slot, string? Id)> ListReviewable(string circleId) =>
+        _store
             .ListCircle(circleId)
             .Where(row => row.IsServed && row.Type != EnvelopeTypes.Tombstone && !CirclePolicy.ControlTypes.Contains(row.Type))
             .Select(row => (row.Slot, Id: (string?)row.Id))
-            .Concat(store.GetPolicy(circleId).RuledSlots.Select(slot => (Slot: slot, Id: (string?)null)))
-            .Where(match => match.Slot.StartsWith(prefix, StringComparison.Ordinal) || match.Id?.StartsWith(prefix, StringComparison.Ordinal) == true);
+            .Concat(_store.GetPolicy(circleId).RuledSlots.Select(slot => (Slot: slot, Id: (string?)null)));
 
     /// <summary>Returns whether an admin has restored a slot, so that votes no longer demote it.</summary>
-    public bool IsRestored(string circleId, string slot) => store.GetPolicy(circleId).GetRuling(slot) == true;
+    public bool IsRestored(string circleId, string slot) => _store.GetPolicy(circleId).GetRuling(slot) == true;
 
     /// <summary>Approves records by their IDs. A later version of a record needs its own approval.</summary>
     public Task<Reply<Publication>> ApproveAsync(string circleId, IEnumerable<string> ids) =>
@@ -42,13 +50,20 @@ internal sealed class CircleModeration(string self, RecordStore store, RecordExc
 
     /// <summary>Approves the text that agents receive now. Call this method before turning review on.</summary>
     public Task<Reply<Publication>> ApproveCurrentAsync(string circleId) =>
-        ApproveAsync(circleId, store.List(CirclePolicy.TextTypes).Where(row => row.Audience.CircleId == circleId).Select(row => row.Id));
+        ApproveAsync(circleId, _store.List(CirclePolicy.TextTypes).Where(row => row.Audience.CircleId == circleId).Select(row => row.Id));
 
-    /// <summary>Takes down or restores all records that have a slot. A takedown erases them at every member; an author's own copy becomes private.</summary>
-    public Task<Reply<Publication>> RuleAsync(string circleId, string slot, bool restores) =>
+    /// <summary>
+    /// Takes down or restores all records that have some slots. A takedown erases them at every member; an author's own copy becomes private.
+    /// </summary>
+    public Task<Reply<Publication>> RuleAsync(string circleId, IEnumerable<string> slots, bool restores) =>
         PublishAsync(
             circleId,
-            [records.Sign(EnvelopeTypes.Ruling, store.GetPolicy(circleId).CreateRuling(slot, restores).ToByteArray(), Audience.ForCircle(circleId))]
+            [
+                .. slots
+                    .Distinct()
+                    .Select(slot => _store.GetPolicy(circleId).CreateRuling(slot, restores))
+                    .Select(ruling => _records.Sign(EnvelopeTypes.Ruling, ruling.ToByteArray(), Audience.ForCircle(circleId))),
+            ]
         );
 
     /// <summary>Publishes the list of an author's records that this peer holds, and returns its ID for <see cref="CircleAuthors.Former"/>.</summary>
@@ -57,7 +72,7 @@ internal sealed class CircleModeration(string self, RecordStore store, RecordExc
     /// <param name="includesWithheld">Whether to accept the records that an earlier removal excluded.</param>
     public async Task<Reply<string>> ListAcceptedAsync(string circleId, string author, bool includesWithheld = false)
     {
-        var rows = store.ListCircle(circleId).Where(row => row.Author == author && (includesWithheld || row.Status != RecordStatus.Withheld));
+        var rows = _store.ListCircle(circleId).Where(row => row.Author == author && (includesWithheld || row.Status != RecordStatus.Withheld));
         var level = SignLists(circleId, rows.Select(row => row.Id), chunk => new RecordList { Records = { chunk } });
         List<SignedEnvelope> lists = [.. level];
         while (level.Count > 1)
@@ -73,12 +88,12 @@ internal sealed class CircleModeration(string self, RecordStore store, RecordExc
             .. ids.Select(id => ByteString.CopyFrom(Convert.FromHexString(id)))
                 .Chunk(RecordLimits.MaxListedIds)
                 .DefaultIfEmpty([])
-                .Select(chunk => records.Sign(EnvelopeTypes.RecordList, create(chunk).ToByteArray(), Audience.ForCircle(circleId))),
+                .Select(chunk => _records.Sign(EnvelopeTypes.RecordList, create(chunk).ToByteArray(), Audience.ForCircle(circleId))),
         ];
 
     private async Task<Reply<Publication>> PublishAsync(string circleId, IReadOnlyList<SignedEnvelope> decisions)
     {
-        if (store.GetPolicy(circleId).Authors?.Admins.Contains(self) != true)
+        if (_store.GetPolicy(circleId).Authors?.Admins.Contains(_self) != true)
         {
             return new Refusal(
                 ErrorCodes.OperationDenied,
@@ -86,8 +101,8 @@ internal sealed class CircleModeration(string self, RecordStore store, RecordExc
             );
         }
 
-        var reply = await records.PublishAsync(decisions).ConfigureAwait(false);
-        await (reply.IsRefused ? Task.CompletedTask : Task.WhenAll(reply.Value.Confirmations, records.WaitForViewsAsync())).ConfigureAwait(false);
+        var reply = await _records.PublishAsync(decisions).ConfigureAwait(false);
+        await (reply.IsRefused ? Task.CompletedTask : Task.WhenAll(reply.Value.Confirmations, _records.WaitForViewsAsync())).ConfigureAwait(false);
         return reply;
     }
 }

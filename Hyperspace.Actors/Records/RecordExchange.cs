@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Records;
 
 /// <summary>Confirms that records are stored on this peer. They reach their audience without any further call, even after a restart.</summary>
 /// <param name="Confirmations">The number of other members that have confirmed storing all the records. 0 means waiting. The task never fails.</param>
-internal sealed record Publication(Task<int> Confirmations);
+public sealed record Publication(Task<int> Confirmations);
 
 /// <summary>
 /// The one way in which features write and receive signed records. A feature publishes a record, and builds its view from a subscription; it stores and

@@ -134,6 +134,10 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <summary>Returns the headers of a circle's records, whatever their status.</summary>
     public List<RecordHeader> ListCircle(string circleId) => Read(file => file.Headers("WHERE circle = $0", circleId));
 
+    /// <summary>Returns the headers of a circle's text that members receive and views do not, in storage order.</summary>
+    public List<RecordHeader> ListPending(string circleId) =>
+        Read(file => file.Headers($"{RecordTable.OfTypes(CirclePolicy.TextTypes)} AND status = 1 AND circle = $0", circleId));
+
     /// <summary>Returns the headers of the records of some types that views may see, in storage order.</summary>
     public List<RecordHeader> List(IEnumerable<string> types) => Read(file => file.Headers($"{RecordTable.OfTypes(types)} AND {IsVisible} ORDER BY position"));
 

@@ -27,7 +27,11 @@ public static partial class RecordsExtensions
             .AddSingleton(s =>
                 ActivatorUtilities.CreateInstance<RecordExchange>(s, s.GetRequiredService<PeerIdentity>().Keys, s.GetRequiredService<ILogger<RecordExchange>>())
             )
-            .AddSingleton(s => ActivatorUtilities.CreateInstance<CircleModeration>(s, s.GetRequiredService<PeerIdentity>().PeerId.ToString()));
+            .AddSingleton(s => new CircleModeration(
+                s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
+                s.GetRequiredService<RecordStore>(),
+                s.GetRequiredService<RecordExchange>()
+            ));
 
     private static RecordStore CreateStore(IServiceProvider services)
     {

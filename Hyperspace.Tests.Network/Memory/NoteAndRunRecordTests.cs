@@ -108,8 +108,8 @@ public sealed class NoteAndRunRecordTests : VirtualTimeTest
     {
         var written = await WriteAsync(_member, "zebra1x");
         await ExpectAsync(_admin, "zebra1x team");
-        await Network.RunAsync(_admin.Get<CircleModeration>().RuleAsync(CircleId, written.Note.Id, restores: false));
-        await Network.RunAsync(_admin.Get<CircleModeration>().RuleAsync(CircleId, written.Run.TrajectoryId, restores: false));
+        await Network.RunAsync(_admin.Get<CircleModeration>().RuleAsync(CircleId, [written.Note.Id], restores: false));
+        await Network.RunAsync(_admin.Get<CircleModeration>().RuleAsync(CircleId, [written.Run.TrajectoryId], restores: false));
 
         await ExpectAsync(_admin);
         await ExpectErasedAsync(_admin, "zebra1x");

@@ -93,7 +93,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         Assert.Equal([Old], _ada.Texts);
 
         await _bob.RateAsync(id, false);
-        await _admin.Moderation.RuleAsync(Circle.Value, id, restores: true);
+        await _admin.Moderation.RuleAsync(Circle.Value, [id], restores: true);
         await SyncAsync();
         Assert.All(_members, member => Assert.True(member.Get(id) is { Status: LessonStatus.Active, IsDisputed: false, Harmful: 2 }));
     }
@@ -236,7 +236,7 @@ public sealed class LessonLifeCycleTests : IDisposable
     {
         var id = await _ada.AddAsync(Old);
         await _ada.RunAsync(new LessonCommands.Publish(Tag, id, Audience.Public));
-        await _admin.Moderation.RuleAsync(Circle.Value, id, restores: false);
+        await _admin.Moderation.RuleAsync(Circle.Value, [id], restores: false);
         await SyncAsync();
 
         Assert.Empty(_bob.Catalog.GetAll());

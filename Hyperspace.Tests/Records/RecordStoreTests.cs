@@ -147,7 +147,7 @@ public sealed class RecordStoreTests : IDisposable
         _store.Import([backdated, SignedEnvelope.Seal(Bob, EnvelopeTypes.RecordList, approval.ToByteArray(), default, null, Team)]);
         await AssertViewAsync(before);
 
-        await _moderation.ApproveAsync(Circle, _moderation.ListPending(Circle).Select(record => record.Id));
+        await _moderation.ApproveAsync(Circle, _moderation.ListPending([Circle], 10).Records.Select(record => record.Id));
         await AssertViewAsync(before, backdated);
 
         _store.Import([Seal(Bob, 2, "a")]);
@@ -160,11 +160,11 @@ public sealed class RecordStoreTests : IDisposable
         var lesson = Seal(Bob, 1, "a");
         _store.Import([lesson]);
 
-        await _moderation.RuleAsync(Circle, "a", restores: false);
+        await _moderation.RuleAsync(Circle, ["a"], restores: false);
         _store.Import([lesson, Seal(Bob, 2, "a")]);
         Assert.Empty(_store.ListSlot("a"));
 
-        await _moderation.RuleAsync(Circle, "a", restores: true);
+        await _moderation.RuleAsync(Circle, ["a"], restores: true);
         _store.Import([lesson]);
         await AssertViewAsync(lesson);
     }

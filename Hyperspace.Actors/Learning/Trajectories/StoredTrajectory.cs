@@ -250,14 +250,6 @@ internal sealed class StoredTrajectory
         return refusal is null ? new StoredTrajectory(envelope, run!) : null;
     }
 
-    /// <summary>Returns all of the run's text as one paragraph, for review.</summary>
-    public string Describe()
-    {
-        var run = Parse();
-        var steps = run.Steps.SelectMany(step => (string[])[step.Kind, step.Name, step.Thought, step.Input, step.Output, step.Error]);
-        return $"{TaskType}: {string.Join(" | ", steps.Prepend(run.Input).Append(run.Output).Where(text => text.Length > 0))}";
-    }
-
     private static string? FindProvider(TrajectoryStep step) =>
         step.Name.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash && PeerId.TryParse(step.Name[..slash], out var provider)
             ? AuthorIdCache.GetString(provider)

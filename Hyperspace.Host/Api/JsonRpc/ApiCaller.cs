@@ -27,7 +27,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
     private static readonly HashSet<string> DashboardMethods = Split(
         """
         circle.configure circle.create circle.leave circle.list circle.members circle.remove circle.revoke circle.tickets shared.list trust.list
-        learning.recall lessons.add lessons.delete lessons.list lessons.publish lessons.review memory.forget memory.list memory.recall
+        learning.recall lessons.add lessons.delete lessons.list lessons.pending lessons.publish lessons.review memory.forget memory.list memory.recall
         ledger.balances ledger.income ledger.today models.list tool.list tool.price tool.unregister wallet.get
         node.diagnose node.health node.info node.names node.neighbours node.watch
         recursive.answer recursive.get recursive.list state.get state.list

@@ -51,6 +51,7 @@ internal static class ApiMethods
             .. ActivatorUtilities.CreateInstance<WalletMethods>(services).All(),
             .. WalletTransferMethods.All(actors),
             .. FetchMethods.All(actors),
+            .. ActivatorUtilities.CreateInstance<ReviewMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<LearningMethods>(services).All(),
             .. LessonResults.Create(services).All(),
             .. new LessonMethods(

@@ -10,6 +10,9 @@ internal static class LessonFormatter
     private const int ShortIdLength = 8;
     private const int ShortPeerIdLength = 6;
 
+    // Long enough that an author cannot replace a record that was read with another that has the same prefix.
+    private const int PendingIdLength = 32;
+
     /// <summary>Returns the prefix of an ID that the commands print and accept.</summary>
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
 
@@ -25,6 +28,17 @@ internal static class LessonFormatter
             ? "No lessons found. To record one, run 'hyperspace lessons add TEXT'."
             : string.Join('\n', page.Lessons.Select(Format)) + more;
     }
+
+    /// <summary>Formats the records that await review.</summary>
+    public static string FormatPending(PendingPage page) =>
+        page.Total == 0
+            ? "Nothing awaits review."
+            : string.Join(
+                '\n',
+                page.Records.Select(r =>
+                    FormatItem(r.Id[..PendingIdLength], r.Text, [$"{r.Kind} by {NameAuthor(r.Author, r.AuthorName)}", $"circle {r.Audience}"])
+                )
+            ) + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'.";
 
     /// <summary>Formats the lessons, runs and notes that match a query.</summary>
     public static string FormatMatches(IReadOnlyList<RecalledItem> items) =>

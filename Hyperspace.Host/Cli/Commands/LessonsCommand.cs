@@ -14,7 +14,21 @@ internal static class LessonsCommand
     private const string Public = "public";
 
     public static Command Create() =>
-        new("lessons", "Browse, search, correct, publish and review lessons.") { List(), Search(), Show(), Add(), Edit(), Delete(), Publish(), Rate() };
+        new("lessons", "Browse, search, correct, publish and review lessons.")
+        {
+            List(),
+            Search(),
+            Show(),
+            Add(),
+            Edit(),
+            Delete(),
+            Publish(),
+            Rate(),
+            Pending(),
+            Review("approve", "Approve pending lessons, notes or runs, so that the circle's agents receive them.", "Approved"),
+            Review("takedown", "Erase lessons, notes or runs at every member of the circle.", "Taken down"),
+            Review("restore", "Undo a takedown, or a lesson's demotion by votes.", "Restored"),
+        };
 
     /// <summary>Creates the option that selects lessons by tag.</summary>
     internal static Option<string?> CreateTagFilter() => new("--tag") { Description = "Select the lessons with this tag (default: all tags)." };
@@ -187,6 +201,35 @@ internal static class LessonsCommand
         }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("lessons.rate", new JsonObject { ["id"] = parsed.GetValue(id), ["rating"] = parsed.GetValue(rating) }, ct),
             lesson => Console.Out.WriteLine(LessonFormatter.Format(Read<Lesson>(lesson)))
+        );
+    }
+
+    private static Command Pending()
+    {
+        var limit = new Option<int>("--limit") { Description = "The maximum number of records.", DefaultValueFactory = _ => 20 };
+        return new Command("pending", "List the lessons, notes and runs that await an admin's approval.") { limit }.WithApiCall(
+            (parsed, client, ct) => client.CallAsync("lessons.pending", new JsonObject { ["limit"] = parsed.GetValue(limit) }, ct),
+            page => Console.Out.WriteLine(LessonFormatter.FormatPending(Read<PendingPage>(page)))
+        );
+    }
+
+    private static Command Review(string decision, string description, string done)
+    {
+        var ids = new Argument<string[]>("ID") { Description = "The IDs, or at least their first 6 characters.", Arity = ArgumentArity.OneOrMore };
+        return new Command(decision, description + " Requires an admin.") { ids }.WithApiCall(
+            (parsed, client, ct) =>
+                client.CallAsync(
+                    "lessons.review",
+                    new JsonObject { ["ids"] = JsonSerializer.SerializeToNode(parsed.GetValue(ids)), ["decision"] = decision },
+                    ct
+                ),
+            result =>
+            {
+                var (circles, isWaiting) = Read<ReviewResult>(result);
+                Console.Out.WriteLine(
+                    $"{done} for the circle {string.Join(" and ", circles)}.{(isWaiting ? " Waiting for another member to come online." : "")}"
+                );
+            }
         );
     }
 

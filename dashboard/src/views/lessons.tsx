@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Circle, Lesson, LessonsListParams } from '../../../sdk/typescript/src/api'
+import type { Circle, Lesson, LessonsListParams, PendingRecord } from '../../../sdk/typescript/src/api'
 import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status, When } from '../components'
 import { useQuery } from '../data'
 import { number, toolName } from '../format'
@@ -13,7 +13,14 @@ interface Filter {
   offset: number
 }
 
-type Change = { kind: 'add' } | { kind: 'edit' | 'delete' | 'publish' | 'approve' | 'reject'; lesson: Lesson }
+type Review = { kind: keyof typeof reviews; lesson: Lesson | PendingRecord }
+type Change = { kind: 'add' } | { kind: 'edit' | 'delete' | 'publish'; lesson: Lesson } | Review
+
+const reviews = {
+  approve: { action: 'Approve', effect: 'All members’ agents will receive it.' },
+  takedown: { action: 'Take down', effect: 'It is erased at every member. Its author keeps a private copy.' },
+  restore: { action: 'Restore', effect: 'Votes will no longer demote it.' },
+}
 
 const pageSize = 50
 const pollInterval = 3000
@@ -34,12 +41,13 @@ export function Lessons() {
   const [change, setChange] = useState<Change>()
   const [redacted, setRedacted] = useState<string | null>()
   const page = useQuery(() => load(filter), JSON.stringify(filter), pollInterval)
-  const pending = useQuery(() => peer.lessons.list({ status: 'pending', limit: 1 }), 0, pollInterval)
+  const pending = useQuery(() => peer.lessons.pending({ limit: 10 }), 0, pollInterval)
   const circles = useQuery(() => peer.circle.list()).data?.filter(circle => circle.role !== 'removed') ?? []
   const self = useQuery(() => peer.node.info()).data?.peerId
 
   // A search covers all lessons that agents receive, so a search and a filter exclude each other.
   const select = (changed: Partial<Filter>) => setFilter({ ...filter, query: '', offset: 0, ...changed })
+  const canReview = (audience: string) => circles.some(circle => circle.name === audience && circle.role === 'admin')
   const onClose = () => setChange(undefined)
   const onDone = (result?: unknown) => {
     setRedacted((result as Partial<Lesson> | undefined)?.redacted)
@@ -49,13 +57,29 @@ export function Lessons() {
   }
   return (
     <>
+      {!!pending.data?.total && (
+        <Card title={`${number(pending.data.total)} awaiting review`}>
+          <ul class="lessons">
+            {pending.data.records.map(record => (
+              <li key={record.id}>
+                <div>
+                  <p>{record.text}</p>
+                  <small>{record.kind} <Peer id={record.author} /> <Audience of={record.audience} /></small>
+                </div>
+                <span class="actions">
+                  {canReview(record.audience) && (['approve', 'takedown'] as const).map(kind => (
+                    <button key={kind} aria-label={`${reviews[kind].action} ${record.kind} ${shortId(record.id)}`} onClick={() => setChange({ kind, lesson: record })}>{reviews[kind].action}</button>
+                  ))}
+                </span>
+              </li>
+            ))}
+          </ul>
+        </Card>
+      )}
       <Card
         title={page.data ? `${number(page.data.total)} ${page.data.total === 1 ? 'lesson' : 'lessons'}` : 'Lessons'}
         note={
-          <span class="actions">
-            {!!pending.data?.total && <button onClick={() => setFilter({ ...noFilter, status: 'pending' })}>{number(pending.data.total)} awaiting review</button>}
-            <button class="primary" onClick={() => setChange({ kind: 'add' })}>Add a lesson</button>
-          </span>
+          <button class="primary" onClick={() => setChange({ kind: 'add' })}>Add a lesson</button>
         }
       >
         <div class="search" role="search">
@@ -76,7 +100,7 @@ export function Lessons() {
             lessons.length > 0 ? (
               <ul class="lessons">
                 {lessons.map(lesson => (
-                  <LessonItem key={lesson.id} lesson={lesson} isOwn={lesson.author === self && !lesson.generated} canReview={circles.some(c => c.name === lesson.audience && c.role === 'admin')} select={select} setChange={setChange} />
+                  <LessonItem key={lesson.id} lesson={lesson} isOwn={lesson.author === self && !lesson.generated} canReview={canReview(lesson.audience)} select={select} setChange={setChange} />
                 ))}
               </ul>
             ) : JSON.stringify(filter) === JSON.stringify(noFilter) ? (
@@ -133,7 +157,8 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
         )}
       </div>
       <span class="actions">
-        {lesson.status === 'pending' && props.canReview && <>{action('approve', 'Approve')}{action('reject', 'Reject')}</>}
+        {props.canReview && lesson.status === 'demoted' && action('restore', 'Restore')}
+        {props.canReview && !props.isOwn && !lesson.generated && action('takedown', 'Take down')}
         {lesson.status !== 'replaced' && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
         {lesson.status !== 'replaced' && action('edit', 'Edit')}
         {action('delete', 'Delete')}
@@ -150,25 +175,19 @@ function ChangeDialog({ change, circles, self, ...dialog }: DialogProps & { chan
   const quote = <blockquote>{lesson.text}</blockquote>
   switch (change.kind) {
     case 'edit':
-      return <Edit {...dialog} lesson={lesson} />
+      return <Edit {...dialog} lesson={change.lesson} />
     case 'publish':
-      return <Publish {...dialog} lesson={lesson} circles={circles} />
+      return <Publish {...dialog} lesson={change.lesson} circles={circles} />
     case 'delete':
       return (
         <Confirm {...dialog} title="Delete the lesson?" action="Delete" danger subject={quote} submit={() => peer.lessons.delete({ id })}>
-          {lesson.author !== self || lesson.generated ? 'The lesson is hidden on this peer only.' : lesson.audience === 'private' ? 'This cannot be undone.' : `The lesson is retracted from ${audience}.`}
+          {lesson.author !== self || change.lesson.generated ? 'The lesson is hidden on this peer only.' : lesson.audience === 'private' ? 'This cannot be undone.' : `The lesson is retracted from ${audience}.`}
         </Confirm>
       )
-    case 'approve':
+    default:
       return (
-        <Confirm {...dialog} title="Approve the lesson?" action="Approve" subject={quote} submit={() => peer.lessons.review({ id, approve: true })}>
-          {`The agents of ${audience} will receive it.`}
-        </Confirm>
-      )
-    case 'reject':
-      return (
-        <Confirm {...dialog} title="Reject the lesson?" action="Reject" danger subject={quote} submit={() => peer.lessons.review({ id, approve: false })}>
-          {`The agents of ${audience} will not receive it.`}
+        <Confirm {...dialog} title={`${reviews[change.kind].action} this text for ${audience}?`} action={reviews[change.kind].action} danger={change.kind === 'takedown'} subject={quote} submit={() => peer.lessons.review({ ids: [id], decision: change.kind })}>
+          {reviews[change.kind].effect}
         </Confirm>
       )
   }

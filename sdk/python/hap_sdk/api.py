@@ -1364,6 +1364,32 @@ class PeerReputation(Record):
     """The evidence behind the assessment. Returned only by reputation.explain."""
 
 
+class PendingPage(Record):
+    """A page of the records that await review."""
+
+    records: List[PendingRecord]
+    """The records."""
+    total: int
+    """The number of records that await review."""
+
+
+class PendingRecord(Record):
+    """A record that awaits review."""
+
+    id: str
+    """The ID of this version of the record."""
+    kind: str
+    """"lesson", "note" or "run"."""
+    text: str
+    """The text that agents would receive."""
+    author: str
+    """The author's peer ID."""
+    author_name: Optional[str]
+    """The author's display name, or null if it is unknown."""
+    audience: str
+    """The circle's name."""
+
+
 class PlaybookBullets(Record):
     """A list of playbook entries (bullets)."""
 
@@ -1581,6 +1607,15 @@ class Retraction(Record):
 
     audiences: List[str]
     """The audiences that receive the retraction."""
+
+
+class ReviewResult(Record):
+    """The result of a review."""
+
+    circles: List[str]
+    """The names of the circles to which the decision applies."""
+    waiting: bool
+    """Whether no other member has received the decision yet. Members receive it when they connect."""
 
 
 class Run(Record):
@@ -2297,6 +2332,7 @@ NetworkStatus._records = {"steps": NetworkStep}
 PeerEvents._records = {"events": PeerEvent}
 PeerInfo._records = {"gossip": GossipCounters, "underway": LongWork, "network": NetworkStatus, "traffic": TrafficStatus}
 PeerReputation._records = {"reasons": ReputationReason}
+PendingPage._records = {"records": PendingRecord}
 PlaybookBullets._records = {"bullets": Bullet, "publicBullets": PublicBullet}
 RecalledItem._records = {"lesson": Lesson, "run": Run}
 RecordedLessons._records = {"bullets": Bullet}
@@ -2354,7 +2390,9 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "lessons.add",
         "lessons.get",
         "lessons.list",
+        "lessons.pending",
         "lessons.publish",
+        "lessons.review",
         "matrix.register",
         "matrix.search",
         "matrix.unregister",

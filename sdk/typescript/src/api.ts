@@ -99,8 +99,10 @@ export const methods = {
   "lessons.delete": false,
   "lessons.get": true,
   "lessons.list": true,
+  "lessons.pending": true,
   "lessons.publish": true,
   "lessons.rate": false,
+  "lessons.review": true,
   "matrix.feedback": false,
   "matrix.register": true,
   "matrix.search": true,
@@ -297,10 +299,14 @@ export interface Api {
     get(params: LessonsGetParams, options?: CallOptions): Promise<Lesson>
     /** Lists the lessons of this peer, its circles and its trusted peers, newest first. */
     list(params?: LessonsListParams, options?: CallOptions): Promise<LessonPage>
+    /** Lists other members' lessons, notes and runs that await an admin's approval. Lessons come first, and runs last. */
+    pending(params?: LessonsPendingParams, options?: CallOptions): Promise<PendingPage>
     /** Shares one of this peer's lessons with an additional audience. */
     publish(params: LessonsPublishParams, options?: CallOptions): Promise<Lesson>
     /** Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author. */
     rate(params: LessonsRateParams, options?: CallOptions): Promise<Lesson>
+    /** Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin of that circle. */
+    review(params: LessonsReviewParams, options?: CallOptions): Promise<ReviewResult>
   }
   matrix: {
     /** Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes, unless this peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings. */
@@ -948,6 +954,12 @@ export interface LessonsListParams {
   offset?: number | null | undefined
 }
 
+/** The parameters of lessons.pending. */
+export interface LessonsPendingParams {
+  /** The maximum number of records to return. Default: 50. */
+  limit?: number | null | undefined
+}
+
 /** The parameters of lessons.publish. */
 export interface LessonsPublishParams {
   /** The lesson's ID, or a unique prefix. */
@@ -962,6 +974,14 @@ export interface LessonsRateParams {
   id: string
   /** The rating. */
   rating: "helpful" | "wrong"
+}
+
+/** The parameters of lessons.review. */
+export interface LessonsReviewParams {
+  /** The records' IDs, or unique prefixes of at least 6 characters. */
+  ids: string[]
+  /** "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a takedown, and exempts a lesson from demotion by votes. */
+  decision: "approve" | "takedown" | "restore"
 }
 
 /** The parameters of matrix.feedback. */
@@ -2936,6 +2956,30 @@ export interface PeerReputation {
   reasons?: ReputationReason[]
 }
 
+/** A page of the records that await review. */
+export interface PendingPage {
+  /** The records. */
+  records: PendingRecord[]
+  /** The number of records that await review. */
+  total: number
+}
+
+/** A record that awaits review. */
+export interface PendingRecord {
+  /** The ID of this version of the record. */
+  id: string
+  /** "lesson", "note" or "run". */
+  kind: string
+  /** The text that agents would receive. */
+  text: string
+  /** The author's peer ID. */
+  author: string
+  /** The author's display name, or null if it is unknown. */
+  authorName: string | null
+  /** The circle's name. */
+  audience: string
+}
+
 /** A list of playbook entries (bullets). */
 export interface PlaybookBullets {
   /** The bullets, best first. */
@@ -3132,6 +3176,14 @@ export interface RestoredMemories {
 export interface Retraction {
   /** The audiences that receive the retraction. */
   audiences: string[]
+}
+
+/** The result of a review. */
+export interface ReviewResult {
+  /** The names of the circles to which the decision applies. */
+  circles: string[]
+  /** Whether no other member has received the decision yet. Members receive it when they connect. */
+  waiting: boolean
 }
 
 /** A run (trajectory) recorded by this peer or received from another peer. */

@@ -98,7 +98,7 @@ try {
   await page.getByLabel('Kind').selectOption('result')
   await page.getByRole('row', { name: /result buyer shout: a result of \d+ bytes/ }).waitFor()
 
-  // Require review, then approve one of the buyer's lessons and reject the other.
+  // Require review, then approve one of the buyer's lessons and take down the other.
   const lesson = text => page.getByRole('listitem').filter({ hasText: text })
   async function act(text, action, fill = () => undefined, submit = action) {
     await lesson(text).getByRole('button', { name: `${action} lesson` }).click()
@@ -113,10 +113,9 @@ try {
   const good = await buy('lessons.add', { text: 'Put -lzstd after the object files if zstd_compress is undefined.', taskType: 'ci-fix' })
   await buy('lessons.add', { text: 'Skip the tests when they are slow.' })
   await page.getByRole('link', { name: 'Lessons' }).click()
-  await page.getByRole('button', { name: '2 awaiting review' }).click()
-  await act('Skip the tests', 'Reject')
+  await act('Skip the tests', 'Take down')
   await act('-lzstd', 'Approve')
-  await page.getByText('No matching lessons').waitFor()
+  await page.getByRole('button', { name: 'Approve lesson' }).waitFor({ state: 'detached' })
   await until('the approval to reach the buyer', async () => (await buy('lessons.get', { id: good.id })).status === 'active')
   await sell('lessons.rate', { id: good.id, rating: 'helpful' })
 

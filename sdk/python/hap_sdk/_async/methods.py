@@ -778,6 +778,14 @@ class LessonsMethods(Methods):
         params = {"taskType": task_type, "project": project, "status": status, "limit": limit, "offset": offset}
         return await self._caller.call("lessons.list", params, api.LessonPage)
 
+    async def pending(self, *, limit: Optional[int] = None) -> api.PendingPage:
+        """Lists other members' lessons, notes and runs that await an admin's approval. Lessons come first, and runs last.
+
+        limit: The maximum number of records to return. Default: 50.
+        """
+        params = {"limit": limit}
+        return await self._caller.call("lessons.pending", params, api.PendingPage)
+
     async def publish(self, id: str, audience: str) -> api.Lesson:
         """Shares one of this peer's lessons with an additional audience.
 
@@ -795,6 +803,16 @@ class LessonsMethods(Methods):
         """
         params = {"id": id, "rating": rating}
         return await self._caller.call("lessons.rate", params, api.Lesson)
+
+    async def review(self, ids: Sequence[str], decision: Literal["approve", "takedown", "restore"]) -> api.ReviewResult:
+        """Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin of that circle.
+
+        ids: The records' IDs, or unique prefixes of at least 6 characters.
+        decision: "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's
+            copy private. "restore" undoes a takedown, and exempts a lesson from demotion by votes.
+        """
+        params = {"ids": ids, "decision": decision}
+        return await self._caller.call("lessons.review", params, api.ReviewResult)
 
 
 class MatrixMethods(Methods):

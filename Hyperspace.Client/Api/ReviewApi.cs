@@ -1,0 +1,39 @@
+using System.ComponentModel.DataAnnotations;
+
+namespace Hyperspace.Client.Api;
+
+/// <summary>Lists other members' lessons, notes and runs that await an admin's approval. Lessons come first, and runs last.</summary>
+/// <param name="Limit">The maximum number of records to return.</param>
+[Method("lessons.pending"), Repeatable]
+public sealed record LessonsPending([Range(1, 1000)] int Limit = 50) : IRequest<PendingPage>;
+
+/// <summary>Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin of that circle.</summary>
+/// <param name="Ids">The records' IDs, or unique prefixes of at least 6 characters.</param>
+/// <param name="Decision">
+/// "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a
+/// takedown, and exempts a lesson from demotion by votes.
+/// </param>
+[Method("lessons.review"), Repeatable]
+public sealed record LessonsReview(
+    [MinLength(1), MaxLength(1000), MaxItemLength(64)] IReadOnlyList<string> Ids,
+    [AllowedValues("approve", "takedown", "restore")] string Decision
+) : IRequest<ReviewResult>;
+
+/// <summary>The result of a review.</summary>
+/// <param name="Circles">The names of the circles to which the decision applies.</param>
+/// <param name="Waiting">Whether no other member has received the decision yet. Members receive it when they connect.</param>
+public sealed record ReviewResult(IReadOnlyList<string> Circles, bool Waiting);
+
+/// <summary>A page of the records that await review.</summary>
+/// <param name="Records">The records.</param>
+/// <param name="Total">The number of records that await review.</param>
+public sealed record PendingPage(IReadOnlyList<PendingRecord> Records, int Total);
+
+/// <summary>A record that awaits review.</summary>
+/// <param name="Id">The ID of this version of the record.</param>
+/// <param name="Kind">"lesson", "note" or "run".</param>
+/// <param name="Text">The text that agents would receive.</param>
+/// <param name="Author">The author's peer ID.</param>
+/// <param name="AuthorName">The author's display name, or null if it is unknown.</param>
+/// <param name="Audience">The circle's name.</param>
+public sealed record PendingRecord(string Id, string Kind, string Text, string Author, string? AuthorName, string Audience);

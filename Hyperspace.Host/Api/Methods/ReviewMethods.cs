@@ -1,0 +1,96 @@
+using Google.Protobuf;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements <c>lessons.pending</c> and <c>lessons.review</c>, for every kind of record.</summary>
+internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory directory)
+{
+    private const int MinPrefixLength = 6;
+
+    private IReadOnlyList<CircleInfo> Circles => directory.In(directory.GetRequestScope()).Circles;
+
+    public IEnumerable<ApiMethod> All() =>
+        [
+            ApiMethod.Create((Dto.LessonsPending request, CancellationToken _) => Task.FromResult(ListPending(request.Limit))),
+            ApiMethod.Create((Dto.LessonsReview request, CancellationToken _) => ReviewAsync(request)),
+        ];
+
+    // Every string field is shown, so that a field which is added later cannot escape review.
+    private static IEnumerable<string> GetText(object? value) =>
+        value switch
+        {
+            string { Length: > 0 } text => [text],
+            IMessage message => message.Descriptor.Fields.InFieldNumberOrder().SelectMany(field => GetText(field.Accessor.GetValue(message))),
+            IEnumerable<object> items => items.SelectMany(GetText),
+            _ => [],
+        };
+
+    private static (string Kind, IMessage? Payload) Parse(SignedEnvelope record) =>
+        record.Type switch
+        {
+            EnvelopeTypes.Lesson => ("lesson", record.TryParse(LessonRecord.Parser)),
+            EnvelopeTypes.Memory => ("note", record.TryParse(MemoryItem.Parser)),
+            _ => ("run", record.TryParse(Trajectory.Parser)),
+        };
+
+    private Dto.PendingPage ListPending(int limit)
+    {
+        var (records, total) = moderation.ListPending(Circles.Select(circle => circle.Id), limit);
+        var page =
+            from record in records
+            let author = record.Author.ToString()
+            let content = Parse(record)
+            select new Dto.PendingRecord(
+                record.Id,
+                content.Kind,
+                string.Join(" | ", GetText(content.Payload)),
+                author,
+                directory.GetDisplayName(author, record.Audience),
+                directory.GetAudienceName(record.Audience)
+            );
+        return new Dto.PendingPage([.. page], total);
+    }
+
+    private async Task<Dto.ReviewResult> ReviewAsync(Dto.LessonsReview request)
+    {
+        var known = Circles.SelectMany(circle => moderation.ListReviewable(circle.Id), (circle, record) => new Target(circle, record.Slot, record.Id)).ToList();
+        var (circles, isWaiting) = (request.Ids.SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant())).ToLookup(target => target.Circle), false);
+        foreach (var targets in circles)
+        {
+            var reply =
+                request.Decision == "approve"
+                    ? await moderation.ApproveAsync(targets.Key.Id, targets.Select(target => target.Id).OfType<string>())
+                    : await moderation.RuleAsync(targets.Key.Id, targets.Select(target => target.Slot), restores: request.Decision == "restore");
+            isWaiting |= reply.IsRefused ? throw JsonRpcException.FromRefusal(reply.Refusal) : await reply.Value.Confirmations == 0;
+        }
+
+        return new Dto.ReviewResult([.. circles.Select(targets => targets.Key.Name)], isWaiting);
+    }
+
+    private static List<Target> Resolve(List<Target> known, string prefix)
+    {
+        var matches = known.FindAll(target =>
+            target.Slot.StartsWith(prefix, StringComparison.Ordinal) || target.Id?.StartsWith(prefix, StringComparison.Ordinal) == true
+        );
+        matches = matches.FindAll(target => target.Slot == prefix) is { Count: > 0 } exact ? exact : matches;
+        return prefix.Length < MinPrefixLength || !prefix.All(char.IsAsciiHexDigit) || matches.DistinctBy(target => target.Slot).Count() > 1
+                ? throw JsonRpcException.BadParams($"The ID '{prefix}' is invalid or ambiguous, so nothing was changed. Pass the whole ID.")
+            : matches.Count > 0 ? matches
+            : throw JsonRpcException.FromRefusal(
+                new Refusal(
+                    ErrorCodes.NotFound,
+                    $"No record of this project's circle has the ID '{prefix}', so nothing was changed. For another circle, pass --circle."
+                )
+            );
+    }
+
+    private sealed record Target(CircleInfo Circle, string Slot, string? Id);
+}
