@@ -3,8 +3,8 @@ namespace Hyperspace.Tests.Network.Workloads;
 /// <summary>Injects random faults. Partitions, outages and full disks end by themselves. Delays and clock skews last until they are changed.</summary>
 internal sealed class FaultInjector(Workload workload)
 {
-    // Records from a clock that is more than a few minutes ahead are still rejected.
-    private const int MaxSkewSeconds = 120;
+    private const int MaxFastSeconds = 600;
+    private const int MaxSlowSeconds = 7_200;
     private const int MaxWritesBeforeFault = 40;
 
     private readonly TestNetwork _network = workload.Network;
@@ -27,7 +27,7 @@ internal sealed class FaultInjector(Workload workload)
                 _network.History.Add($"delay between {peer} and {other}: {link.Delay.TotalMilliseconds:0} ms");
                 break;
             case < 3:
-                peer.Clock.Skew = TimeSpan.FromSeconds(random.Next(-MaxSkewSeconds, MaxSkewSeconds));
+                peer.Clock.Skew = TimeSpan.FromSeconds(random.Next(2) == 0 ? random.Next(MaxFastSeconds) : -random.Next(MaxSlowSeconds));
                 _network.History.Add($"clock skew at {peer}: {peer.Clock.Skew.TotalSeconds} s");
                 break;
             case < 4:

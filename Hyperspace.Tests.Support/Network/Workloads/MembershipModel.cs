@@ -12,6 +12,7 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
     // A peer's membership changes at most once in a round, so that the result does not depend on how concurrent changes are ordered.
     private readonly HashSet<TestPeer> _changing = [];
     private readonly Dictionary<TestPeer, Func<Task<bool>>> _unacknowledged = [];
+    private string _recoveryKey = "";
 
     /// <summary>Raised before a peer tries to join.</summary>
     public event Action<TestPeer>? Joining;
@@ -27,9 +28,52 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
     /// <summary>The peers that some member may consider to be members. A removal is not known everywhere until the round has ended.</summary>
     public IEnumerable<TestPeer> Possible => _members.Union(_changing);
 
+    /// <summary>Returns whether a peer has been a member since the round began.</summary>
+    public bool IsSettled(TestPeer peer) => _members.Contains(peer) && !_changing.Contains(peer);
+
+    /// <summary>
+    /// One admin removes the other's stolen device, while the thief acts at the members that have not learned of that. All the thief's actions must become
+    /// void, except that the two admins can remove each other. The recovery key then restores the honest admin.
+    /// </summary>
+    public async Task RemoveHostileAdminAsync(Random random, IReadOnlyList<TextModel> texts)
+    {
+        var thief = random.Pick(workload.Admins);
+        var admin = workload.Admins.Single(peer => peer != thief);
+        workload.Network.Partition(random.Next(2) == 0 ? [thief, member] : [thief, member, stranger]);
+        Assert.NotNull(await workload.TryAsync(admin, new CircleRemove(Circle, thief.Id), thief.Name));
+        foreach (var model in texts)
+        {
+            await model.WriteAfterRemovalAsync(thief);
+            foreach (var id in model.SharedIds.Take(random.Next(3)))
+            {
+                await workload.TryAsync(thief, new LessonsReview([id], "takedown"), id);
+            }
+        }
+
+        var victims = _members.Except([thief]).Where(_ => random.Next(2) == 0).OrderBy(_ => random.Next()).ToList();
+        foreach (var victim in victims)
+        {
+            Assert.NotNull(await workload.TryAsync(thief, new CircleRemove(Circle, victim.Id, Compromised: random.Next(2) == 0), victim.Name));
+        }
+
+        workload.Network.Heal();
+        _members.Remove(thief);
+        if (victims.Contains(admin))
+        {
+            _members.Remove(admin);
+            await workload.ExpectAsync(CheckAsync);
+            await workload.TryAsync(admin, new CircleRecover(Circle, _recoveryKey), Circle);
+            _members.Add(admin);
+        }
+
+        await workload.ExpectAsync(CheckAsync);
+    }
+
     public async Task CreateAsync()
     {
-        await workload.Network.CreateCircleAsync([.. workload.Admins, member]);
+        _recoveryKey = (await workload.Admins[0].CallAsync(new CircleCreate(Circle))).RecoveryKey!;
+        await workload.Admins[1].JoinAsync(workload.Admins[0]);
+        await member.JoinAsync(workload.Admins[0]);
         await workload.Admins[0].CallAsync(new CirclePromote(Circle, workload.Admins[1].Id));
         await Task.WhenAll(_members.Select(stranger.ConnectAsync));
         await workload.ExpectAsync(CheckAsync);
@@ -39,7 +83,9 @@ internal sealed class MembershipModel(Workload workload, TestPeer member, TestPe
     {
         _changing.Clear();
         _unacknowledged.Clear();
-        return Task.CompletedTask;
+
+        // The round's changes follow an entry that only a later version understands.
+        return workload.Admins.First(_members.Contains).AppendUnknownEntryAsync(isCritical: false);
     }
 
     public async Task RunAsync(TestPeer peer, Random random)

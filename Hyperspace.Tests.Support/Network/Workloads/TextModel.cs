@@ -15,12 +15,32 @@ internal abstract class TextModel(Workload workload) : IWorkloadModel
 
     protected Workload Workload => workload;
 
+    /// <summary>The IDs of the shared texts that every member has.</summary>
+    public IEnumerable<string> SharedIds => _texts.Where(text => text is { IsShared: true, Exists: true }).Select(text => text.Id!);
+
+    public Task BeginRoundAsync()
+    {
+        _texts.ForEach(text => text.IsSettled = true);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Writes a text at a peer that has been removed without knowing it. The text must end at no member.</summary>
+    public async Task WriteAfterRemovalAsync(TestPeer peer)
+    {
+        var text = new Text(peer, workload.Audiences.MarkForCircle(peer), IsShared: true) { Exists = false };
+        _texts.Add(text);
+        await WriteAsync(peer, text.Marker, $"Remember {text.Marker} from a thief.", TestNetwork.CircleName);
+    }
+
     public async Task RunAsync(TestPeer peer, Random random)
     {
-        if (random.Next(5) == 0 && _texts.FindAll(text => text.Author == peer && text.Exists == true) is { Count: > 0 } own)
+        if (
+            random.Next(5) == 0
+            && _texts.FindAll(text => text.Author == peer && text.Exists == true && (!text.IsShared || workload.Members.IsSettled(peer))) is { Count: > 0 } own
+        )
         {
             var old = random.Pick(own);
-            old.Exists = null;
+            (old.Exists, old.IsSettled) = (null, false);
             old.Exists = await DeleteAsync(peer, old.Id!, old.Marker) ? false : null;
             return;
         }
@@ -29,8 +49,9 @@ internal abstract class TextModel(Workload workload) : IWorkloadModel
         var text = new Text(peer, isShared ? workload.Audiences.MarkForCircle(peer) : workload.Audiences.MarkFor(peer), isShared);
         _texts.Add(text);
 
-        // Nothing is promised yet about the shared texts of a former member.
-        workload.Members.Leaving += leaving => _ = isShared && leaving == peer && _texts.Remove(text);
+        // A removal accepts only the texts that have reached the admin. A private text exists on one disk only.
+        workload.Disasters.LosingData += victim => text.Exists = !isShared && victim == peer ? null : text.Exists;
+        workload.Members.Leaving += leaving => _ = isShared && !text.IsSettled && leaving == peer && _texts.Remove(text);
 
         // Similar texts would be merged.
         var words = string.Join(' ', Enumerable.Range(0, 6).Select(_ => random.GetString("abcdefghijklmnopqrstuvwxyz", 6)));
@@ -48,6 +69,11 @@ internal abstract class TextModel(Workload workload) : IWorkloadModel
 
         foreach (var text in _texts)
         {
+            if (markers.Keys.Except([text.Author, .. workload.Members.Expected]).FirstOrDefault(p => markers[p].Contains(text.Marker)) is { } former)
+            {
+                yield return $"Former member: {former} still reads {text.Marker} by {text.Author} ({GetType().Name}).";
+            }
+
             var holders = (text.IsShared ? workload.Members.Expected : (IEnumerable<TestPeer>)[text.Author]).ToLookup(p => markers[p].Contains(text.Marker));
             if (holders[text.Exists != true].Any() && (text.Exists is not null || holders[false].Any()))
             {
@@ -77,6 +103,9 @@ internal abstract class TextModel(Workload workload) : IWorkloadModel
 
         /// <summary>Whether the text must exist, or null if the last request was not acknowledged.</summary>
         public bool? Exists { get; set; }
+
+        /// <summary>Whether the last change was made in an earlier round, so that every member has it.</summary>
+        public bool IsSettled { get; set; }
     }
 }
 

@@ -28,12 +28,12 @@ internal interface IWorkloadModel
 /// <summary>Runs random operations on four peers under random faults. After each round, the faults end and the models judge the peers.</summary>
 internal sealed class Workload
 {
-    private const int Rounds = 2;
     private const int StepsPerRound = 30;
     private const double FaultProbability = 0.25;
     private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(10);
 
-    private readonly IWorkloadModel[] _models;
+    private readonly TextModel[] _texts;
+    private IWorkloadModel[] _models;
     private int _acknowledged;
     private int _failed;
 
@@ -43,7 +43,9 @@ internal sealed class Workload
         Admins = [network.Add("alice"), network.Add("bob")];
         Members = new MembershipModel(this, member: network.Add("carol"), stranger: network.Add("dave"));
         Audiences = new AudienceModel(this);
-        _models = [Members, new LessonModel(this), new NoteModel(this), new PurchaseModel(this), Audiences];
+        Disasters = new Disasters(this);
+        _texts = [new LessonModel(this), new NoteModel(this)];
+        _models = [Members, .. _texts, new PurchaseModel(this), Audiences];
     }
 
     public TestNetwork Network { get; }
@@ -53,6 +55,8 @@ internal sealed class Workload
     public MembershipModel Members { get; }
 
     public AudienceModel Audiences { get; }
+
+    public Disasters Disasters { get; }
 
     /// <summary>Runs the workload for one seed.</summary>
     public static async Task<WorkloadResult> RunAsync(int seed)
@@ -148,38 +152,55 @@ internal sealed class Workload
         }
 
         await Members.CreateAsync();
-        var faults = new FaultInjector(this);
-        IWorkloadModel[] choices = [.. _models.SelectMany(model => Enumerable.Repeat(model, model.Weight))];
-        for (var round = 1; round <= Rounds; round++)
-        {
-            Network.History.Add($"round {round}");
-            await ForEachModelAsync(model => model.BeginRoundAsync());
-            List<Task> steps = [];
-            for (var i = 0; i < StepsPerRound; i++)
-            {
-                // Each step has its own generator, so that its outcome cannot change the later steps.
-                var (step, peer) = (new Random(random.Next()), random.Pick(Network.Peers));
-                if (random.NextDouble() < FaultProbability)
-                {
-                    steps.Add(faults.InjectAsync(peer, new Random(random.Next())));
-                }
-
-                steps.Add(random.Pick(choices).RunAsync(peer, step));
-                await Network.PassAsync(random.NextDuration(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(20)));
-            }
-
-            await Network.RunAsync(Task.WhenAll(steps));
-            Network.History.Add("all faults have ended");
-            await ForEachModelAsync(model => model.RecoverAsync());
-            await ForEachModelAsync(model => ExpectAsync(model.CheckAsync));
-        }
+        await RunRoundAsync(random, _models, StepsPerRound);
+        await Disasters.BackUpAsync(random.Pick(Admins));
+        await RunRoundAsync(random, _models, StepsPerRound);
 
         // Text and money that a peer holds only in memory must not pass.
         await Task.WhenAll(Network.Peers.Select(peer => peer.KillAsync()));
         Audiences.CheckDisks();
         await Task.WhenAll(Network.Peers.Select(StartAsync));
-        await ForEachModelAsync(model => ExpectAsync(model.CheckAsync));
+        await ExpectAllAsync();
+
+        // A restore loses the later payments, so the ledgers are no longer compared.
+        _models = [Members, .. _texts, Audiences];
+        await Disasters.RestoreAsync();
+        await ExpectAllAsync();
+        await Disasters.DamageAsync(random.Pick([.. Members.Expected]), random.Pick(Enum.GetValues<FileDamage>()));
+        await ExpectAllAsync();
+        await Members.RemoveHostileAdminAsync(random, _texts);
+        await RunRoundAsync(random, _texts, StepsPerRound / 3);
+        await Task.WhenAll(Network.Peers.Select(peer => peer.KillAsync()));
+        Audiences.CheckDisks();
     }
+
+    private async Task RunRoundAsync(Random random, IReadOnlyList<IWorkloadModel> active, int stepCount)
+    {
+        var faults = new FaultInjector(this);
+        IWorkloadModel[] choices = [.. active.SelectMany(model => Enumerable.Repeat(model, model.Weight))];
+        Network.History.Add("a round begins");
+        await ForEachModelAsync(model => model.BeginRoundAsync());
+        List<Task> steps = [];
+        for (var i = 0; i < stepCount; i++)
+        {
+            // Each step has its own generator, so that its outcome cannot change the later steps.
+            var (step, peer) = (new Random(random.Next()), random.Pick(Network.Peers));
+            if (random.NextDouble() < FaultProbability)
+            {
+                steps.Add(faults.InjectAsync(peer, new Random(random.Next())));
+            }
+
+            steps.Add(random.Pick(choices).RunAsync(peer, step));
+            await Network.PassAsync(random.NextDuration(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(20)));
+        }
+
+        await Network.RunAsync(Task.WhenAll(steps));
+        Network.History.Add("all faults have ended");
+        await ForEachModelAsync(model => model.RecoverAsync());
+        await ExpectAllAsync();
+    }
+
+    private Task ExpectAllAsync() => ForEachModelAsync(model => ExpectAsync(model.CheckAsync));
 
     private async Task ForEachModelAsync(Func<IWorkloadModel, Task> action)
     {
