@@ -217,8 +217,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var first = reports[0];
         var sent = reports.FindAll(report => report.Author == first.Author);
-        var circle = reports.Find(report => report.Audience.CircleId is not null)?.Audience ?? first.Audience;
-        var authors = reports.Count == 1 ? 1 : reports.DistinctBy(report => directory.GetPerson(report.Author, circle)).Count();
+        var authors = reports.Count == 1 ? 1 : reports.DistinctBy(IdentifyPeople(reports.Select(report => report.Audience))).Count();
         var sources = reports.SelectMany(report => report.Lesson!.Sources.DefaultIfEmpty(report.Id)).Distinct().Take(PlaybookRules.MaxSources).ToArray();
         var origins = reports.DistinctBy(report => report.Audience).Select(report => new LessonOrigin(report.Audience, report.Author, GetProject(report)));
 
@@ -244,7 +243,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private LessonRating[] CountVotes(BulletView lesson, List<SignedLesson> reports, List<SignedLesson> votes)
     {
         var audiences = GetAudiences(lesson);
-        var circles = audiences.FindAll(audience => audience.Owner.Length > 0).ConvertAll(audience => Audience.ForCircle(audience.Owner));
+        var getPerson = IdentifyPeople(audiences);
         return
         [
             .. votes
@@ -252,13 +251,17 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                 .Where(vote => vote.Vote?.Verdict is null or LessonVerdict.Helpful or LessonVerdict.Wrong)
                 .OrderByDescending(vote => vote.Vote?.Revision ?? long.MaxValue)
                 .ThenBy(vote => vote.Id, StringComparer.Ordinal)
-                .ExceptBy(reports.Select(GetPerson), GetPerson)
+                .ExceptBy(reports.Select(getPerson), getPerson)
                 .Select(vote => vote.Vote?.Verdict == LessonVerdict.Helpful ? new LessonRating(vote.Author, 1, 0) : new LessonRating(vote.Author, 0, 1))
                 .OrderBy(rating => rating.PeerId, StringComparer.Ordinal),
         ];
+    }
 
-        // A vote on a public lesson names no circle, but the voter's devices may be linked in one.
-        string GetPerson(SignedLesson record) =>
+    // A public record names no circle, but its signer's devices may be linked in one.
+    private Func<SignedLesson, string> IdentifyPeople(IEnumerable<Audience> audiences)
+    {
+        var circles = audiences.Where(audience => audience.Owner.Length > 0).Select(audience => Audience.ForCircle(audience.Owner)).Distinct().ToList();
+        return record =>
             (circles.Count > 0 ? circles : directory.Circles.Select(circle => circle.Audience))
                 .Select(circle => directory.GetPerson(record.Author, circle))
                 .FirstOrDefault(person => person != record.Author, record.Author);
