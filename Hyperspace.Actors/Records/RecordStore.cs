@@ -109,7 +109,16 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         );
 
     /// <summary>Deletes the records that have expired.</summary>
-    public void Prune() => Read(file => Commit(commit => file.Headers("WHERE expires_ms <= $0", NowMs).ForEach(header => Delete(header, commit))));
+    public void Prune() =>
+        Read(file =>
+            Commit(commit =>
+            {
+                file.Headers("WHERE expires_ms <= $0", NowMs).ForEach(header => Delete(header, commit));
+
+                // This peer's clock may be wrong, so text that the members still hold must be able to return.
+                commit.Revised.UnionWith(commit.Deleted.Where(header => CirclePolicy.TextTypes.Contains(header.Type)).Select(header => header.CircleId));
+            })
+        );
 
     /// <summary>Returns a record that views may see, or null.</summary>
     public SignedEnvelope? Find(string id) => Select($"WHERE id = $0 AND {IsVisible}", Convert.FromHexString(id)).FirstOrDefault();
