@@ -136,9 +136,15 @@ internal sealed class CirclesActor : JournaledActor
             return;
         }
 
-        var circle = _state.FindByName(set.Name)!;
-        var startsReview = set.ReviewsLessons == true && !circle.Log.Roster.IsReviewed;
-        PublishLists(circle, startsReview, [], _ => ExecuteAndAnnounce(set.Name, State.Configure(set, _signer), () => GetView(set.Name)));
+        void Apply() => ExecuteAndAnnounce(set.Name, State.Configure(set, _signer), () => GetView(set.Name));
+        if (set.ReviewsLessons == true && _state.FindByName(set.Name) is { Log.Roster.IsReviewed: false } circle)
+        {
+            PublishFirst([circle.Id], _services.Moderation.ApproveCurrentAsync, _ => Apply());
+        }
+        else
+        {
+            Apply();
+        }
     }
 
     private void Invite(CircleCommands.Invite invite)
@@ -156,14 +162,9 @@ internal sealed class CirclesActor : JournaledActor
     {
         var decision = State.Admit(admit.Ticket, admit.PeerId, admit.Profile, "", _signer, out var pass);
 
-        // A former writer that returns as a reader keeps its earlier records.
-        if (
-            decision.Value is [_, ..]
-            && State.FindByTicket(admit.Ticket) is { Log.Roster: var roster } circle
-            && !roster.Tickets[admit.Ticket].Content.Ticket.CanWrite
-        )
+        if (decision.Value is [_, ..] && State.FindByTicket(admit.Ticket) is { Log.Roster: var roster } circle && roster.Find(admit.PeerId) is not null)
         {
-            PublishLists(circle, false, [admit.PeerId], lists =>
+            PrepareRole(circle, [admit.PeerId], roster.Tickets[admit.Ticket].Content.Ticket.CanWrite ? CircleRole.Member : CircleRole.Reader, lists =>
                 Execute(State.Admit(admit.Ticket, admit.PeerId, admit.Profile, lists[0].Accepted, _signer, out _), () => new CircleMessages.Admitted(null))
             );
         }
@@ -191,31 +192,34 @@ internal sealed class CirclesActor : JournaledActor
             return;
         }
 
-        // The approvals of an admin end when it becomes an ordinary member, so this admin renews them.
-        var (endsWriting, approves) = (set.Role < CircleRole.Member, roster.IsReviewed && set.Role == CircleRole.Member);
-        PublishLists(circle, approves, endsWriting ? ids : [], lists =>
-            ExecuteAndAnnounce(set.Name, State.SetRole(set, endsWriting ? lists : unlisted, _signer), () => GetView(set.Name))
-        );
+        PrepareRole(circle, ids, set.Role, lists => ExecuteAndAnnounce(set.Name, State.SetRole(set, lists, _signer), () => GetView(set.Name)));
     }
 
-    /// <summary>Publishes the approval of the current text and the lists of some authors' records, and then continues in the actor.</summary>
-    private void PublishLists(LocalCircle circle, bool approves, List<string> authors, Action<List<(string PeerId, string Accepted)>> next)
+    /// <summary>Preserves what a new role would void: the records of a peer that stops writing, and the decisions of an admin that becomes a member.</summary>
+    private void PrepareRole(LocalCircle circle, List<string> peers, CircleRole role, Action<List<(string PeerId, string Accepted)>> next)
+    {
+        async Task<Reply<string>> PublishAsync(string peer) =>
+            (circle.Log.Roster.Find(peer)?.WritingRole, role) switch
+            {
+                (> CircleRole.None, < CircleRole.Member) => await _services.Moderation.ListAcceptedAsync(circle.Id, peer).ConfigureAwait(false),
+                (CircleRole.Admin, CircleRole.Member)
+                    when await _services.Moderation.RenewAsync(circle.Id, peer).ConfigureAwait(false) is { Refusal: { } refusal } => refusal,
+                _ => "",
+            };
+
+        PublishFirst(peers, PublishAsync, lists => next([.. peers.Zip(lists)]));
+    }
+
+    /// <summary>Publishes records about each subject, and then continues in the actor.</summary>
+    private void PublishFirst<T>(List<string> subjects, Func<string, Task<Reply<T>>> publish, Action<IEnumerable<T>> next)
+        where T : class
     {
         Continue Refuse(Refusal refusal) => new(() => Sender.Tell(refusal));
-        async Task<Continue> PublishAsync()
-        {
-            var refusal = approves ? (await _services.Moderation.ApproveCurrentAsync(circle.Id).ConfigureAwait(false)).Refusal : null;
-            var lists = await Task.WhenAll(authors.Select(ListAsync)).ConfigureAwait(false);
-            refusal ??= lists.FirstOrDefault(list => list.IsRefused).Refusal;
-            return refusal is null ? new Continue(() => next([.. authors.Zip(lists.Select(list => list.Value!))])) : Refuse(refusal);
-        }
+        Continue Finish(Reply<T>[] replies) =>
+            replies.FirstOrDefault(reply => reply.IsRefused).Refusal is { } refusal ? Refuse(refusal) : new(() => next(replies.Select(reply => reply.Value!)));
 
-        Task<Reply<string>> ListAsync(string author) =>
-            circle.Log.Roster.Find(author)?.WritingRole > CircleRole.None
-                ? _services.Moderation.ListAcceptedAsync(circle.Id, author)
-                : Task.FromResult<Reply<string>>("");
-
-        Task.Run(PublishAsync).PipeTo(Self, Sender, failure: e => Refuse(JournalFailed with { Message = $"{e.Message} {JournalFailed.Message}" }));
+        Task.Run(() => Task.WhenAll(subjects.Select(publish)))
+            .PipeTo(Self, Sender, Finish, e => Refuse(JournalFailed with { Message = $"{e.Message} {JournalFailed.Message}" }));
     }
 
     private void Execute(Reply<ICircleEvent[]> decision, Func<object> createReply) => Execute(decision, (IActorRef replyTo) => replyTo.Tell(createReply()));

@@ -46,25 +46,31 @@ public sealed class CircleModeration
 
     /// <summary>Approves records by their IDs. A later version of a record needs its own approval.</summary>
     public Task<Reply<Publication>> ApproveAsync(string circleId, IEnumerable<string> ids) =>
-        PublishAsync(circleId, SignLists(circleId, ids, chunk => new RecordList { Records = { chunk }, Approves = true }));
+        PublishAsync(circleId, SignApprovals(circleId, ids, isUnread: false));
 
     /// <summary>Approves the text that agents receive now. Call this method before turning review on.</summary>
-    public Task<Reply<Publication>> ApproveCurrentAsync(string circleId) =>
-        ApproveAsync(circleId, _store.List(CirclePolicy.TextTypes).Where(row => row.Audience.CircleId == circleId).Select(row => row.Id));
+    public Task<Reply<Publication>> ApproveCurrentAsync(string circleId) => PublishAsync(circleId, SignCurrent(circleId));
+
+    /// <summary>Signs the decisions of another admin again. Call this method before that admin becomes an ordinary member, whose decisions are void.</summary>
+    public Task<Reply<Publication>> RenewAsync(string circleId, string admin)
+    {
+        var policy = _store.GetPolicy(circleId);
+        var endorsed = _store.ListCircle(circleId).Where(row => row is { IsServed: true, Type: EnvelopeTypes.Lesson } && policy.IsEndorsed(row.Id, row.Author));
+        return PublishAsync(
+            circleId,
+            [
+                .. policy.GetSlotsRuledBy(admin).Select(slot => SignRuling(circleId, slot, restores: policy.GetRuling(slot) == true)),
+                .. SignApprovals(circleId, endorsed.Select(row => row.Id), isUnread: false),
+                .. policy.Authors?.IsReviewed == true ? SignCurrent(circleId) : [],
+            ]
+        );
+    }
 
     /// <summary>
     /// Takes down or restores all records that have some slots. A takedown erases them at every member; an author's own copy becomes private.
     /// </summary>
     public Task<Reply<Publication>> RuleAsync(string circleId, IEnumerable<string> slots, bool restores) =>
-        PublishAsync(
-            circleId,
-            [
-                .. slots
-                    .Distinct()
-                    .Select(slot => _store.GetPolicy(circleId).CreateRuling(slot, restores))
-                    .Select(ruling => _records.Sign(EnvelopeTypes.Ruling, ruling.ToByteArray(), Audience.ForCircle(circleId))),
-            ]
-        );
+        PublishAsync(circleId, [.. slots.Distinct().Select(slot => SignRuling(circleId, slot, restores))]);
 
     /// <summary>Publishes the list of an author's records that this peer holds, and returns its ID for <see cref="CircleAuthors.Former"/>.</summary>
     /// <param name="circleId">The circle's ID.</param>
@@ -82,6 +88,19 @@ public sealed class CircleModeration
 
         return (await PublishAsync(circleId, lists).ConfigureAwait(false)).Refusal is { } refusal ? refusal : level[0].Id;
     }
+
+    private SignedEnvelope SignRuling(string circleId, string slot, bool restores) =>
+        _records.Sign(EnvelopeTypes.Ruling, _store.GetPolicy(circleId).CreateRuling(slot, restores).ToByteArray(), Audience.ForCircle(circleId));
+
+    private List<SignedEnvelope> SignCurrent(string circleId) =>
+        SignApprovals(circleId, _store.List(CirclePolicy.TextTypes).Where(row => row.Audience.CircleId == circleId).Select(row => row.Id), isUnread: true);
+
+    private List<SignedEnvelope> SignApprovals(string circleId, IEnumerable<string> ids, bool isUnread) => SignLists(circleId, ids, chunk => new RecordList
+        {
+            Records = { chunk },
+            Approves = true,
+            IsUnread = isUnread,
+        });
 
     private List<SignedEnvelope> SignLists(string circleId, IEnumerable<string> ids, Func<ByteString[], RecordList> create) =>
         [

@@ -77,7 +77,8 @@ internal sealed class CirclePolicy
     private readonly HashSet<(string Author, string Id)> _accepted = [];
     private readonly HashSet<string> _undecidedAuthors = [];
     private readonly HashSet<string> _approved;
-    private readonly ILookup<string, (string Id, Ruling Ruling)> _rulings;
+    private readonly HashSet<string> _endorsed;
+    private readonly ILookup<string, (string Id, string Admin, Ruling Ruling)> _rulings;
 
     /// <param name="self">This peer's ID.</param>
     /// <param name="authors">The circle's authors, or null if this peer has left the circle.</param>
@@ -92,13 +93,12 @@ internal sealed class CirclePolicy
         }
 
         var decisions = control.Where(r => authors?.Admins.Contains(r.Author.ToString()) == true && IsAccepted(r.Author.ToString(), r.Id)).ToList();
-        _approved =
-        [
-            .. decisions.Select(r => lists.GetValueOrDefault(r.Id)).Where(list => list?.Approves == true).SelectMany(list => list!.Records).Select(ToId),
-        ];
+        var approvals = decisions.Select(r => lists.GetValueOrDefault(r.Id)).OfType<RecordList>().Where(list => list.Approves).ToList();
+        _approved = [.. approvals.SelectMany(list => list.Records).Select(ToId)];
+        _endorsed = [.. approvals.Where(list => !list.IsUnread).SelectMany(list => list.Records).Select(ToId)];
         _rulings = decisions
             .Where(r => r.Type == EnvelopeTypes.Ruling)
-            .Select(r => (r.Id, Ruling: r.TryParse(Ruling.Parser) ?? new Ruling()))
+            .Select(r => (r.Id, r.Author.ToString(), Ruling: r.TryParse(Ruling.Parser) ?? new Ruling()))
             .ToLookup(r => r.Ruling.Slot);
 
         var inputs = string.Join(' ', [authors?.Describe(), .. TextTypes, .. control.Select(r => r.Id).Order(StringComparer.Ordinal)]);
@@ -113,6 +113,9 @@ internal sealed class CirclePolicy
 
     /// <summary>The slots on which an admin has ruled.</summary>
     public IEnumerable<string> RuledSlots => _rulings.Select(rulings => rulings.Key);
+
+    /// <summary>Returns the slots on which one admin has ruled.</summary>
+    public IEnumerable<string> GetSlotsRuledBy(string admin) => RuledSlots.Where(slot => _rulings[slot].Any(r => r.Admin == admin));
 
     /// <summary>Returns a record's status.</summary>
     /// <param name="record">The record, with its present status. A record that is not stored yet counts as erased.</param>
@@ -137,10 +140,11 @@ internal sealed class CirclePolicy
     }
 
     /// <summary>Returns whether a record needs an admin's approval before other members' agents receive it.</summary>
-    public bool AwaitsReview(string id, string type, string author) => Authors is { IsReviewed: true } && TextTypes.Contains(type) && !IsEndorsed(id, author);
+    public bool AwaitsReview(string id, string type, string author) =>
+        Authors is { IsReviewed: true } && TextTypes.Contains(type) && !Authors.Admins.Contains(author) && !_approved.Contains(id);
 
-    /// <summary>Returns whether an admin wrote or approved a record.</summary>
-    public bool IsEndorsed(string id, string author) => Authors?.Admins.Contains(author) == true || _approved.Contains(id);
+    /// <summary>Returns whether an admin wrote a record, or read and approved it.</summary>
+    public bool IsEndorsed(string id, string author) => Authors?.Admins.Contains(author) == true || _endorsed.Contains(id);
 
     /// <summary>Returns true if a slot was restored, false if it is taken down, and null if no admin has ruled on it.</summary>
     public bool? GetRuling(string slot) =>

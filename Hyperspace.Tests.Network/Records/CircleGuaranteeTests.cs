@@ -1,0 +1,107 @@
+using System.Text.Json;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Records;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Records;
+
+/// <summary>Tests that changes of roles, settings and clocks neither erase nor revive text. Ada and Lee are admins, and Carol is a member.</summary>
+public sealed class CircleGuaranteeTests : VirtualTimeTest
+{
+    private const string Team = TestNetwork.CircleName;
+    private TestPeer _ada = null!;
+    private TestPeer _lee = null!;
+    private TestPeer _carol = null!;
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        (_ada, _lee, _carol) = (await Network.StartAsync("ada"), await Network.StartAsync("lee"), await Network.StartAsync("carol"));
+        await Network.CreateCircleAsync([_ada, _lee, _carol]);
+        await _ada.CallAsync(new CirclePromote(Team, _lee.Id));
+        await SettleAsync();
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task Takedowns_approvals_and_corrections_stay_when_their_admin_becomes_a_member(bool rejoins, bool isReviewed)
+    {
+        await _carol.CallAsync(new LessonsAdd("Good."));
+        var (bad, old) = (await _carol.CallAsync(new LessonsAdd("Bad.")), await _carol.CallAsync(new LessonsAdd("Old.")));
+        await _lee.CallAsync(new CircleConfigure(Team, ReviewLessons: isReviewed));
+        await _lee.CallAsync(new LessonsAdd("New.", Replaces: old.Id));
+        await Network.RunAsync(_lee.Get<CircleModeration>().RuleAsync(_lee.Get<IPeerDirectory>().Circles[0].Id, [bad.Id], restores: false));
+        await ExpectAsync("Good.", "New.");
+
+        if (rejoins)
+        {
+            await _lee.CallAsync(new CircleLeave(Team));
+            await SettleAsync();
+            await _lee.CallAsync(new CircleJoin((await _ada.CallAsync(new CircleInvite(Team))).Ticket));
+        }
+        else
+        {
+            await _ada.CallAsync(new CirclePromote(Team, _lee.Id, "member"));
+        }
+
+        await ExpectAsync("Good.", "New.");
+    }
+
+    [Fact]
+    public async Task Starting_review_does_not_endorse_a_correction_that_nobody_seconded()
+    {
+        var old = await _ada.CallAsync(new LessonsAdd("Old."));
+        await _carol.CallAsync(new LessonsAdd("New.", Replaces: old.Id));
+
+        await _lee.CallAsync(new CircleConfigure(Team, ReviewLessons: true));
+        await ExpectAsync("New.", "Old.");
+
+        await _ada.CallAsync(new CirclePromote(Team, _lee.Id, "member"));
+        await ExpectAsync("New.", "Old.");
+    }
+
+    [Fact]
+    public async Task Linked_device_cannot_second_a_correction_by_publishing_it()
+    {
+        var phone = await Network.StartAsync("phone");
+        await phone.CallAsync(new CircleJoin((await _ada.CallAsync(new CircleInvite(Team, DeviceOf: _carol.Id))).Ticket));
+        var old = await _ada.CallAsync(new LessonsAdd("Old."));
+        foreach (var device in new[] { _carol, phone })
+        {
+            var correction = await device.CallAsync(new LessonsAdd("New.", Replaces: old.Id, Audience: "private"));
+            await device.CallAsync(new LessonsPublish(correction.Id, "public"));
+
+            // This is what a read of the public index does with a member's records.
+            _ada.Get<RecordStore>().Import(device.Get<RecordStore>().FindOwnPublic(EnvelopeTypes.Lesson, 1));
+        }
+
+        await ExpectAsync("New.", "Old.");
+    }
+
+    [Fact]
+    public async Task Note_that_expired_by_a_fast_clock_returns_once_the_clock_is_right()
+    {
+        var expiresAt = _ada.Clock.GetUtcNow().AddDays(1);
+        await _ada.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Ferry"), ExpiresAt: expiresAt, Audience: Team));
+        _carol.Clock.Skew = TimeSpan.FromDays(2);
+        _carol.Get<RecordStore>().Prune();
+        await SettleAsync();
+        _carol.Clock.Skew = default;
+
+        await Network.PassAsync(TimeSpan.FromMinutes(62));
+
+        Assert.Single(await _carol.CallAsync(new MemoryRecall("ferry")));
+    }
+
+    private Task SettleAsync() => Network.PassAsync(TimeSpan.FromSeconds(10));
+
+    private async Task ExpectAsync(params string[] texts)
+    {
+        await SettleAsync();
+        Assert.Equal(texts, (await _ada.CallAsync(new LessonsList(Status: "active"))).Lessons.Select(lesson => lesson.Text).Order());
+    }
+}
