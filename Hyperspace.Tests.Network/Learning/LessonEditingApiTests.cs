@@ -48,6 +48,7 @@ public class LessonEditingApiTests : VirtualTimeTest
         await WaitForAsync(admin, "Wait 60 s. active");
         await WaitForAsync(member, "Wait 30 s. replaced", "Wait 60 s. active");
 
+        await admin.CallAsync("circle.configure", review with { reviewLessons = false });
         await member.CallAsync("lessons.add", new { text = "Retry once." });
         Assert.Empty((await admin.CallAsync("lessons.delete", new { id }))["audiences"]!.AsArray());
         await admin.RestartAsync();
