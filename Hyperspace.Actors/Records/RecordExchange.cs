@@ -154,7 +154,7 @@ internal sealed partial class RecordExchange : IDisposable
             ErrorCodes.OperationDenied,
             _store.GetPolicy(rejected.CircleId).GetRuling(rejected.Slot) == false
                 ? "Nothing was saved: an admin took this text down for the circle. Ask an admin to restore it, or use the audience 'private'."
-                : "Nothing was saved: this peer cannot write to the circle. Ask an admin for the role 'member', or use the audience 'private'."
+                : "Nothing was saved: this peer cannot write to the circle. Ask an admin for write access, or use the audience 'private'."
         );
 
     private void OnCommitted(RecordCommit commit)

@@ -103,7 +103,12 @@ internal static class CircleCommand
                 Console.Error.WriteLine(
                     $"This ticket admits {(parsed.GetValue(reusable) || parsed.GetValue(guest) is not null ? "any number of peers" : "one peer")} until "
                         + $"{invitation!["expiresAt"]!.GetValue<DateTimeOffset>().ToLocalTime():yyyy-MM-dd HH:mm}.\n"
-                        + "Send it privately and keep an admin online. On the other machine, run: hyperspace circle join TICKET"
+                        + "Send it privately and keep an admin online. "
+                        + (
+                            parsed.GetValue(guest) is { } stay
+                                ? $"Each stays for {stay} as a {parsed.GetValue(role) ?? "reader"}. Set {TicketVariable} in the job, then start its peer."
+                                : "On the other machine, run: hyperspace circle join TICKET"
+                        )
                 );
                 Print.Lines($"{invitation["ticket"]}");
             }
@@ -138,7 +143,8 @@ internal static class CircleCommand
             if (TicketFromEnvironment is { } ticket)
             {
                 using var client = ApiClient.ForDataDirectory(dataDirectory);
-                await JoinAsync(client, ticket, cancellationToken);
+                var circle = await JoinAsync(client, ticket, cancellationToken);
+                await Console.Error.WriteLineAsync($"Joined circle '{circle!["name"]}' as a {circle["role"]}.");
             }
         }
         catch (CommandException e)
@@ -207,19 +213,33 @@ internal static class CircleCommand
         var compromised = new Option<bool>("--compromised") { Description = "Also withdraw everything that the member wrote." };
         var all = new Option<bool>("--all-devices") { Description = "Also remove the other devices of the same person." };
         return new Command("remove", "Remove a member and rotate the circle's key.") { name, peer, compromised, all }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
+            async (parsed, client, ct) =>
+            {
+                async Task<JsonArray> ListAsync() => (await client.CallAsync("circle.members", new() { ["name"] = parsed.GetValue(name) }, ct))!.AsArray();
+
+                var (id, before) = (parsed.GetValue(peer), await ListAsync());
+                var circle = await client.CallAsync(
                     "circle.remove",
                     new()
                     {
                         ["name"] = parsed.GetValue(name),
-                        ["peerId"] = parsed.GetValue(peer),
+                        ["peerId"] = id,
                         ["compromised"] = parsed.GetValue(compromised),
                         ["allDevices"] = parsed.GetValue(all),
                     },
                     ct
-                ),
-            (parsed, _) => Print.Lines($"Removed {parsed.GetValue(peer)}, rotated the key and revoked all tickets.")
+                );
+                var person = (string?)before.FirstOrDefault(m => (string?)m!["peerId"] == id || (string?)m["displayName"] == id)?["person"];
+                foreach (var device in (await ListAsync()).Where(m => (string?)m!["person"] == person && (string?)m["status"] != "this peer"))
+                {
+                    await Console.Error.WriteLineAsync(
+                        $"The same person's device '{device!["displayName"]}' is still a member. To remove it too, pass --all-devices."
+                    );
+                }
+
+                return circle;
+            },
+            (parsed, _) => Print.Lines($"Removed {parsed.GetValue(peer)}, rotated the key and revoked all tickets, including those of CI jobs.")
         );
     }
 
@@ -235,7 +255,7 @@ internal static class CircleCommand
     private static Command Revoke()
     {
         var (name, id) = (Name(), new Argument<string>("ID") { Description = "The ID from 'hyperspace circle tickets'." });
-        return new Command("revoke", "Revoke a ticket and the access of its guest readers.") { name, id }.WithApiCall(
+        return new Command("revoke", "Revoke a ticket and the access of its guests.") { name, id }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("circle.revoke", new() { ["name"] = parsed.GetValue(name), ["ticketId"] = parsed.GetValue(id) }, ct),
             (parsed, _) => Print.Lines($"Revoked ticket {parsed.GetValue(id)}.")
         );
@@ -321,7 +341,7 @@ internal static class CircleCommand
     {
         var name = Name();
         var value = new Argument<string>("VALUE") { Description = "'on' or 'off'. A new circle starts with 'off'." }.AcceptOnlyFromAmong("on", "off");
-        return new Command("review", "Require an admin's approval before a lesson reaches the circle's agents.") { name, value }.WithApiCall(
+        return new Command("review", "Require an admin's approval before lessons, notes and runs reach the circle's agents.") { name, value }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "circle.configure",
@@ -331,8 +351,8 @@ internal static class CircleCommand
             circle =>
                 Print.Lines(
                     circle!["reviewLessons"]!.GetValue<bool>()
-                        ? $"New lessons in '{circle["name"]}' now need an admin's approval. Example runs and notes are not reviewed. "
-                            + "To see the lessons, run: hyperspace lessons list --status pending"
+                        ? $"New lessons in '{circle["name"]}' now need an admin's approval. So do notes and runs. "
+                            + "To see them, run: hyperspace lessons pending"
                         : $"New lessons in '{circle["name"]}' now reach agents without review."
                 )
         );
