@@ -77,6 +77,45 @@ public sealed class HostileMemberTests
     }
 
     [Fact]
+    public void Removed_admin_cannot_leave_a_puppet_behind_at_a_member_that_missed_the_appointment_of_its_remover()
+    {
+        var thief = new SimulatedMember(new Random(1));
+        thief.Execute(thief.State.Join(_lost.Id, _lost.Entries[..^1], 0, null, thief.Signer));
+        thief.Admit(_puppet, Enumerable.Range(0, 5).Select(_ => thief.Invite()).ToList()[^1]);
+        thief.Promote(_puppet);
+        thief.Deliver(_carol, [.. thief.Entries, thief.Forge(new() { Member = new() { PeerId = thief.Id } }, thief.Log)]);
+        _ada.Remove(_lost);
+
+        _ada.SyncWith(_carol);
+
+        Assert.All([_ada, _carol], member => Assert.Null(member.Log.FindMember(_puppet.Id) ?? member.Log.FindMember(_lost.Id)));
+    }
+
+    [ThoroughFact]
+    public void Removal_applies_to_a_log_that_its_subject_has_filled()
+    {
+        var (start, full, bytes) = (_ada.Log, _ada.Log, 0);
+        for (var branch = start; bytes <= CircleLimits.MaxStoredLogBytes; branch = branch.Roster.Bytes < CircleLimits.MaxLogBytes ? branch : start)
+        {
+            var filler = _lost.Forge(
+                new()
+                {
+                    Member = new() { Role = 9, Person = $"{bytes}".PadRight(1600) },
+                },
+                branch
+            );
+            (branch, full, bytes) = (branch.Merge([filler]), full.Merge([filler]), bytes + filler.Bytes.Length);
+        }
+
+        _ada.Remove(_lost);
+        var merged = full.MergeFrom(_ada.Id, _ada.Entries, checkpoint: 0);
+
+        Assert.True(full.Entries.Sum(entry => entry.Envelope.Bytes.Length) > CircleLimits.MaxStoredLogBytes);
+        Assert.Null(merged.FindMember(_lost.Id));
+        Assert.NotNull(merged.Key);
+    }
+
+    [Fact]
     public void Removal_that_names_a_lesson_as_its_list_does_not_accept_the_lesson()
     {
         var policy = new CirclePolicy(_carol.Id, new CircleAuthors("") { Former = [(_ada.Id, "ff")] }, []);

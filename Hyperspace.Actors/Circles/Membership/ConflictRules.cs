@@ -60,7 +60,11 @@ internal sealed class ConflictRules
         var (waiting, seen) = (new Stack<LogEntry>([demotion]), new HashSet<LogEntry>());
         while (!seen.Contains(demotion) && waiting.TryPop(out var entry))
         {
-            var causes = _undecided.Contains(entry) ? GetChallenges(entry).Concat(entry.Actor!.Grants) : [];
+            // A departure is always valid, but it closes a cycle. An admin could otherwise backdate it to void the appointment of its remover.
+            var causes =
+                _undecided.Contains(entry) ? GetChallenges(entry).Concat(entry.Actor!.Grants)
+                : entry.IsDeparture && entry != demotion ? GetChallenges(entry)
+                : [];
             causes.Where(seen.Add).ToList().ForEach(waiting.Push);
         }
 

@@ -127,7 +127,8 @@ internal sealed class MembershipLog
         foreach (var (envelope, content) in parsed)
         {
             if (
-                merged.Append(envelope, content) is { _bytes: <= CircleLimits.MaxStoredLogBytes, _entries: [.., var entry] } next
+                merged.Append(envelope, content) is { _entries: [.., var entry] } next
+                && (next._bytes <= CircleLimits.MaxStoredLogBytes || merged.LosesAccessIn(next))
                 && (endorsed.Contains(entry.Id) || !next.IsHostileBranch(entry, isMember))
                 && !merged.IsTooLate(entry, checkpoint)
             )
@@ -142,6 +143,11 @@ internal sealed class MembershipLog
             ? merged
             : this;
     }
+
+    // A full log must not protect the member that filled it. Such entries are bounded, because each lowers a role or supplies the key that this requires.
+    private bool LosesAccessIn(MembershipLog next) =>
+        next.Roster.Members.Sum(member => (int)member.Role) < Roster.Members.Sum(member => (int)member.Role)
+        || (Roster.Key is null && next.Roster.Key is not null);
 
     // An honest peer's entries follow each other, except after it is restored from a backup.
     private bool IsHostileBranch(LogEntry entry, bool isFromMember)
