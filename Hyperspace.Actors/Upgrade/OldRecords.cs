@@ -33,12 +33,12 @@ internal static class OldRecords
             where bullet.Mark == 0 && (delta.MarksVotes || bullet.Sources.Count == 0)
             let id = bullet.RetractedId.Length > 0
                 ? bullet.RetractedId
-                : PlaybookRules.ComputeBulletId(delta.TaskType, bullet.Section, bullet.Text, bullet.Replaces)
+                : PlaybookRules.ComputeBulletId(delta.TaskType, bullet.Section, bullet.Text.ToLowerInvariant(), bullet.Replaces)
             group new OldLesson(id, audience, delta.TaskType, bullet, envelope.Time) by (id, audience) into versions
             select versions.MaxBy(version => (version.Bullet.Helpful + version.Bullet.Harmful + version.Bullet.Neutral, version.Time));
         var lessons = latest.Where(lesson => lesson.Bullet is { IsVote: false, RetractedId: "" }).ToList();
         var corrected = lessons.SelectMany(lesson => lesson.Bullet.Replaces).ToHashSet();
-        foreach (var (id, audience, taskType, bullet, time) in lessons.Where(lesson => !corrected.Contains(lesson.Id)))
+        foreach (var (_, audience, taskType, bullet, time) in lessons.Where(lesson => !corrected.Contains(lesson.Id)))
         {
             var lesson = new LessonRecord
             {
@@ -51,7 +51,7 @@ internal static class OldRecords
                 CreatedMs = bullet.CreatedMs > 0 ? bullet.CreatedMs : time.WallMs,
             };
             var kept = audience.IsPublic ? audience : Audience.PrivateTo(audience.Owner);
-            yield return SignedEnvelope.Seal(keys, EnvelopeTypes.Lesson, lesson.ToByteArray(), time, audience: kept, slot: id);
+            yield return SignedEnvelope.Seal(keys, EnvelopeTypes.Lesson, lesson.ToByteArray(), time, audience: kept, slot: PlaybookRules.GetBulletId(lesson));
         }
     }
 

@@ -45,7 +45,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         var id = await _ada.AddAsync("Ask\r\n  twice.");
         await _ada.AddAsync("Ask twice.");
         await _laptop.AddAsync("Ask twice.");
-        await _bob.AddAsync("ASK twice");
+        await _bob.AddAsync("Ask twice");
 
         var lesson = _admin.Get(id);
         Assert.Equal(("Ask twice.", _ada.Id, 1, 0UL, 3), (lesson.Text, lesson.Author, lesson.Confirmations, lesson.Helpful, _sent.Count));
@@ -105,6 +105,7 @@ public sealed class LessonLifeCycleTests : IDisposable
         await _bob.AddAsync(Old);
         var correction = await _bob.AddAsync("Ask for all pages.", old);
         await _bob.RateAsync(correction, true);
+        await _admin.ReflectAsync(new([new(correction, BulletEffect.Helpful)], []));
         Assert.Equal(["Ask for all pages."], _bob.Texts);
         Assert.True(_admin.Get(old) is { Status: LessonStatus.Active, IsDisputed: true });
 

@@ -72,10 +72,11 @@ public class LessonRecordTests
     public void Bullet_id_is_equal_for_equivalent_text_and_differs_by_task_type_and_section()
     {
         var id = PlaybookRules.ComputeBulletId("a", "insights", "Use  Short queries.");
-        Assert.Equal(id, PlaybookRules.ComputeBulletId("a", "insights", "use short queries"));
+        Assert.NotEqual(id, PlaybookRules.ComputeBulletId("a", "insights", "Use short queries"));
+        Assert.Equal(id, PlaybookRules.ComputeBulletId("a", "insights", "Use Short queries"));
         Assert.Equal(
             3,
-            new[] { id, PlaybookRules.ComputeBulletId("b", "insights", "use short queries"), PlaybookRules.ComputeBulletId("a", "tools", "use short queries") }
+            new[] { id, PlaybookRules.ComputeBulletId("b", "insights", "Use Short queries"), PlaybookRules.ComputeBulletId("a", "tools", "Use Short queries") }
                 .Distinct()
                 .Count()
         );
@@ -112,7 +113,7 @@ public class LessonRecordTests
 
         Assert.Equal("0a01611201621a01632201642a01653201663a060a016712016840094801", Convert.ToHexStringLower(lesson.ToByteArray()));
         Assert.Equal("0a016112016218022001280330013a0163", Convert.ToHexStringLower(vote.ToByteArray()));
-        Assert.Equal("5ac3f3939ecc4705701bb9e563c1b4a8", Runs.Lesson(1, "Use many words.").Slot);
+        Assert.Equal("5ac3f3939ecc4705701bb9e563c1b4a8", Runs.Lesson(1, "use many words.").Slot);
     }
 
     [Fact]
@@ -163,7 +164,7 @@ public class LessonRecordTests
         var (pool, reputable) = (new PublicLessons(), Runs.Author(1).PeerId.ToString());
         for (var author = 2; author < 8; author++)
         {
-            Array.ForEach([Runs.Lesson(author, "PASS -F."), Runs.Vote(author, "Pass -f.", LessonVerdict.Wrong), Runs.Lesson(author, "Spam.")], r =>
+            Array.ForEach([Runs.Lesson(author, "Pass -f!"), Runs.Vote(author, "Pass -f.", LessonVerdict.Wrong), Runs.Lesson(author, "Spam.")], r =>
                 pool.Add(r)
             );
         }

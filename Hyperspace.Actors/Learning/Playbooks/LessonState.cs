@@ -281,7 +281,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var reports = GetReports(id);
         var lesson = Describe(reports).Lesson;
-        return lesson.Confirmations + CountVotes(lesson, reports, GetVotes(id)).Sum(rating => rating.Helpful > 0 ? 1 : -1) > 0;
+
+        // A reflector judges whether a text helped, not whether it should replace other lessons.
+        var votes = GetVotes(id).FindAll(vote => !vote.Vote!.IsAutomatic);
+        return lesson.Confirmations + CountVotes(lesson, reports, votes).Sum(rating => rating.Helpful > 0 ? 1 : -1) > 0;
     }
 
     private bool IsObsolete(SignedLesson record) =>

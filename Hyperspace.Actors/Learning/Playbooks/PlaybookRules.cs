@@ -43,7 +43,7 @@ public static partial class PlaybookRules
     private const int BulletIdLength = 32;
 
     /// <summary>
-    /// Computes the id of a playbook lesson, which is the same on every peer. The id is a hash of the task type, the section and the text. Case, spacing and
+    /// Computes the id of a playbook lesson, which is the same on every peer. The id is a hash of the task type, the section and the text. Spacing and
     /// final punctuation are ignored. The id of a correction also covers the ids that it replaces, so corrections cannot form a cycle.
     /// </summary>
     public static string ComputeBulletId(string taskType, string section, string text, IEnumerable<string>? replaces = null)
@@ -161,7 +161,8 @@ public static partial class PlaybookRules
 
     private static string Normalize(string text)
     {
-        var words = text.ToLowerInvariant().Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        // Case counts, or a second report could turn "-d" into "-D" and keep the lesson's votes.
+        var words = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         return string.Join(' ', words).TrimEnd('.', '!', ' ');
     }
 
