@@ -67,16 +67,7 @@ public sealed class ReviewTests : VirtualTimeTest
         {
             "lesson" => _author.CallAsync(new LessonsAdd(Text)),
             "note" => _author.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement(Text), Shared: true)),
-            _ => _author.CallAsync(
-                "selfImproving.recordTrajectory",
-                new
-                {
-                    taskType = "deploy",
-                    input = Text,
-                    output = "Done.",
-                    reward = 1,
-                }
-            ),
+            _ => _author.CallAsync(new SelfImprovingRecordTrajectory("deploy", [new RunStep("deploy")], 1, JsonSerializer.SerializeToElement(Text))),
         };
 
     private async Task<IReadOnlyList<RecalledItem>> RecallAsync(TestPeer peer)

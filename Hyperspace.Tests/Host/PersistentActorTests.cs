@@ -24,7 +24,13 @@ namespace Hyperspace.Tests.Host;
 /// <summary>Tests how a real peer behaves while its database files are temporarily unwritable.</summary>
 public sealed class PersistentActorTests : IDisposable
 {
-    private static readonly (string File, string Table)[] WrittenTables = [("journal.db", "journal"), ("payments.db", "journal"), ("matrix.db", "outcomes")];
+    private static readonly (string File, string Table)[] WrittenTables =
+    [
+        ("journal.db", "journal"),
+        ("payments.db", "journal"),
+        ("matrix.db", "outcomes"),
+        ("records.db", "records"),
+    ];
     private static readonly Type[] JournaledActorTypes =
     [
         .. typeof(JournaledActor).Assembly.GetTypes().Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(JournaledActor))),

@@ -92,6 +92,7 @@ public class LogLineFormatterTests
                         "Hyperspace.Actors.Persistence",
                         "Hyperspace.Actors.Retention",
                         "Hyperspace.Actors.Telemetry",
+                        "Hyperspace.Actors.Upgrade",
                     ]
             )
         );

@@ -18,6 +18,7 @@ internal static class LogAreas
         ("Hyperspace.Actors.Replication", "network"),
         ("Hyperspace.Actors.Access", "network"),
         ("Hyperspace.Actors.Circles", "network"),
+        ("Hyperspace.Actors.Records", "network"),
         ("Hyperspace.Actors.Sharing", "network"),
         ("Hyperspace.Actors.Tokens", "api"),
         ("Hyperspace.Actors.Tools", "tools"),
