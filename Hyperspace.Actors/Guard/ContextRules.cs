@@ -98,7 +98,8 @@ internal static partial class ContextRules
             | (?<assign>\\{0,8}["']?[,\s]{1,32}\\{0,8}["']?value\\{0,8}["']?\ ?[:=]\ ?                # Kubernetes variables and .NET settings
               | (?<=(define|set\w{0,24}|put)\(\\{0,8}["'][\w.-]{1,80})\\{0,8}["'],\ ?
               | >(?=[^<\s]{1,256}</) | (?<=(set|with)_?\w{1,24})\((?=\\{0,8}["']))                   # XML elements and setters
-            | `?(\ (for|of|on|to|in)(\ \S{1,40}){1,4}?)?\ (to|(?<verb>(is|was)(\ now|\ still)?(\ (set|reset|changed)\ to)?)):?\ {1,4}
+            | `?(\ (for|of|on|to|in)\ \S{1,40}((?!\ (to|is|was):?\ )\ \S{1,40}){0,3})?
+              \ (to|(?<verb>(is|was)(\ now|\ still)?(\ (set|reset|changed)\ to)?)):?\ {1,4}
             | ((?<=["']-[\w-]{1,48})|(?=[ \t])){{Space}} )
             """,
         Options

@@ -82,17 +82,18 @@ public sealed partial class Redactor(Audience audience)
     /// <summary>Adds a field that the caller removed to the report.</summary>
     internal void ReportRemoved(string field, string kind) => _replacements.Add(new Replacement(field, kind, 1));
 
-    private static IEnumerable<(int Start, int End)> Find(string text, RedactionRule rule)
+    internal static IEnumerable<(int Start, int End)> Find(string text, RedactionRule rule)
     {
-        for (var match = rule.Pattern.Match(text); match.Success; )
+        for (var start = 0; start <= text.Length && rule.Pattern.Match(text, start) is { Success: true } match; )
         {
-            var range = rule.Locate(text, match);
+            // The regex engine has returned matches that begin before the start, so progress must not depend on it.
+            var range = match.Index < start ? null : rule.Locate(text, match);
             if (range is { } found)
             {
                 yield return (found.Start.Value, found.End.Value);
             }
 
-            match = rule.Pattern.Match(text, range?.End.Value ?? match.Index + match.Length);
+            start = Math.Max(Math.Max(start, match.Index) + 1, range?.End.Value ?? match.Index + match.Length);
         }
     }
 

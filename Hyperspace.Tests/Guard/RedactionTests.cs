@@ -199,6 +199,10 @@ public class RedactionTests
     }
 
     [Fact]
+    public void Search_ends_even_if_a_match_does_not_advance() =>
+        Assert.Single(Redactor.Find("ab", new RedactionRule("secret", new("(?=b)"), (_, match) => match.Index..match.Index)).Take(2));
+
+    [Fact]
     public void Report_counts_changes_by_kind_without_quoting_them()
     {
         var redactor = new Redactor(Audience.Public);
