@@ -141,7 +141,7 @@ public class TaskTypeActorTests
         Assert.Equal([first.Id], lesson.Sources);
 
         // The repeated report and the author's rating publish nothing.
-        await peer.Ask<BulletsReflected>(report with { Insights = ["chain-of-thought improves accuracy."] });
+        await peer.Ask<BulletsReflected>(report with { Insights = ["Chain-of-thought improves accuracy."] });
         await peer.Ask<BulletView>(new LessonCommands.Rate(Runs.TaskType, lesson.Id, IsHelpful: true));
         var theirs = Runs.Lesson(2, "Ask twice.");
         await Eventually.TrueAsync(async () =>
