@@ -18,6 +18,9 @@ public static class EnvelopeTypes
     /// <summary>The type name of a signed message (envelope) that contains an <c>ExemplarCredits</c> record.</summary>
     public const string ExemplarCredits = "hyperspace.exemplar-credits";
 
+    /// <summary>The type name of a signed message (envelope) that contains an <c>OutcomeCounts</c> record.</summary>
+    public const string Outcomes = "hyperspace.outcomes";
+
     /// <summary>The mark of a local run whose outcome has not been processed yet. Always private.</summary>
     public const string PendingRun = "hyperspace.pending-run";
 

@@ -16,6 +16,18 @@ internal static class RecordLimits
     /// <summary>The maximum number of IDs in one record list. A list of this size crosses a limited relay circuit.</summary>
     public const int MaxListedIds = 448;
 
+    /// <summary>The number of days for which outcomes are counted.</summary>
+    public const int OutcomeDays = 90;
+
+    /// <summary>The maximum number of one peer's subjects whose outcomes are in memory. Those without recent outcomes stay on disk only.</summary>
+    public const int MaxOutcomeSubjects = 8_192;
+
+    /// <summary>The maximum length of an outcome's subject, in characters.</summary>
+    public const int MaxOutcomeSubjectLength = 256;
+
+    /// <summary>The number of a subject's latest occasions whose outcomes can still be replaced.</summary>
+    public const int MaxOccasions = 64;
+
     /// <summary>The time for which records stay on disk, unused, after a removal excluded them. The removal may still turn out to be void.</summary>
     public static readonly TimeSpan WithheldLifetime = TimeSpan.FromDays(30);
 }

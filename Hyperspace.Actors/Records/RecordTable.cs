@@ -64,6 +64,7 @@ internal static class RecordTable
                 or EnvelopeTypes.PendingRun
                 or EnvelopeTypes.RunBody
                 or EnvelopeTypes.ExemplarCredits
+                or EnvelopeTypes.Outcomes
                 or EnvelopeTypes.Rating
                 or EnvelopeTypes.Settlement
                 or EnvelopeTypes.MatrixDelta;

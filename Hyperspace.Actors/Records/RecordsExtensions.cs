@@ -20,13 +20,19 @@ public static partial class RecordsExtensions
             }
         );
 
-    /// <summary>Registers <see cref="RecordStore"/>, <see cref="RecordExchange"/> and <see cref="CircleModeration"/>.</summary>
+    /// <summary>Registers <see cref="RecordStore"/>, <see cref="RecordExchange"/>, <see cref="OutcomeLog"/> and <see cref="CircleModeration"/>.</summary>
     public static IServiceCollection AddRecords(this IServiceCollection services) =>
         services
             .AddSingleton(CreateStore)
             .AddSingleton(s =>
                 ActivatorUtilities.CreateInstance<RecordExchange>(s, s.GetRequiredService<PeerIdentity>().Keys, s.GetRequiredService<ILogger<RecordExchange>>())
             )
+            .AddSingleton(s => new OutcomeLog(
+                s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
+                s.GetRequiredService<RecordExchange>(),
+                s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<ILogger<OutcomeLog>>()
+            ))
             .AddSingleton(s => new CircleModeration(
                 s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
                 s.GetRequiredService<RecordStore>(),

@@ -1,0 +1,113 @@
+using System.Security.Cryptography;
+using System.Text;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>The number of outcomes with one result on one UTC day, and the tokens that they cost. The day comes from the reporter's clock.</summary>
+public readonly record struct DailyOutcomes(DateOnly Day, OutcomeResult Result, int Count, int Tokens);
+
+/// <summary>One peer's outcomes of one subject, for one audience. This type is immutable.</summary>
+public sealed class OutcomeHistory
+{
+    private const int MaxCount = 1_000_000;
+
+    internal OutcomeHistory(string reporter, Audience audience, OutcomeCounts wire) => (Reporter, Audience, Wire) = (reporter, audience, wire);
+
+    /// <summary>The ID of the peer that observed the outcomes.</summary>
+    public string Reporter { get; }
+
+    /// <summary>A circle, or private.</summary>
+    public Audience Audience { get; }
+
+    /// <inheritdoc cref="Outcome.Kind"/>
+    public OutcomeKind Kind => (OutcomeKind)Wire.Kind;
+
+    /// <inheritdoc cref="Outcome.Subject"/>
+    public string Subject => Wire.Subject;
+
+    /// <summary>The counts of the 90 days up to the latest outcome.</summary>
+    public IEnumerable<DailyOutcomes> Days =>
+        Wire.Counts.Select(c => new DailyOutcomes(DateOnly.FromDayNumber(c.Day), (OutcomeResult)c.Result, c.Times, c.Tokens));
+
+    /// <summary>The scores of the latest successes, failures and occasions, from 0 to 1, newest first. An occasion that nobody judged has none.</summary>
+    public IEnumerable<(DateOnly Day, double? Score)> Latest =>
+        Wire.Latest.Reverse().Select(o => (DateOnly.FromDayNumber(o.Day), o.HasScore ? o.Score : (double?)null));
+
+    internal OutcomeCounts Wire { get; }
+
+    internal string Slot => "outcomes/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Wire.Kind} {Subject}")), 0, 16);
+
+    /// <summary>Returns the number of outcomes that have a result.</summary>
+    public int Count(OutcomeResult result) => Days.Where(day => day.Result == result).Sum(day => day.Count);
+
+    /// <summary>Parses a verified record. Returns null if it is invalid. The slot is checked, so that an author has one history for each subject.</summary>
+    internal static OutcomeHistory? Read(SignedEnvelope record) =>
+        record.TryParse(OutcomeCounts.Parser) is { Subject.Length: <= RecordLimits.MaxOutcomeSubjectLength, Latest.Count: <= RecordLimits.MaxOccasions } wire
+        && wire.Counts.Count <= RecordLimits.OutcomeDays * Enum.GetValues<OutcomeResult>().Length
+        && wire.Counts.All(c => IsDay(c.Day) && c is { Times: >= 0 and <= MaxCount, Tokens: >= 0 and <= MaxCount })
+        && wire.Latest.All(o => IsDay(o.Day) && o.Score is >= 0 and <= 1)
+        && new OutcomeHistory(record.Author.ToString(), record.Audience, wire) is var history
+        && (history.Kind != OutcomeKind.Failure || record.Audience.IsPrivate)
+        && history.Slot == record.Slot
+            ? history
+            : null;
+
+    /// <summary>Returns the history with an outcome added.</summary>
+    internal OutcomeHistory With(Outcome outcome, DateOnly today)
+    {
+        var (day, result) = (today.DayNumber, (int)outcome.Result);
+        var (counts, latest) = (Wire.Counts.ToDictionary(c => (c.Day, c.Result)), Wire.Latest.ToList());
+        var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Stopped;
+        if (isJudged || outcome.Occasion is not null)
+        {
+            var occasion = new OutcomeCounts.Types.Occasion
+            {
+                Id = outcome.Occasion is null ? 0 : Fnv1a.Hash(outcome.Occasion),
+                Day = day,
+                Result = result,
+            };
+            if (isJudged)
+            {
+                occasion.Score = (float)(outcome.Score ?? (outcome.Result == OutcomeResult.Failed ? 0 : 1));
+            }
+
+            if (occasion.Id != 0 && latest.Find(known => known.Id == occasion.Id) is { } earlier)
+            {
+                if (outcome.Result == OutcomeResult.Used)
+                {
+                    return this;
+                }
+
+                latest.Remove(earlier);
+                Add((earlier.Day, earlier.Result), -1, 0);
+            }
+
+            latest.Add(occasion);
+        }
+
+        Add((day, result), 1, outcome.Tokens);
+        var days = counts.Keys.Select(key => key.Day).Where(known => known > day - RecordLimits.OutcomeDays).Distinct().Order().Take(RecordLimits.OutcomeDays);
+        var next = new OutcomeCounts
+        {
+            Kind = Wire.Kind,
+            Subject = Subject,
+            Revision = Wire.Revision + 1,
+        };
+        next.Counts.AddRange(days.Join(counts.Values, known => known, count => count.Day, (_, count) => count).Where(count => count.Times > 0));
+        next.Latest.AddRange(latest.TakeLast(RecordLimits.MaxOccasions));
+        return new OutcomeHistory(Reporter, Audience, next);
+
+        void Add((int Day, int Result) key, int times, int tokens)
+        {
+            var count = counts[key] = counts.GetValueOrDefault(key)?.Clone() ?? new() { Day = key.Day, Result = key.Result };
+            (count.Times, count.Tokens) = (Math.Min(count.Times + times, MaxCount), Math.Clamp(count.Tokens + tokens, 0, MaxCount));
+        }
+    }
+
+    private static bool IsDay(int day) => day >= 0 && day <= DateOnly.MaxValue.DayNumber;
+}

@@ -1,0 +1,173 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Google.Protobuf;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Wire;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>
+/// Counts this peer's outcomes, and is the view of its circles' counts. Each peer signs one record for each subject and audience. Counts are never public:
+/// those for the public, or for a circle that this peer cannot write to, stay private. This type is thread-safe, and reads never wait.
+/// </summary>
+public sealed partial class OutcomeLog : IDisposable
+{
+    private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _gate = new();
+    private readonly RecordExchange _records;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly RecordFeed _feed;
+    private readonly ITimer _timer;
+    private readonly ConcurrentDictionary<(OutcomeKind Kind, string Subject), ImmutableList<OutcomeHistory>> _subjects = [];
+    private readonly Dictionary<string, OrderedDictionary<string, OutcomeHistory>> _recordsByReporter = [];
+    private readonly Dictionary<(string Slot, Audience Audience), OutcomeHistory> _unsaved = [];
+    private long _version;
+
+    internal OutcomeLog(string self, RecordExchange records, TimeProvider time, ILogger logger)
+    {
+        (Self, _records, _time, _logger) = (self, records, time, logger);
+        _timer = time.CreateTimer(state => _ = SaveAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _feed = records.Subscribe([EnvelopeTypes.Outcomes], ApplyAsync);
+    }
+
+    /// <summary>This peer's ID.</summary>
+    public string Self { get; }
+
+    /// <summary>A counter that increases with every change. Use it to invalidate cached values.</summary>
+    public long Version => Volatile.Read(ref _version);
+
+    /// <summary>The current UTC day.</summary>
+    public DateOnly Today => DateOnly.FromDateTime(_time.GetUtcNow().UtcDateTime);
+
+    /// <summary>Returns a subject's histories, of all reporters and audiences. The caller filters them by its scope.</summary>
+    public IReadOnlyList<OutcomeHistory> Find(OutcomeKind kind, string subject) => _subjects.GetValueOrDefault((kind, subject), []);
+
+    /// <summary>Returns the histories of all subjects of a kind, in no particular order.</summary>
+    public IEnumerable<OutcomeHistory> List(OutcomeKind kind) => _subjects.Where(subject => subject.Key.Kind == kind).SelectMany(subject => subject.Value);
+
+    /// <summary>Waits until the view has all stored records, as after a start. Returns false if the record store cannot be read.</summary>
+    public Task<bool> WaitAsync() => _feed.WaitAsync();
+
+    /// <summary>Counts outcomes immediately, and saves them within five seconds. To acknowledge them to a caller, use <see cref="SaveAsync"/>.</summary>
+    public void Record(params IEnumerable<Outcome> outcomes) => _ = UseStoreAsync(outcomes, () => Task.FromResult<Refusal?>(null));
+
+    /// <summary>Counts outcomes, and saves all counts. Returns null, or the reason why they were not saved.</summary>
+    public Task<Refusal?> SaveAsync(params IEnumerable<Outcome> outcomes) => UseStoreAsync(outcomes, PublishAsync);
+
+    /// <summary>Saves the remaining counts to the local file.</summary>
+    public void Dispose()
+    {
+        _ = SaveAsync();
+        _timer.Dispose();
+        _feed.Dispose();
+    }
+
+    private async Task<Refusal?> UseStoreAsync(IEnumerable<Outcome> outcomes, Func<Task<Refusal?>> then)
+    {
+        Task<Refusal?> written;
+        try
+        {
+            lock (_gate)
+            {
+                outcomes.ToList().ForEach(Count);
+                written = then();
+            }
+
+            return Report(await written.ConfigureAwait(false));
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            return Report(new Refusal(ErrorCodes.JournalFailed, $"Failed to read {RecordStore.FileName}: {e.Message} Check the disk, then retry."));
+        }
+    }
+
+    private void Count(Outcome outcome)
+    {
+        var isShared = outcome.Kind != OutcomeKind.Failure && !outcome.Audience.IsPublic && _records.CanWrite(outcome.Audience);
+        var subject = outcome.Subject[..Math.Min(outcome.Subject.Length, RecordLimits.MaxOutcomeSubjectLength)];
+        var audience = isShared ? outcome.Audience : Audience.PrivateTo(outcome.Audience.Owner);
+        var empty = new OutcomeHistory(Self, audience, new OutcomeCounts { Kind = (int)outcome.Kind, Subject = subject });
+
+        // The view may still be loading.
+        var known = FindSame(empty) ?? _records.FindBySlot(empty.Slot).Select(OutcomeHistory.Read).FirstOrDefault(stored => IsSame(empty, stored));
+        if (_unsaved.Count == 0)
+        {
+            _timer.Change(SaveDelay, Timeout.InfiniteTimeSpan);
+        }
+
+        Put(_unsaved[(empty.Slot, audience)] = (known ?? empty).With(outcome, Today));
+    }
+
+    // Counts are totals, so those of a failed write are saved with the subject's next outcome.
+    private async Task<Refusal?> PublishAsync()
+    {
+        var (unsaved, lifetime) = (_unsaved.Values.ToList(), TimeSpan.FromDays(RecordLimits.OutcomeDays));
+        _unsaved.Clear();
+        var signed = unsaved.Select(history => _records.Sign(EnvelopeTypes.Outcomes, history.Wire.ToByteArray(), history.Audience, history.Slot, lifetime));
+        var replies = await Task.WhenAll(signed.GroupBy(record => record.Audience).Select(same => _records.PublishAsync([.. same]))).ConfigureAwait(false);
+        return replies.Select(reply => reply.Refusal).FirstOrDefault(refusal => refusal is not null);
+    }
+
+    private Task ApplyAsync(RecordChanges changes, CancellationToken cancellationToken)
+    {
+        lock (_gate)
+        {
+            var removed = changes.Removed.SelectMany(id => _recordsByReporter.Values.Select(known => known.Remove(id, out var old) ? old : null)).ToList();
+            foreach (var record in changes.Added)
+            {
+                if (OutcomeHistory.Read(record) is { } history)
+                {
+                    var known = _recordsByReporter[history.Reporter] = _recordsByReporter.GetValueOrDefault(history.Reporter) ?? [];
+                    Put(known[record.Id] = history);
+                    removed.Add(known.Count > RecordLimits.MaxOutcomeSubjects && known.Remove(known.GetAt(0).Key, out var oldest) ? oldest : null);
+                }
+            }
+
+            // Removed last, so that a reader never misses a history that is being replaced.
+            removed.OfType<OutcomeHistory>().ToList().ForEach(history => Change(history, all => all.Remove(history)));
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private void Put(OutcomeHistory history)
+    {
+        if (history.Reporter != Self || history.Wire.Revision >= (FindSame(history)?.Wire.Revision ?? 0))
+        {
+            Change(history, all => all.RemoveAll(other => IsSame(history, other)).Add(history));
+        }
+    }
+
+    private void Change(OutcomeHistory history, Func<ImmutableList<OutcomeHistory>, ImmutableList<OutcomeHistory>> change)
+    {
+        var key = (history.Kind, history.Subject);
+        if ((_subjects[key] = change(_subjects.GetValueOrDefault(key, []))).IsEmpty)
+        {
+            _subjects.TryRemove(key, out _);
+        }
+
+        Interlocked.Increment(ref _version);
+    }
+
+    private OutcomeHistory? FindSame(OutcomeHistory history) => Find(history.Kind, history.Subject).FirstOrDefault(other => IsSame(history, other));
+
+    private static bool IsSame(OutcomeHistory one, OutcomeHistory? other) => one.Reporter == other?.Reporter && one.Audience == other.Audience;
+
+    private Refusal? Report(Refusal? refusal)
+    {
+        if (refusal is not null)
+        {
+            LogFailed(_logger, refusal.Message);
+        }
+
+        return refusal;
+    }
+
+    [LoggerMessage(EventId = 3130, Level = LogLevel.Warning, Message = "Failed to save outcome counts. {Reason}")]
+    private static partial void LogFailed(ILogger logger, string reason);
+}

@@ -1,0 +1,67 @@
+using Hyperspace.Contracts.Circles;
+
+namespace Hyperspace.Contracts.Records;
+
+/// <summary>The kinds of subjects that have outcomes. The numbers are stored.</summary>
+public enum OutcomeKind
+{
+    /// <summary>A lesson, by its ID.</summary>
+    Lesson = 0,
+
+    /// <summary>A skill, by its ID.</summary>
+    Skill = 1,
+
+    /// <summary>A run that was shown as an example, by its ID.</summary>
+    Exemplar = 2,
+
+    /// <summary>A tool or another search result, by its capability ID.</summary>
+    Tool = 3,
+
+    /// <summary>The worker of a task's step, by its tool ID.</summary>
+    Worker = 4,
+
+    /// <summary>A failure without a lesson, by its redacted error line. It never leaves this peer.</summary>
+    Failure = 5,
+}
+
+/// <summary>The event that followed a choice. The numbers are stored.</summary>
+public enum OutcomeResult
+{
+    /// <summary>The subject was shown or has answered, and nobody has judged the result.</summary>
+    Used = 0,
+
+    /// <summary>The work succeeded, or the failure was fixed.</summary>
+    Succeeded = 1,
+
+    /// <summary>The work failed, or the same failure occurred again.</summary>
+    Failed = 2,
+
+    /// <summary>A hook denied an action because of the subject.</summary>
+    Denied = 3,
+
+    /// <summary>The agent changed its action after a denial.</summary>
+    Stopped = 4,
+}
+
+/// <summary>One observation: the subject that was chosen or shown, the situation, and the event that followed.</summary>
+/// <param name="Kind">The kind of the subject.</param>
+/// <param name="Subject">The subject's ID, at most 256 characters.</param>
+/// <param name="Result">The event that followed.</param>
+/// <param name="Audience">The peers that may learn of the outcome. They must be allowed to know the subject.</param>
+public sealed record Outcome(OutcomeKind Kind, string Subject, OutcomeResult Result, Audience Audience)
+{
+    /// <summary>The query for which a tool was chosen. Only hashes of its words are stored or shared.</summary>
+    public string Situation { get; init; } = "";
+
+    /// <summary>The ID of the step or context, or null. A later outcome of the same subject and occasion replaces this one, unless it is only a use.</summary>
+    public string? Occasion { get; init; }
+
+    /// <summary>The caller's judgement of an occasion, from 0 to 1, or null if the result is all that is known.</summary>
+    public double? Score { get; init; }
+
+    /// <summary>The number of tokens that showing the subject cost.</summary>
+    public int Tokens { get; init; }
+
+    /// <summary>Returns the result for a success or a failure.</summary>
+    public static OutcomeResult ResultOf(bool isSuccess) => isSuccess ? OutcomeResult.Succeeded : OutcomeResult.Failed;
+}
