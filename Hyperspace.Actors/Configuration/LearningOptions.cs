@@ -102,9 +102,6 @@ public sealed record ExperienceLimits
 /// <summary>Options for learning from runs. All models are optional.</summary>
 public sealed record LearningOptions
 {
-    /// <summary>The model that draws lessons from finished runs. If null, lessons come only from comparing successful runs with failed runs.</summary>
-    public IChatModel? Reflector { get; init; }
-
     /// <summary>The model that plans tasks on request, or null if callers must supply the plan.</summary>
     public IChatModel? Planner { get; init; }
 

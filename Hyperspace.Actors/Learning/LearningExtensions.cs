@@ -10,15 +10,12 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
-using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
@@ -80,16 +77,7 @@ public static class LearningExtensions
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var ranker = new BulletRanker();
                     system.CloseAfterTermination(ranker.Dispose);
-                    services = new LearningServices(
-                        trajectories,
-                        options.Learning,
-                        lessons,
-                        runEntries,
-                        CreateRunReflector(options.Learning, trajectories.Time, system, resolver.GetService<IInference>),
-                        workingSets,
-                        trust,
-                        ranker
-                    );
+                    services = new LearningServices(trajectories, options.Learning, lessons, runEntries, workingSets, trust, ranker);
                     return taskType => ActorProps.Create(() => new TaskTypeActor(taskType, services, registry));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskTypeMessage>(message => message.TaskType)
@@ -120,18 +108,6 @@ public static class LearningExtensions
         {
             CanWrite = resolver.GetService<RecordExchange>().CanWrite,
         };
-
-    private static ChatReflector? CreateRunReflector(LearningOptions options, TimeProvider time, ActorSystem system, Func<IInference> getInference)
-    {
-        if (options.Reflector is not { } model)
-        {
-            return null;
-        }
-
-        var reflector = new ChatReflector(ModelClients.CreateChatClient(model, getInference), time);
-        system.CloseAfterTermination(reflector.Dispose);
-        return reflector;
-    }
 
     /// <summary>The registry key of the shard region that has one entity per task type.</summary>
     internal sealed class TaskTypes;

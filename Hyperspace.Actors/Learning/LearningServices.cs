@@ -2,7 +2,6 @@ using Akka.Actor;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Reputation;
@@ -14,7 +13,6 @@ namespace Hyperspace.Actors.Learning;
 /// <param name="Options">The peer's learning options.</param>
 /// <param name="Lessons">The view of all lessons.</param>
 /// <param name="RunEntries">The source of the lessons that are generated from runs.</param>
-/// <param name="RunReflector">The reflector for this peer's individual runs, or null if no model is configured.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
 /// <param name="Trust">The source of the weights that rank strangers' lessons, or null to weight all strangers equally.</param>
 /// <param name="Ranker">Orders the bullets of a context by relevance.</param>
@@ -23,7 +21,6 @@ internal sealed record LearningServices(
     LearningOptions Options,
     LessonView Lessons,
     RunEntries RunEntries,
-    IRunReflector? RunReflector,
     IActorRef MemoryBudget,
     ITrust? Trust,
     BulletRanker Ranker

@@ -2,7 +2,6 @@ using Akka.Actor;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 
 namespace Hyperspace.Actors.Learning;
@@ -12,25 +11,21 @@ namespace Hyperspace.Actors.Learning;
 /// </summary>
 internal sealed class TaskTypeChildren
 {
-    private int _running = 4;
+    private int _running = 3;
     private bool _haveRunsStopped;
 
     /// <summary>Starts and watches the child actors of a task type. Their parent is the actor that owns <paramref name="context"/>.</summary>
     public TaskTypeChildren(IActorContext context, string taskType, LearningServices services, Akka.Hosting.IReadOnlyActorRegistry registry)
     {
         Runs = context.Watch(context.ActorOf(ActorProps.Create(() => new TrajectoryActor(taskType, services.Trajectories, registry)), "runs"));
-        Reflector = context.Watch(context.ActorOf(ActorProps.Create(() => new ReflectionQueueActor(services.RunReflector)), "reflector"));
-        var (runs, reflector) = (Runs, Reflector);
-        Playbook = context.Watch(context.ActorOf(ActorProps.Create(() => new PlaybookCuratorActor(taskType, services, reflector)), "playbook"));
+        var runs = Runs;
+        Playbook = context.Watch(context.ActorOf(ActorProps.Create(() => new PlaybookCuratorActor(taskType, services)), "playbook"));
         var playbook = Playbook;
         Contexts = context.Watch(context.ActorOf(ActorProps.Create(() => new ContextActor(taskType, services, runs, playbook)), "contexts"));
     }
 
     /// <summary>The actor that holds the task type's runs in memory.</summary>
     public IActorRef Runs { get; }
-
-    /// <summary>The actor that draws lessons from this peer's runs.</summary>
-    public IActorRef Reflector { get; }
 
     /// <summary>The actor that maintains the playbook.</summary>
     public IActorRef Playbook { get; }
@@ -61,11 +56,10 @@ internal sealed class TaskTypeChildren
             Runs.Tell(StopEntity.Instance);
         }
 
-        // The order follows the data flow: a run's context is credited, the run is reflected on, and the result is added to the playbook.
+        // The order follows the data flow: a run credits its context, and a context reads the playbook.
         var next =
             child.Equals(Runs) ? Contexts
-            : child.Equals(Contexts) ? Reflector
-            : child.Equals(Reflector) ? Playbook
+            : child.Equals(Contexts) ? Playbook
             : null;
         next?.Tell(StopEntity.Instance);
         return --_running == 0;

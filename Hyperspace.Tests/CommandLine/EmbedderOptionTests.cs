@@ -6,7 +6,7 @@ namespace Hyperspace.Tests.CommandLine;
 public class EmbedderOptionTests
 {
     [Fact]
-    public void Endpoint_is_parsed_in_the_same_format_as_the_reflector_endpoint() =>
+    public void Endpoint_is_parsed_in_the_same_format_as_the_planner_endpoint() =>
         Assert.Equal(
             new ModelEndpoint(ModelWire.OpenAI, new Uri("http://127.0.0.1:8000/v1"), "bge-small", "secret-key"),
             EmbedderOption.Parse("openai=http://127.0.0.1:8000/v1,model=bge-small", "secret-key", out _)

@@ -149,7 +149,7 @@ public sealed class SettingsPersistenceTests : IDisposable
     [Fact]
     public async Task Upgrade_keeps_the_stricter_of_two_old_values()
     {
-        WriteLegacyFiles(["--share", "public", "--no-port-mapping", "--daily-limit", "0.1"], "off");
+        WriteLegacyFiles(["--share", "public", "--no-port-mapping", "--daily-limit", "0.1", "--reflector", "mesh=auto"], "off");
         File.WriteAllText(Config, """{"share": "none", "daily-limit": 50, "network": "public"}""");
         await SettingsUpgrade.RunAsync(Data, default);
         AssertStrict(Start(), "share daily-limit network no-port-mapping".Split(' ').Select(PeerSettings.Get));
@@ -276,7 +276,7 @@ public sealed class SettingsPersistenceTests : IDisposable
             "retention" or "ledger-retention" => ("7d", "unlimited"),
             "model-checks" => ("0", "0.5"),
             "chains" or "wallet-password-file" => (Chains, CopyChains()),
-            "reflector" or "planner" or "embedder" => ("ollama=http://127.0.0.1:1,model=a", "mesh=a"),
+            "planner" or "embedder" => ("ollama=http://127.0.0.1:1,model=a", "mesh=a"),
             "matrix" => ("local", "peers"),
             "local-tools" => ("none", "all"),
             "tool-folder" => (Data, _directory.FullName),

@@ -80,17 +80,12 @@ public sealed class MeshModelUseTests : RealTimeTest
     }
 
     [ThoroughFact]
-    public async Task Planner_reflector_and_embedder_use_a_member_and_send_it_only_text_of_its_audience()
+    public async Task Planner_and_embedder_use_a_member_and_send_it_only_text_of_its_audience()
     {
         const string Plan = """{"steps":[{"id":"up","taskType":"shout","input":"hello"}]}""";
         using var chat = await RealModelServer.StartAsync(BackendKind.LlamaCpp, new TinyModel("chat", Plan));
         using var embedder = await RealModelServer.StartAsync(BackendKind.LlamaCpp, new TinyModel("vectors", "Hello") { IsEmbedder = true, Seed = 1 });
-        var learning = new LearningOptions
-        {
-            Planner = new MeshModel("auto"),
-            Reflector = new MeshModel("chat"),
-            Embedder = new MeshModel("vectors"),
-        };
+        var learning = new LearningOptions { Planner = new MeshModel("auto"), Embedder = new MeshModel("vectors") };
         var (seller, buyer) = (
             await Network.StartAsync("seller"),
             await Network.StartAsync("buyer", options => options with { Learning = learning, LocalTools = null })
@@ -105,19 +100,9 @@ public sealed class MeshModelUseTests : RealTimeTest
 
         Assert.Equal("shout", (string?)(await buyer.CallAsync("recursive.plan", new { task = "hello" }))["steps"]![0]!["taskType"]);
 
-        // Runs are analyzed in order. Circle records are encrypted, so only a prompt shows on the wiretap.
+        // Circle records are encrypted, so only a prompt shows on the wiretap.
         foreach (var audience in (string[])["private", "other", TestNetwork.CircleName])
         {
-            await buyer.CallAsync(
-                "selfImproving.recordTrajectory",
-                new
-                {
-                    steps = new[] { new { kind = "tool", name = "search" } },
-                    reward = 1,
-                    input = $"run-of-{audience}",
-                    audience,
-                }
-            );
             await buyer.CallAsync(
                 "matrix.register",
                 new
@@ -130,7 +115,6 @@ public sealed class MeshModelUseTests : RealTimeTest
             );
         }
 
-        await Eventually.TrueAsync(() => seller.Wiretap.HasReceived($"run-of-{TestNetwork.CircleName}"));
         await Eventually.TrueAsync(async () =>
             (await buyer.CallAsync("matrix.search", new { query = "skill" })).ToJsonString().Contains("emantically", StringComparison.Ordinal)
         );

@@ -58,7 +58,7 @@ public class ContextActorTests
         using var store = new TrajectoryStore(directories.Next(), RunFiles.Self, exchange.Records, new(), peer.Directory);
         var trajectories = new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, exchange, store, null!, peer.Access);
         using var ranker = new BulletRanker();
-        var services = new LearningServices(trajectories, new LearningOptions(), null!, null!, null, ActorRefs.Nobody, null, ranker);
+        var services = new LearningServices(trajectories, new LearningOptions(), null!, null!, ActorRefs.Nobody, null, ranker);
         var contexts = parent.ChildActorOf(Props.Create(() => new ContextActor(Runs.TaskType, services, ActorRefs.Nobody, playbook.Ref)));
         var (early, late) = (Runs.Stored(1, 1.0, "yamux window"), Runs.Stored(1, 1.0, "noise handshake", 1));
         contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early, late], 0));

@@ -5,7 +5,6 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Journal;
-using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Records;
@@ -119,16 +118,11 @@ public class LearningAudienceTests
     [Fact]
     public async Task Lessons_stay_within_the_audience_of_their_source()
     {
-        await using var model = await StubModel.StartAsync();
-        model.ResponseText = _ => """{"tags":[],"insights":[]}""";
-        var options = new LearningOptions { Reflector = new ModelEndpoint(ModelWire.Ollama, model.Url, "m", null) };
-        await using var peer = await LearningPeer.StartAsync(1, options: options, share: ShareMode.None);
+        await using var peer = await LearningPeer.StartAsync(1, share: ShareMode.None);
         var (first, second) = (peer.Directory.AddCircle("first").Audience, peer.Directory.AddCircle("second").Audience);
         await peer.Ask<BulletsReflected>(new TrajectoryCommands.Reflect(Runs.TaskType, null, ["From the first circle."]));
         var context = await GetContextAsync(peer);
         var run = await peer.Ask<TrajectoryRecorded>(Record(Step("search")) with { Audience = second, ContextId = context.ContextId });
-        await Eventually.TrueAsync(() => model.Requests.Count > 0);
-        Assert.DoesNotContain("first circle", model.Requests.Single().Body.ToString(), StringComparison.Ordinal);
 
         var lesson = new TrajectoryCommands.Reflect("another-type", run.TrajectoryId, ["From the second circle."]);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(lesson with { Audience = first })).Code);
@@ -175,14 +169,6 @@ public class LearningAudienceTests
         peer.Directory.Set(Stranger, PeerRelation.Blocked);
         context = await GetContextAsync(peer);
         Assert.Equal(("Ask once.", 1, 0), (Assert.Single(context.Bullets).Text, context.Exemplars.Count, context.PublicCount));
-    }
-
-    [Fact]
-    public void Model_reflector_does_not_see_the_steps_of_strangers()
-    {
-        var run = Runs.Stored(1, 1, "task", 0, Runs.Call("search", "{}"), Runs.Call(Stranger + "/PINEAPPLE", "{}")).WithoutResultsOf(id => id == Stranger);
-        var prompt = ReflectionPrompt.FormatRun(new FinishedRun(Runs.TaskType, run, []));
-        Assert.Equal((true, false), (prompt.Contains("search", StringComparison.Ordinal), prompt.Contains("PINEAPPLE", StringComparison.Ordinal)));
     }
 
     [Fact]

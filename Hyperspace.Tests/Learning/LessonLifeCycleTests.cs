@@ -4,7 +4,6 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Records;
@@ -105,7 +104,6 @@ public sealed class LessonLifeCycleTests : IDisposable
         await _bob.AddAsync(Old);
         var correction = await _bob.AddAsync("Ask for all pages.", old);
         await _bob.RateAsync(correction, true);
-        await _admin.ReflectAsync(new([new(correction, BulletEffect.Helpful)], []));
         Assert.Equal(["Ask for all pages."], _bob.Texts);
         Assert.True(_admin.Get(old) is { Status: LessonStatus.Active, IsDisputed: true });
 
@@ -280,7 +278,7 @@ public sealed class LessonLifeCycleTests : IDisposable
     }
 
     [Fact]
-    public async Task Readers_ratings_and_automatic_lessons_stay_private()
+    public async Task Readers_ratings_stay_private()
     {
         var (first, second) = (await _ada.AddAsync("First."), await _ada.AddAsync("Second."));
         _bob.SetAuthors(authors =>
@@ -293,26 +291,9 @@ public sealed class LessonLifeCycleTests : IDisposable
         await SyncAsync();
 
         await _bob.RateAsync(first, true);
-        await _bob.ReflectAsync(new([new(second, BulletEffect.Harmful)], [new(PlaybookSections.Pitfalls, "Third.")]));
+        await _bob.RateAsync(second, false);
 
-        Assert.Equal((1UL, 1UL, 3, 2), (_bob.Get(first).Helpful, _bob.Get(second).Harmful, _bob.Texts.Count, _sent.Count));
-    }
-
-    [Fact]
-    public async Task Reflection_casts_one_vote_and_does_not_overrule_the_users_rating()
-    {
-        var (first, second, third) = (await _ada.AddAsync("First."), await _ada.AddAsync("Second."), await _ada.AddAsync("Third."));
-        await _bob.RateAsync(second, true);
-        for (var i = 0; i < 4; i++)
-        {
-            await _bob.ReflectAsync(new([new(first, BulletEffect.Harmful), new(second, BulletEffect.Harmful), new(third, BulletEffect.Neutral)], []));
-        }
-
-        Assert.Equal(
-            [("Second.", 1UL, 0UL), ("Third.", 0UL, 0UL), ("First.", 0UL, 1UL)],
-            _admin.View.GetPlaybook(Tag).Select(l => (l.Text, l.Helpful, l.Harmful))
-        );
-        Assert.Equal(5, _sent.Count);
+        Assert.Equal((1UL, 1UL, 2, 2), (_bob.Get(first).Helpful, _bob.Get(second).Harmful, _bob.Texts.Count, _sent.Count));
     }
 
     [Fact]
@@ -408,8 +389,6 @@ public sealed class LessonLifeCycleTests : IDisposable
         public Task<string> RateAsync(string id, bool isHelpful) => RunAsync(new LessonCommands.Rate(Tag, id, isHelpful));
 
         public Task<string> RunAsync(ILessonCommand command) => SaveAsync(Edit(editor => editor.Decide(command)).Value!);
-
-        public Task<string> ReflectAsync(Reflection reflection) => SaveAsync(Edit(editor => editor.Reflect(reflection, new string('a', 64), _team.Circle)));
 
         public Task<string> SendAsync(LessonVote vote) =>
             SaveAsync(new([], [], [new(EnvelopeTypes.LessonVote, SignedLesson.GetVoteSlot(vote.LessonId), vote, _team.Circle)]));

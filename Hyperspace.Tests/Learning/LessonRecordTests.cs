@@ -98,21 +98,19 @@ public class LessonRecordTests
                 new BulletTool { Id = "g", DefinitionHash = "h" },
             },
             CreatedMs = 9,
-            IsAutomatic = true,
         };
         var vote = new LessonVote
         {
             LessonId = "a",
             TaskType = "b",
             Verdict = LessonVerdict.Wrong,
-            IsAutomatic = true,
             Revision = 3,
             IsHidden = true,
             Retracts = { "c" },
         };
 
-        Assert.Equal("0a01611201621a01632201642a01653201663a060a016712016840094801", Convert.ToHexStringLower(lesson.ToByteArray()));
-        Assert.Equal("0a016112016218022001280330013a0163", Convert.ToHexStringLower(vote.ToByteArray()));
+        Assert.Equal("0a01611201621a01632201642a01653201663a060a01671201684009", Convert.ToHexStringLower(lesson.ToByteArray()));
+        Assert.Equal("0a01611201621802280330013a0163", Convert.ToHexStringLower(vote.ToByteArray()));
         Assert.Equal("5ac3f3939ecc4705701bb9e563c1b4a8", Runs.Lesson(1, "use many words.").Slot);
     }
 

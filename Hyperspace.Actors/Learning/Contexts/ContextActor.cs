@@ -20,7 +20,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 /// <summary>
 /// Issues the contexts of one task type. A context is the set of playbook lessons (bullets) and example runs (exemplars) that an agent is given before it
 /// attempts a task. This actor is a persistent child of <see cref="TaskTypeActor"/>. It records each context, so that the agent's success or failure can later
-/// be attributed to those examples, and so that a reflector model can rate those lessons. This actor stores the success counts for examples, signs
+/// be attributed to those examples. This actor stores the success counts for examples, signs
 /// them and sends them to the audience of each example.
 /// </summary>
 internal sealed class ContextActor : JournaledActor, IWithTimers
@@ -238,7 +238,7 @@ internal sealed class ContextActor : JournaledActor, IWithTimers
 
         void Finish()
         {
-            _playbook.Tell(new PlaybookMessages.RunFinished(recorded.Run, _state.FindIssuedBullets(recorded.Run.Id) ?? []));
+            Context.Parent.Tell(new TrajectoryMessages.LocalRunReflected(recorded.Run.Id));
             if (!recorded.IsRepeated)
             {
                 CountExemplar(recorded.Run);

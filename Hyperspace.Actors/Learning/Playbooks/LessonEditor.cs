@@ -40,29 +40,6 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    /// <summary>Returns the lessons and votes from a model's analysis of a run. Those that this peer may not send to the run's audience stay private.</summary>
-    public LessonEdit Reflect(Reflection reflection, string runId, Audience audience)
-    {
-        var lessons = reflection.Insights.Select(insight => new LessonRecord
-        {
-            TaskType = taskType,
-            Section = insight.Section,
-            Text = insight.Text,
-            IsAutomatic = true,
-        });
-
-        // A generated lesson is scored by its runs, and a model does not overrule the user's own rating.
-        var votes =
-            from tag in reflection.Tags
-            let reports = state.GetReports(tag.BulletId)
-            where tag.Effect != BulletEffect.Neutral && reports.Count > 0
-            where !state.GetVotes(tag.BulletId).Exists(vote => state.IsOwn(vote) && vote.Vote is { IsAutomatic: false, Verdict: not LessonVerdict.None })
-            let target = reports.Exists(report => report.Audience == audience) ? audience : Audience.PrivateTo(audience.Owner)
-            from vote in Vote(tag.BulletId, target, tag.Effect == BulletEffect.Helpful, isAutomatic: true)
-            select vote;
-        return new([], [], [.. lessons.SelectMany(lesson => Write(lesson, OrPrivate(audience, PlaybookRules.GetBulletId(lesson)), runId)), .. votes]);
-    }
-
     /// <summary>Retracts this peer's obsolete reports. A corrected lesson leaves a private copy, so that the user can still see its history.</summary>
     public LessonEdit WithdrawObsolete()
     {
@@ -216,11 +193,11 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var audiences = GetAudiences(lesson);
         var audience = audiences.Find(audience => audience.CircleId is not null)
             ?? access.GetFeedbackAudience(audiences.Contains(Audience.Public) ? Audience.Public : audiences.Find(own => scope.Includes(own)) ?? scope.Private);
-        return new([lesson.Id], [], [.. Vote(lesson.Id, audience, isHelpful, isAutomatic: false)]);
+        return new([lesson.Id], [], [.. Vote(lesson.Id, audience, isHelpful)]);
     }
 
     // An author's vote counts nowhere. It stays on this peer, where "wrong" ranks the lesson last.
-    private IEnumerable<LessonWrite> Vote(string id, Audience audience, bool isHelpful, bool isAutomatic)
+    private IEnumerable<LessonWrite> Vote(string id, Audience audience, bool isHelpful)
     {
         var target = GetOwn(id).Count > 0 ? Audience.Private : OrPrivate(audience, SignedLesson.GetVoteSlot(id));
         var verdict = isHelpful ? LessonVerdict.Helpful : LessonVerdict.Wrong;
@@ -230,9 +207,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             .OrderByDescending(vote => vote.Vote!.Revision)
             .ThenBy(vote => vote.Id, StringComparer.Ordinal)
             .FirstOrDefault();
-        return latest?.Audience == target && latest.Vote!.Verdict == verdict && latest.Vote.IsAutomatic == isAutomatic
+        return latest?.Audience == target && latest.Vote!.Verdict == verdict
             ? []
-            : [ChangeVote(id, target, vote => (vote.Verdict, vote.IsAutomatic, vote.Revision) = (verdict, isAutomatic, (latest?.Vote!.Revision ?? 0) + 1))];
+            : [ChangeVote(id, target, vote => (vote.Verdict, vote.Revision) = (verdict, (latest?.Vote!.Revision ?? 0) + 1))];
     }
 
     private LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)

@@ -134,10 +134,6 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     /// <summary>Returns whether an admin of one of this peer's circles took a lesson down.</summary>
     public bool IsTakenDown(string id) => _policies.Values.Any(policy => policy.GetRuling(id) == false);
 
-    /// <summary>Returns whether a reflector model has drawn a lesson from one of this peer's runs.</summary>
-    public bool HasReflected(string runId) =>
-        _records.Values.Any(r => r.Lesson is { IsAutomatic: true } && r.Author == self && r.Lesson.Sources.Contains(runId));
-
     /// <summary>Returns a lesson, or null if it is unknown or the user has deleted it.</summary>
     public LessonEntry? Find(string id)
     {
@@ -281,10 +277,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var reports = GetReports(id);
         var lesson = Describe(reports).Lesson;
-
-        // A reflector judges whether a text helped, not whether it should replace other lessons.
-        var votes = GetVotes(id).FindAll(vote => !vote.Vote!.IsAutomatic);
-        return lesson.Confirmations + CountVotes(lesson, reports, votes).Sum(rating => rating.Helpful > 0 ? 1 : -1) > 0;
+        return lesson.Confirmations + CountVotes(lesson, reports, GetVotes(id)).Sum(rating => rating.Helpful > 0 ? 1 : -1) > 0;
     }
 
     private bool IsObsolete(SignedLesson record) =>

@@ -4,7 +4,6 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
-using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
@@ -14,8 +13,8 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Curates the playbook of one task type, as a child of <see cref="TaskTypeActor"/>. It decides and signs this peer's edits one at a time, and has local runs
-/// analyzed for lessons. It stores nothing: edits go to the record store, and reads to the <see cref="LessonView"/>.
+/// Curates the playbook of one task type, as a child of <see cref="TaskTypeActor"/>. It decides and signs this peer's edits one at a time.
+/// It stores nothing: edits go to the record store, and reads to the <see cref="LessonView"/>.
 /// </summary>
 internal sealed class PlaybookCuratorActor : HandlerActor
 {
@@ -31,15 +30,12 @@ internal sealed class PlaybookCuratorActor : HandlerActor
     private IReadOnlyList<StoredTrajectory> _runs = [];
     private (IReadOnlyList<StoredTrajectory> Runs, long? Trust, List<BulletView> Lessons) _generatedByStrangers = ([], null, []);
 
-    public PlaybookCuratorActor(string taskType, LearningServices services, IActorRef reflector)
+    public PlaybookCuratorActor(string taskType, LearningServices services)
     {
         (_taskType, _services) = (taskType, services);
-        var self = Self;
         ReceiveInTurn<ILessonCommand>(EditAsync);
         ReceiveInTurn<TrajectoryCommands.GetPlaybook>(async (get, sender) => sender.Tell(await GetPlaybookAsync(get.Scope).ConfigureAwait(false)));
         ReceiveInTurn<PlaybookMessages.WithdrawObsolete>((_, _) => WithdrawObsoleteAsync());
-        ReceiveInTurn<PlaybookMessages.RunFinished>((finished, _) => RequestReflectionAsync(finished, reflector, self));
-        ReceiveInTurn<PlaybookMessages.ReflectionCompleted>((reflected, _) => SaveReflectionAsync(reflected));
         Receive<TrajectoryMessages.WorkingSetChanged>(changed => _runs = changed.BestFirst);
         Receive<StopEntity>(_ => Context.Stop(Self));
     }
@@ -136,32 +132,6 @@ internal sealed class PlaybookCuratorActor : HandlerActor
         {
             _log.Warning("Failed to retract outdated lessons of task type {0}. This is retried every minute. {1}", _taskType, refusal.Message);
         }
-    }
-
-    private async Task RequestReflectionAsync(PlaybookMessages.RunFinished finished, IActorRef reflector, IActorRef self)
-    {
-        if (_services.RunReflector is null || (await View.WaitAsync().ConfigureAwait(false) && View.Read(state => state.HasReflected(finished.Run.Id))))
-        {
-            _parent.Tell(new TrajectoryMessages.LocalRunReflected(finished.Run.Id));
-            return;
-        }
-
-        // The model must not see a lesson of another audience, because it could repeat the lesson to the run's audience.
-        var audience = finished.Run.Audience;
-        var lessons = Find(finished.BulletIds).FindAll(lesson => audience.IsPrivate || lesson.Audience.IsPublic || lesson.Audience == audience);
-        reflector.Tell(new FinishedRun(_taskType, Access.RemoveUntrustedResults(finished.Run), lessons), self);
-    }
-
-    private async Task SaveReflectionAsync(PlaybookMessages.ReflectionCompleted reflected)
-    {
-        var (reflection, runId, audience) = reflected;
-        if (await SaveAsync(ProjectScope.Unrestricted, editor => editor.Reflect(reflection, runId, audience)).ConfigureAwait(false) is { Refusal: { } refusal })
-        {
-            _log.Warning("Failed to save the lessons of run {0}, so the run is analyzed again after a restart. {1}", runId, refusal.Message);
-            return;
-        }
-
-        _parent.Tell(new TrajectoryMessages.LocalRunReflected(runId));
     }
 
     private List<BulletView> Find(IEnumerable<string> ids) =>

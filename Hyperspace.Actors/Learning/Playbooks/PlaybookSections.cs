@@ -14,18 +14,6 @@ internal static class PlaybookSections
     /// <summary>The section for advice on how to call a tool, in the format of <see cref="ParameterAdvice"/>.</summary>
     public const string Parameters = ParameterAdvice.Section;
 
-    /// <summary>The section for known failures and their conditions.</summary>
-    public const string Pitfalls = "pitfalls";
-
-    /// <summary>The section for advice on how to approach a task.</summary>
-    public const string Strategies = "strategies";
-
     /// <summary>The section for any other insights.</summary>
     public const string Insights = "insights";
-
-    /// <summary>
-    /// The playbook sections that may contain free-text lessons, such as those written by a model. The other sections are generated from stored runs, in a
-    /// format that programs parse.
-    /// </summary>
-    public static IReadOnlyList<string> FreeTextSections { get; } = [Strategies, Pitfalls, Insights];
 }

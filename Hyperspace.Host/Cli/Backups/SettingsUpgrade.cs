@@ -67,7 +67,8 @@ internal static class SettingsUpgrade
     {
         var (path, mode) = (Path.Combine(directory, OldDirectory.StartOptions), Path.Combine(directory, OldDirectory.NetworkMode));
         var arguments = File.Exists(path) ? JsonSerializer.Deserialize<string[]>(File.ReadAllText(path)) : null;
-        var parsed = new Command("start").WithSettings(PeerSettings.All).Parse(arguments ?? [], new() { ResponseFileTokenReplacer = null });
+        var start = new Command("start") { new Option<string>("--" + ConfigurationFile.RemovedSetting) };
+        var parsed = start.WithSettings(PeerSettings.All).Parse(arguments ?? [], new() { ResponseFileTokenReplacer = null });
         var values =
             parsed.Errors.Count == 0
                 ? SettingOptions.Read(parsed).Select(given => (given.Key, given.Key.CreateValue(given.Value, path)))

@@ -20,6 +20,9 @@ internal sealed class ConfigurationFile
     /// <summary>The name of the file in the data directory.</summary>
     public const string Name = HostFiles.Configuration;
 
+    /// <summary>A setting of commit 0b5bf91a that <c>hyperspace practice</c> replaced. It is ignored, so that an upgraded peer starts.</summary>
+    public const string RemovedSetting = "reflector";
+
     private const int MaxLength = 1_000_000;
     private const int MaxLockAttempts = 500;
     private static readonly TimeSpan LockRetryInterval = TimeSpan.FromMilliseconds(20);
@@ -47,7 +50,7 @@ internal sealed class ConfigurationFile
 
         var values =
             Parse(text ?? "{}", Name) as JsonObject ?? throw CommandException.Usage($"{FilePath}: expected a JSON object, such as {{\"profile\": \"light\"}}.");
-        var names = values.Select(value => value.Key).Except(PeerSettings.All.Select(setting => setting.Variable));
+        var names = values.Select(value => value.Key).Except(PeerSettings.All.Select(setting => setting.Variable).Append(RemovedSetting));
         if (NameSuggestions.Validate(names, [.. PeerSettings.All.Select(setting => setting.Name)], "setting") is { } unknown)
         {
             throw CommandException.Usage($"{FilePath}: {unknown}");

@@ -3,7 +3,7 @@ using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Host.Common.Configuration;
 
-/// <summary>A <c>start</c> option that specifies a chat model, such as <c>--reflector openai=http://127.0.0.1:8000/v1,model=NAME</c>.</summary>
+/// <summary>A <c>start</c> option that specifies a chat model, such as <c>--planner openai=http://127.0.0.1:8000/v1,model=NAME</c>.</summary>
 internal static class ModelEndpointOption
 {
     internal const string KeyVariable = "HYPERSPACE_MODEL_KEY";

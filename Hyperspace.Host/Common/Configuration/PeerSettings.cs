@@ -339,14 +339,6 @@ internal static class PeerSettings
             shared: o => o.Models.CheckRate
         ),
         Define(
-            "reflector",
-            ChatModel,
-            "",
-            "The language model that derives lessons from this peer's runs. Without a model, the peer derives lessons by comparing runs and "
-                + $"counting their outcomes. Use mesh=auto, {ModelHelp}",
-            (o, v) => o with { Learning = o.Learning with { Reflector = v } }
-        ),
-        Define(
             "planner",
             ChatModel,
             "",
