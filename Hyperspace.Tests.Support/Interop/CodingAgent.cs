@@ -11,6 +11,7 @@ public enum CodingAgentKind
     Codex,
     Gemini,
     OpenCode,
+    Copilot,
 }
 
 /// <summary>A tool call that the scripted model makes.</summary>
@@ -172,6 +173,16 @@ internal sealed class CodingAgent : IDisposable
                     ["GEMINI_MODEL"] = "gemini-2.5-flash",
                     ["GEMINI_CLI_TRUST_WORKSPACE"] = "true",
                     ["GEMINI_CLI_NO_RELAUNCH"] = "true",
+                }
+            ),
+            CodingAgentKind.Copilot => (
+                [Path.Combine(modules, "@github/copilot-linux-x64/copilot")],
+                new()
+                {
+                    ["COPILOT_PROVIDER_BASE_URL"] = $"{url}/v1",
+                    ["COPILOT_MODEL"] = "scripted",
+                    ["COPILOT_OFFLINE"] = "true",
+                    ["COPILOT_AUTO_UPDATE"] = "false",
                 }
             ),
             _ => (

@@ -67,6 +67,15 @@ function openAiResponses(response, body, { text, calls = [] }) {
   ]);
 }
 
+function chatCompletions(response, body, { text, calls = [] }) {
+  const toolCalls = calls.map(({ name, input }, index) => ({ index, id: newId("call"), type: "function", function: { name, arguments: JSON.stringify(input) } }));
+  const message = { role: "assistant", content: text ?? null, tool_calls: calls.length ? toolCalls : undefined };
+  const choice = { index: 0, finish_reason: calls.length ? "tool_calls" : "stop" };
+  const completion = { id: newId("chat"), created: 0, model: body.model, usage: { prompt_tokens: 10, completion_tokens: 10, total_tokens: 20 } };
+  if (!body.stream) return sendJson(response, 200, { ...completion, object: "chat.completion", choices: [{ ...choice, message }] });
+  sendEvents(response, [{ ...completion, object: "chat.completion.chunk", choices: [{ ...choice, delta: message }] }]);
+}
+
 function geminiContent(response, body, { text, calls = [] }) {
   const parts = [...(text ? [{ text }] : []), ...calls.map(({ name, input }) => ({ functionCall: { name, args: input } }))];
   sendEvents(response, [{ candidates: [{ content: { role: "model", parts }, finishReason: "STOP" }] }]);
@@ -75,6 +84,7 @@ function geminiContent(response, body, { text, calls = [] }) {
 const apis = [
   [/\/messages$/, anthropicMessages],
   [/\/responses$/, openAiResponses],
+  [/\/chat\/completions$/, chatCompletions],
   [/:streamGenerateContent$/, geminiContent],
 ];
 
