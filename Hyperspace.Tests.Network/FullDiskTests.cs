@@ -22,6 +22,22 @@ public sealed class FullDiskTests : VirtualTimeTest
         await Network.CreateCircleAsync([_alice, _bob]);
     }
 
+    [Fact]
+    public async Task Member_that_joins_with_a_full_disk_backs_off_and_syncs_after_the_repair()
+    {
+        await _alice.CallAsync(new LessonsAdd("Deploy on Mondays."));
+        var carol = await Network.StartAsync("carol");
+        var invitation = await _alice.CallAsync(new CircleInvite(TestNetwork.CircleName));
+        carol.Disk.Fail(file: RecordStore.FileName);
+        var error = await Assert.ThrowsAsync<CommandException>(() => carol.CallAsync(new CircleJoin(invitation.Ticket)));
+        Assert.Contains("disk space", error.Message);
+
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+        carol.Disk.Repair();
+        await Network.PassAsync(TimeSpan.FromMinutes(2));
+        Assert.Equal(1, (await carol.CallAsync(new LessonsList())).Total);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -61,7 +61,9 @@ public static class CirclesExtensions
                     services.Membership.Serve();
                     services.Joins.Serve();
                     services.Records.Serve();
-                    system.ActorOf(ActorProps.Create(() => new CircleSyncActor(services)), "circle-sync");
+                    // The actor reads the store when it starts, so immediate restarts would spin while the disk is full.
+                    var sync = ActorProps.Create(() => new CircleSyncActor(services));
+                    system.ActorOf(Supervision.RestartAfterStop(system, sync, "sync", replyWhileStopped: null), "circle-sync");
                     CoordinatedShutdown
                         .Get(system)
                         .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "stop-circle-feeds", () =>

@@ -23,8 +23,8 @@ internal static class Supervision
     /// <param name="system">The actor system in which the actor will run.</param>
     /// <param name="actor">The props of the supervised actor.</param>
     /// <param name="name">The name of the actor under its supervisor.</param>
-    /// <param name="replyWhileStopped">The reply to messages that arrive while the actor is stopped.</param>
-    public static Props RestartAfterStop(ActorSystem system, Props actor, string name, object replyWhileStopped) =>
+    /// <param name="replyWhileStopped">The reply to messages that arrive while the actor is stopped, or null for none.</param>
+    public static Props RestartAfterStop(ActorSystem system, Props actor, string name, object? replyWhileStopped) =>
         BackoffSupervisor.Props(
             Backoff
                 .OnStop(actor, name, MinBackoff, MaxBackoff, Jitter, UnlimitedRetries)

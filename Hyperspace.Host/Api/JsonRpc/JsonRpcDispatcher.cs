@@ -118,9 +118,11 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
         {
             // Last-resort handler. Log the full exception, but return no internal details to the client.
             LogUnhandledException(e);
-            return isNotification
-                ? null
-                : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, "Internal error. See the peer's log for details.", ErrorCodes.Internal));
+            var (message, code) =
+                e is System.Data.Common.DbException
+                    ? ("The peer's storage failed. Check the free disk space and the peer's log, then retry.", ErrorCodes.JournalFailed)
+                    : ("Internal error. See the peer's log for details.", ErrorCodes.Internal);
+            return isNotification ? null : ErrorReply(id, new JsonRpcException(JsonRpcException.InternalError, message, code));
         }
     }
 
