@@ -17,6 +17,11 @@ internal sealed class TestNetwork : IAsyncDisposable
     /// <summary>The default name of a test circle.</summary>
     public const string CircleName = "team";
 
+    /// <summary>A settlement period of about a day whose current round lasts for hours before and after the start of this process.</summary>
+    public static readonly TimeSpan UnbrokenPeriod = TimeSpan.FromSeconds(
+        Enumerable.Range(86_400, 3_600).First(seconds => DateTimeOffset.UtcNow.ToUnixTimeSeconds() % seconds is var at && at > seconds / 4 && at < seconds / 2)
+    );
+
     // Longer than the longest API call.
     private static readonly TimeSpan MaxCallDuration = TimeSpan.FromMinutes(15);
 

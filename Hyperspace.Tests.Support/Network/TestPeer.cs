@@ -62,6 +62,9 @@ internal sealed class TestPeer
             Listen = [ListenAddress],
             LocalTools = new LocalToolOptions(),
         };
+
+        // Otherwise a round could end by itself between a test's payment and its call to ledger.closeRound.
+        Options = network.Time is VirtualClock ? Options : Options with { SettlementPeriod = TestNetwork.UnbrokenPeriod };
     }
 
     public TestNetwork Network { get; }
