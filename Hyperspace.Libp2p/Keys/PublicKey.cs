@@ -9,6 +9,9 @@ namespace Hyperspace.Libp2p.Keys;
 public sealed class PublicKey : IEquatable<PublicKey>
 {
     private static readonly byte[] Ed25519Prefix = [0x08, 0x01, 0x12, 0x20];
+
+    // Records arrive in long runs from one author, and each new key object encodes its peer id again.
+    private static PublicKey? _lastParsed;
     private readonly NSec.Cryptography.PublicKey _key;
     private readonly byte[] _raw;
     private PeerId? _peerId;
@@ -26,7 +29,8 @@ public sealed class PublicKey : IEquatable<PublicKey>
     /// fails.
     /// </summary>
     /// <exception cref="FormatException">The key is not 32 bytes long.</exception>
-    public static PublicKey FromRaw(ReadOnlySpan<byte> raw) => new(raw.ToArray(), Import(raw));
+    public static PublicKey FromRaw(ReadOnlySpan<byte> raw) =>
+        _lastParsed is { } last && raw.SequenceEqual(last._raw) ? last : _lastParsed = new(raw.ToArray(), Import(raw));
 
     /// <summary>Parses a public key from libp2p's protobuf encoding (36 bytes for Ed25519).</summary>
     /// <exception cref="FormatException">The key type is not supported, or the bytes are malformed.</exception>
