@@ -20,7 +20,9 @@ internal static class CircleCommand
 {
     private const int SharedLessons = 5_000;
     private const int Members = 10;
-    private const int WriteSamples = 20;
+
+    // Enough to include several checkpoints of the write-ahead log.
+    private const int WriteSamples = 500;
 
     private static readonly TimeSpan MaxDuration = TimeSpan.FromHours(1);
 
@@ -49,6 +51,7 @@ internal static class CircleCommand
                 try
                 {
                     var reference = MeasureReference(directory.FullName);
+                    Console.Error.WriteLine($"reference: {reference:0.00} s");
                     var figures = await MeasureAsync("this build", Locate(build), parsed.GetValue(lessons), reference, directory, deadline.Token);
                     figures.AddRange(
                         Locate(baseline) is { } old ? await MeasureAsync("baseline", old, SharedLessons, reference, directory, deadline.Token) : []

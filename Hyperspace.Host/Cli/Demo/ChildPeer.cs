@@ -65,7 +65,11 @@ internal sealed class ChildPeer : IAsyncDisposable
         LogFile = logFile;
         ApiUrl = new Uri(ready["api"]!.GetValue<string>() + "/");
         Token = File.ReadAllText(ready["tokenFile"]!.GetValue<string>());
-        Api = new ApiClient(ApiUrl, Token, dataDirectory: options.DataDirectory);
+
+        // The child itself reported its address, so it need not prove that it owns the port. An older build cannot.
+        Api = options.Program is null
+            ? new ApiClient(ApiUrl, Token, dataDirectory: options.DataDirectory)
+            : new ApiClient(new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan }, ApiUrl, Token);
     }
 
     public string Name { get; }
