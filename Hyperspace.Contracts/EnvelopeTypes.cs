@@ -15,9 +15,6 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>Trajectory</c> payload.</summary>
     public const string Trajectory = "hyperspace.trajectory";
 
-    /// <summary>The type name of a signed message (envelope) that contains an <c>ExemplarCredits</c> record.</summary>
-    public const string ExemplarCredits = "hyperspace.exemplar-credits";
-
     /// <summary>The type name of a signed message (envelope) that contains an <c>OutcomeCounts</c> record.</summary>
     public const string Outcomes = "hyperspace.outcomes";
 

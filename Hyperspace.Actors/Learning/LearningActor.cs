@@ -120,7 +120,7 @@ internal sealed class LearningActor : HandlerActor, IWithTimers
         _lessonSubscription = _exchange.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote], (records, stopped) =>
             Task.Run(() => _lessons.AddPublic(records), stopped)
         );
-        _runSubscription = _exchange.Subscribe([EnvelopeTypes.Trajectory, EnvelopeTypes.ExemplarCredits], (records, _) => _store.CacheAsync(records));
+        _runSubscription = _exchange.Subscribe([EnvelopeTypes.Trajectory], (records, _) => _store.CacheAsync(records));
         _store.Changed += OnRunsChanged;
     }
 

@@ -77,7 +77,16 @@ public static class LearningExtensions
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var ranker = new BulletRanker();
                     system.CloseAfterTermination(ranker.Dispose);
-                    services = new LearningServices(trajectories, options.Learning, lessons, runEntries, workingSets, trust, ranker);
+                    services = new LearningServices(
+                        trajectories,
+                        options.Learning,
+                        lessons,
+                        resolver.GetService<OutcomeLog>(),
+                        runEntries,
+                        workingSets,
+                        trust,
+                        ranker
+                    );
                     return taskType => ActorProps.Create(() => new TaskTypeActor(taskType, services, registry));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskTypeMessage>(message => message.TaskType)

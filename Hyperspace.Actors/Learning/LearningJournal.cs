@@ -11,7 +11,6 @@ internal static class LearningJournal
         new JournalFormat()
             .Map<ContextHanded, ContextHanded>("context-handed:1", e => e, e => e)
             .Map<RunEnded, RunEnded>("run-ended:1", e => e, e => e)
-            .Map<ExemplarsCounted, ExemplarsCounted>("exemplars-counted:1", e => e, e => e)
             .Map<ContextSnapshot, ContextSnapshot>("contexts:1", s => s, s => s)
             .Map<TaskTypeRemembered, TaskTypeRemembered>("task-type-remembered:1", e => e, e => e);
 }

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 
 namespace Hyperspace.Actors.Learning;
@@ -12,6 +13,7 @@ namespace Hyperspace.Actors.Learning;
 /// <param name="Trajectories">The dependencies of the actors that store and exchange runs.</param>
 /// <param name="Options">The peer's learning options.</param>
 /// <param name="Lessons">The view of all lessons.</param>
+/// <param name="Outcomes">The outcomes of lessons and examples.</param>
 /// <param name="RunEntries">The source of the lessons that are generated from runs.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
 /// <param name="Trust">The source of the weights that rank strangers' lessons, or null to weight all strangers equally.</param>
@@ -20,6 +22,7 @@ internal sealed record LearningServices(
     TrajectoryServices Trajectories,
     LearningOptions Options,
     LessonView Lessons,
+    OutcomeLog Outcomes,
     RunEntries RunEntries,
     IActorRef MemoryBudget,
     ITrust? Trust,

@@ -42,11 +42,6 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
         Receive<ITaskTypeMessage>(Route);
         Receive<TrajectoryMessages.WorkingSetChanged>(OnWorkingSetChanged);
         Receive<TrajectoryMessages.LocalRunRecorded>(_children.Contexts.Tell);
-        Receive<TrajectoryMessages.LocalRunReflected>(reflected =>
-        {
-            _children.Contexts.Tell(reflected);
-            _children.Runs.Tell(reflected);
-        });
         Receive<TrajectoryMessages.TaskTypeUsed>(used =>
             registry
                 .Get<LearningExtensions.FollowedTaskTypes>()

@@ -12,6 +12,7 @@ using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Records;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix;
@@ -171,7 +172,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             return;
         }
 
-        var outcomes = _state.Learn(vote.Id, query, vote.Vote > 0, GetEmbeddingHits(vote.Query), vote.Sharing);
+        var outcomes = _state.Learn(vote.Id, query, vote.Vote > 0, vote.Sharing);
         if (outcomes == 0)
         {
             Sender.Tell(
@@ -192,20 +193,19 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 
     private void OnObserve(MatrixCommands.Observe run)
     {
-        var query = Redactor.Apply(run.Query, run.Sharing.Audience);
-        List<CapabilityOutcome> outcomes = [.. run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Id, query))];
+        var (occasion, audience) = (run.Outcomes[0].Occasion!, run.Outcomes[0].Audience);
+        var (query, sharing) = (Redactor.Apply(run.Outcomes[0].Situation, audience), new OutcomeSharing(audience, run.PublishesCounts));
+        var outcomes = run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Subject, query)).ToList();
         List<SignedEnvelope> records = [];
-        if (outcomes.Count > 0 && _state.Store.PutRun(run.RunId))
+        if (outcomes.Count > 0 && _state.Store.PutRun(occasion))
         {
-            foreach (var capability in _state.Learn(outcomes, query, GetEmbeddingHits(run.Query), run.Sharing))
-            {
-                records.AddRange(Share(capability, _state.Restrict(capability, run.Sharing)));
-                NotifyOutcomesChanged();
-            }
+            var learned = outcomes.FindAll(outcome => _state.Learn(outcome.Subject, query, outcome.Result == OutcomeResult.Succeeded, sharing) > 0);
+            records = [.. learned.Select(outcome => outcome.Subject).Distinct().SelectMany(id => Share(id, _state.Restrict(id, sharing)))];
+            NotifyOutcomesChanged();
         }
 
         var (replyTo, self) = (Sender, Self);
-        _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => new RunObserved(run.RunId)), ActorRefs.Nobody);
+        _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => new RunObserved(occasion)), ActorRefs.Nobody);
     }
 
     private List<SignedEnvelope> Share(string capability, OutcomeSharing sharing)

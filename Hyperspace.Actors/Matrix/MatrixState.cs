@@ -68,14 +68,9 @@ internal sealed class MatrixState : IDisposable
         Index = new CapabilityIndex(store, self, directory: directory);
         _outcomes = new OutcomeRanker(_model, self, WeightOf);
         _ranker = new SearchResultRanker(Index, _outcomes);
-        var counters = store.LoadCounters();
         Index.ApplyStrangerQuota();
         Shrink();
         store.Commit();
-        Fusion = Fusion.Restore(
-            [.. Fusion.Mixtures.Select((_, i) => counters.GetValueOrDefault($"credit-{i}", -1))],
-            (int)counters.GetValueOrDefault("trials", -1)
-        );
     }
 
     /// <summary>The backing store.</summary>
@@ -90,9 +85,6 @@ internal sealed class MatrixState : IDisposable
     /// <summary>This peer's latest outcomes.</summary>
     public LocalOutcomes LocalOutcomes { get; private set; }
 
-    /// <summary>The statistics that determine how much weight each ranking method gets in a search, based on past accuracy.</summary>
-    public Fusion Fusion { get; private set; }
-
     /// <summary>Returns whether this peer may write to a circle. If it may not, its outcomes for that circle stay private.</summary>
     public Func<Audience, bool> CanWrite { private get; init; } = _ => true;
 
@@ -104,7 +96,7 @@ internal sealed class MatrixState : IDisposable
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null)
     {
         UpdateWeights();
-        return _ranker.Search(query, types, limit, Fusion.GetBestMixture(embedded.Count > 0), embedded, scope);
+        return _ranker.Search(query, types, limit, embedded, scope);
     }
 
     /// <inheritdoc cref="SearchResultRanker.SearchForPeer"/>
@@ -115,7 +107,7 @@ internal sealed class MatrixState : IDisposable
     public IReadOnlyDictionary<string, MatrixMessages.Match> Score(string query, IReadOnlyList<Scored> embedded)
     {
         UpdateWeights();
-        return _ranker.Scores(query, Fusion.GetBestMixture(embedded.Count > 0), embedded);
+        return _ranker.Scores(query, embedded);
     }
 
     /// <summary>
@@ -138,27 +130,34 @@ internal sealed class MatrixState : IDisposable
     /// Records a success or failure that this peer observed for a capability. Returns how many outcomes this peer has now recorded for the capability, or 0 if
     /// this one could not be recorded.
     /// </summary>
-    public ulong Learn(string capability, string query, bool good, IReadOnlyList<Scored> embedded, OutcomeSharing? sharing = null)
+    public ulong Learn(string capability, string query, bool good, OutcomeSharing? requested = null)
     {
-        EvaluateMixtures([(capability, good)], query, embedded);
-        return RecordOutcome(capability, GetTerms(query), good, sharing);
-    }
-
-    /// <summary>
-    /// Records the successes and failures of the tools used in a local run, all under the same search query. The results are first used to measure which
-    /// weighting of the search ranking methods is the most accurate. Returns the capabilities for which a result was recorded.
-    /// </summary>
-    public IReadOnlyCollection<string> Learn(
-        IReadOnlyList<CapabilityOutcome> outcomes,
-        string query,
-        IReadOnlyList<Scored> embedded,
-        OutcomeSharing? sharing = null
-    )
-    {
-        // A capability that eventually succeeded was the right choice, regardless of earlier failures.
-        EvaluateMixtures([.. outcomes.GroupBy(o => o.Id, StringComparer.Ordinal).Select(g => (g.Key, g.Any(o => o.Ok)))], query, embedded);
         var terms = GetTerms(query);
-        return outcomes.Where(o => RecordOutcome(o.Id, terms, o.Ok, sharing) > 0).Select(o => o.Id).ToHashSet(StringComparer.Ordinal);
+        var outcome = new LocalOutcome(capability, [.. terms], good);
+        RecordPredictions(outcome);
+        var (audience, publishesCounts) = Restrict(capability, requested ?? OutcomeSharing.None);
+
+        // The private sums count every outcome. The words are in the sums of exactly one audience, so the ranking counts them once.
+        var outcomes = _model.Record(OutcomeSource.Private, capability, audience.IsPrivate ? terms : [], good);
+        if (outcomes == 0)
+        {
+            return 0;
+        }
+
+        if (audience.CircleId is not null)
+        {
+            _model.Record(OutcomeSource.Create(_localPeerId, audience), capability, terms, good);
+        }
+
+        if (publishesCounts)
+        {
+            // The public sums are ahead if this peer lost its data and fetched them back.
+            outcomes = Math.Max(outcomes, _model.Record(_localPeerId, capability, audience.IsPublic ? terms : [], good));
+        }
+
+        LocalOutcomes = LocalOutcomes.With(outcome);
+        Store.PutOutcome(outcome);
+        return outcomes;
     }
 
     /// <summary>
@@ -313,55 +312,6 @@ internal sealed class MatrixState : IDisposable
             _weightOf = ProvisionalTrust.CreateWeightFunction(_model.OtherAuthors, _trust.GetWeight, _trust.GetEarnedWeight);
             _outcomes.UpdateWeights(WeightOf);
         }
-    }
-
-    // Must run before the outcome is recorded. Otherwise every mixture would be evaluated on data that already contains the outcome.
-    private void EvaluateMixtures(IReadOnlyList<(string Capability, bool Good)> outcomes, string query, IReadOnlyList<Scored> embedded)
-    {
-        var known = outcomes.Where(o => Index.Contains(o.Capability)).ToList();
-        if (known.Count == 0)
-        {
-            return;
-        }
-
-        UpdateWeights();
-        var candidates = _ranker.GetCandidates(query, embedded);
-        Fusion = known.Aggregate(Fusion, (fusion, o) => fusion.With(SearchResultRanker.GetRanks(candidates, o.Capability, embedded.Count > 0), o.Good));
-        for (var i = 0; i < Fusion.Credits.Length; i++)
-        {
-            Store.PutCounter($"credit-{i}", Fusion.Credits[i]);
-        }
-
-        Store.PutCounter("trials", Fusion.Trials);
-    }
-
-    private ulong RecordOutcome(string capability, uint[] terms, bool good, OutcomeSharing? requested)
-    {
-        var outcome = new LocalOutcome(capability, [.. terms], good);
-        RecordPredictions(outcome);
-        var (audience, publishesCounts) = Restrict(capability, requested ?? OutcomeSharing.None);
-
-        // The private sums count every outcome. The words are in the sums of exactly one audience, so the ranking counts them once.
-        var outcomes = _model.Record(OutcomeSource.Private, capability, audience.IsPrivate ? terms : [], good);
-        if (outcomes == 0)
-        {
-            return 0;
-        }
-
-        if (audience.CircleId is not null)
-        {
-            _model.Record(OutcomeSource.Create(_localPeerId, audience), capability, terms, good);
-        }
-
-        if (publishesCounts)
-        {
-            // The public sums are ahead if this peer lost its data and fetched them back.
-            outcomes = Math.Max(outcomes, _model.Record(_localPeerId, capability, audience.IsPublic ? terms : [], good));
-        }
-
-        LocalOutcomes = LocalOutcomes.With(outcome);
-        Store.PutOutcome(outcome);
-        return outcomes;
     }
 
     private void StoreSums(SumsChange change) => Store.PutSums(change.Author, change.Capability, change.After);

@@ -35,7 +35,6 @@ internal sealed partial class MatrixStore : IDisposable
         CREATE TABLE IF NOT EXISTS sums (author TEXT NOT NULL, capability TEXT NOT NULL, sums BLOB NOT NULL, PRIMARY KEY (author, capability)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS outcomes (number INTEGER PRIMARY KEY, capability TEXT NOT NULL, terms BLOB NOT NULL, good INTEGER NOT NULL);
         CREATE TABLE IF NOT EXISTS embeddings (id TEXT PRIMARY KEY, model TEXT NOT NULL, vector BLOB NOT NULL) WITHOUT ROWID;
-        CREATE TABLE IF NOT EXISTS counters (name TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE);
         CREATE TABLE IF NOT EXISTS audiences (id TEXT PRIMARY KEY, audience TEXT NOT NULL) WITHOUT ROWID;
         COMMIT;
@@ -52,7 +51,7 @@ internal sealed partial class MatrixStore : IDisposable
 
     /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables except the full-text index are mirrored.</summary>
     public static SharedStore Shared { get; } =
-        new(FileName, path => SqliteFile.Open(path, Schema), ["capabilities", "sums", "outcomes", "embeddings", "counters", "runs", "audiences"])
+        new(FileName, path => SqliteFile.Open(path, Schema), ["capabilities", "sums", "outcomes", "embeddings", "runs", "audiences"])
         {
             MaintainIndexes = CapabilityIndex.RegisterFullTextTriggers,
         };
@@ -112,22 +111,6 @@ internal sealed partial class MatrixStore : IDisposable
         }
 
         return outcomes;
-    }
-
-    /// <summary>Writes a named counter.</summary>
-    public void PutCounter(string name, long value) => Write("INSERT OR REPLACE INTO counters VALUES ($name, $value)", ("$name", name), ("$value", value));
-
-    /// <summary>Loads all counters, keyed by name.</summary>
-    public IReadOnlyDictionary<string, long> LoadCounters()
-    {
-        var counters = new Dictionary<string, long>(StringComparer.Ordinal);
-        using var reader = Read("SELECT name, value FROM counters");
-        while (reader.Read())
-        {
-            counters[reader.GetString(0)] = reader.GetInt64(1);
-        }
-
-        return counters;
     }
 
     /// <summary>Executes a statement in the current transaction, starting a transaction if needed. Returns the number of changed rows.</summary>

@@ -70,19 +70,22 @@ public sealed class OutcomeHistory
                 Id = outcome.Occasion is null ? 0 : Fnv1a.Hash(outcome.Occasion),
                 Day = day,
                 Result = result,
+                Precedence = outcome.Precedence,
             };
             if (isJudged)
             {
                 occasion.Score = (float)(outcome.Score ?? (outcome.Result == OutcomeResult.Failed ? 0 : 1));
             }
 
-            if (occasion.Id != 0 && latest.Find(known => known.Id == occasion.Id) is { } earlier)
+            var earlier = latest.Find(known => occasion.Id != 0 && known.Id == occasion.Id);
+            var isFinal = earlier is not null && (outcome.Result == OutcomeResult.Used || earlier.Precedence > outcome.Precedence);
+            if (outcome.Precedence == 0 ? earlier is not { HasScore: false } : isFinal)
             {
-                if (outcome.Result == OutcomeResult.Used)
-                {
-                    return this;
-                }
+                return this;
+            }
 
+            if (earlier is not null)
+            {
                 latest.Remove(earlier);
                 Add((earlier.Day, earlier.Result), -1, 0);
             }

@@ -15,6 +15,12 @@ namespace Hyperspace.Actors.Records;
 /// </summary>
 public sealed partial class OutcomeLog : IDisposable
 {
+    private const double DecayPerOutcome = 0.95;
+    private const double HalfLifeDays = 14;
+
+    // A few local outcomes outweigh any one member.
+    private const double MaxWeightPerMember = 3;
+
     private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();
@@ -49,6 +55,26 @@ public sealed partial class OutcomeLog : IDisposable
 
     /// <summary>Returns the histories of all subjects of a kind, in no particular order.</summary>
     public IEnumerable<OutcomeHistory> List(OutcomeKind kind) => _subjects.Where(subject => subject.Key.Kind == kind).SelectMany(subject => subject.Value);
+
+    /// <summary>Returns the weighted sum and number of a subject's scores. Recent scores weigh more, and another peer cannot judge what it owns.</summary>
+    public (double Sum, double Count) Weigh(OutcomeKind kind, string subject, string owner)
+    {
+        var (sum, count, today) = (0.0, 0.0, Today.DayNumber);
+        foreach (
+            var reporter in Find(kind, subject).Where(history => history.Reporter == Self || history.Reporter != owner).GroupBy(history => history.Reporter)
+        )
+        {
+            var scores = reporter.SelectMany(history => history.Latest.Index()).Where(one => one.Item.Score is not null).ToList();
+            var weights = scores.ConvertAll(one =>
+                Math.Pow(DecayPerOutcome, one.Index) * Math.Pow(0.5, Math.Abs(today - one.Item.Day.DayNumber) / HalfLifeDays)
+            );
+            var share = reporter.Key == Self ? 1 : Math.Min(1, MaxWeightPerMember / weights.Sum());
+            sum += share * scores.Zip(weights, (one, weight) => one.Item.Score!.Value * weight).Sum();
+            count += share * weights.Sum();
+        }
+
+        return (sum, count);
+    }
 
     /// <summary>Waits until the view has all stored records, as after a start. Returns false if the record store cannot be read.</summary>
     public Task<bool> WaitAsync() => _feed.WaitAsync();
@@ -95,12 +121,17 @@ public sealed partial class OutcomeLog : IDisposable
 
         // The view may still be loading.
         var known = FindSame(empty) ?? _records.FindBySlot(empty.Slot).Select(OutcomeHistory.Read).FirstOrDefault(stored => IsSame(empty, stored));
+        if ((known ??= empty).With(outcome, Today) is var next && next == known)
+        {
+            return;
+        }
+
         if (_unsaved.Count == 0)
         {
             _timer.Change(SaveDelay, Timeout.InfiniteTimeSpan);
         }
 
-        Put(_unsaved[(empty.Slot, audience)] = (known ?? empty).With(outcome, Today));
+        Put(_unsaved[(empty.Slot, audience)] = next);
     }
 
     // Counts are totals, so those of a failed write are saved with the subject's next outcome.

@@ -63,7 +63,6 @@ internal static class RecordTable
             is EnvelopeTypes.Trajectory
                 or EnvelopeTypes.PendingRun
                 or EnvelopeTypes.RunBody
-                or EnvelopeTypes.ExemplarCredits
                 or EnvelopeTypes.Outcomes
                 or EnvelopeTypes.Rating
                 or EnvelopeTypes.Settlement

@@ -8,6 +8,7 @@ using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
@@ -35,6 +36,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private readonly TimeProvider _time;
     private readonly CurrentTrust _currentTrust;
     private readonly PublicExchange _exchange;
+    private readonly OutcomeLog _outcomes;
     private readonly AuthorRateLimiter _autoRatingLimiter = new(perWindow: 1, RatingWindow, MaxRatedPeers);
     private readonly Dictionary<string, ReputationCommands.Replayed> _pendingReplays = new(StringComparer.Ordinal);
     private readonly List<ReputationCommands.CallCompleted> _pendingCalls = [];
@@ -50,7 +52,8 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         PeerOptions options,
         CurrentTrust current,
         IPeerDirectory directory,
-        PublicExchange exchange
+        PublicExchange exchange,
+        OutcomeLog outcomes
     )
         : base("reputation", Journals.Default)
     {
@@ -58,7 +61,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         _clock = clock;
         _time = time;
         _currentTrust = current;
-        (_share, _directory, _exchange) = (options.Share, directory, exchange);
+        (_share, _directory, _exchange, _outcomes) = (options.Share, directory, exchange, outcomes);
         var self = Self;
         _onDirectoryChanged = () => self.Tell(TrustUpdateDue.Instance);
         var empty = ReputationState.Empty(identity.PeerId.ToString(), options.Learning.Confirmations, directory);
@@ -94,7 +97,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         Command<Explain>(explain =>
         {
             UpdateTrust();
-            Sender.Tell(ReputationExplainer.Explain(_state, _currentTrust.Table, explain.PeerId, _time.GetUtcNow()));
+            Sender.Tell(ReputationExplainer.Explain(_state.WithJudgements(_outcomes), _currentTrust.Table, explain.PeerId, _time.GetUtcNow()));
         });
         Command<TrustUpdateDue>(_ =>
         {
@@ -230,6 +233,10 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
 
         PersistAllFor(Sender, events, Apply, () =>
         {
+            // A rating of a peer also judges the workers that this peer has used there.
+            var used = _outcomes.List(OutcomeKind.Worker).Where(worker => worker.Reporter == _state.Self && worker.Subject.Split('/')[0] == command.PeerId);
+            var score = (command.Value + 1) / 2;
+            _outcomes.Record(used.Select(worker => new Outcome(worker.Kind, worker.Subject, Outcome.ResultOf(score), worker.Audience) { Score = score }));
             UpdateTrust();
             Task.WhenAll(receipts.Select(receipt => TryPublishAsync(receipt, command.Value, time, ReputationState.GetScope(command))))
                 .PipeTo(Sender, success: shared => new PeersRated([.. events.Select(rating => rating.Ratee)], shared.Count(isShared => isShared)));
@@ -277,7 +284,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         }
     }
 
-    private void UpdateTrust() => _currentTrust.Update(TrustTable.From(_state, _time.GetUtcNow()));
+    private void UpdateTrust() => _currentTrust.Update(TrustTable.From(_state.WithJudgements(_outcomes), _time.GetUtcNow()));
 
     /// <summary>Persists the pending calls and the evidence that is held only in memory. The reply is <see cref="Akka.Done"/>.</summary>
     public sealed record Flush;

@@ -44,7 +44,8 @@ public static class ReputationExtensions
                             resolver.GetService<PeerOptions>(),
                             resolver.GetService<CurrentTrust>(),
                             resolver.GetService<IPeerDirectory>(),
-                            resolver.GetService<PublicExchange>()
+                            resolver.GetService<PublicExchange>(),
+                            resolver.GetService<OutcomeLog>()
                         )
                     );
                     registry.Register<ActorKeys.Reputation>(

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
@@ -198,7 +200,7 @@ internal sealed class ReputationState
             .GroupBy(r => r.Payee, StringComparer.Ordinal)
             .Select(g => g.Last() with { Audience = GetAudience(g.Last()) })
             .ToList();
-        var peers = command.PeerId is { } named ? [named] : receipts.ConvertAll(r => r.Payee);
+        var peers = command.PeerId is { } named ? [named] : receipts.Select(r => r.Payee).Union(command.Workers.Where(worker => worker != Self)).ToList();
         return peers.Count == 0
             ? Refused("No receipt was found for this session or request. Rate the provider by its peerId instead.")
             : (
@@ -250,6 +252,21 @@ internal sealed class ReputationState
 
     /// <summary>Returns the state with a peer's evidence restored from a snapshot.</summary>
     public ReputationState WithRestoredPeer(string peerId, PeerEvidence record) => With(peerId, _ => record);
+
+    /// <summary>Returns a view of the state in which the answers that this peer judged wrong count as failed calls.</summary>
+    public ReputationState WithJudgements(OutcomeLog outcomes) =>
+        (
+            from history in outcomes.List(OutcomeKind.Worker)
+            from day in history.Days
+            where history.Reporter == Self && day.Result == OutcomeResult.Failed
+            group day.Count * EvidenceDecay.GetFactor(TimeSpan.FromDays(outcomes.Today.DayNumber - day.Day.DayNumber)) by history.Subject.Split('/')[
+                0
+            ] into failures
+            let calls = GetEvidence(failures.Key).Calls
+            let against = Math.Min(failures.Sum(), calls.Count)
+            where against > calls.Against
+            select (Peer: failures.Key, Calls: new Tally(calls.Count - against, against))
+        ).Aggregate(this, (state, judged) => state.With(judged.Peer, evidence => evidence with { Calls = judged.Calls }));
 
     /// <summary>Returns the state without the ratings from the circle records whose IDs match a predicate.</summary>
     public ReputationState WithoutRecords(Func<string, bool> matches) =>

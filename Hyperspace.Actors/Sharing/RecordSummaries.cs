@@ -33,10 +33,6 @@ internal static class RecordSummaries
             EnvelopeTypes.Trajectory => [DescribeRun(Trajectory.Parser.ParseFrom(payload), GetId())],
             EnvelopeTypes.Lesson => [DescribeLesson(LessonRecord.Parser.ParseFrom(payload), envelope.Slot)],
             EnvelopeTypes.LessonVote => [Summary.FromNames(SharedKinds.Vote, "Rating of a lesson", LessonVote.Parser.ParseFrom(payload).LessonId)],
-            EnvelopeTypes.ExemplarCredits =>
-            [
-                Summary.FromNames(SharedKinds.Vote, $"Usage counts of example runs for {ExemplarCredits.Parser.ParseFrom(payload).TaskType}"),
-            ],
             EnvelopeTypes.Memory => MemoryItem.Parser.ParseFrom(payload).Open is { } note
                 ? [Summary.FromContent(SharedKinds.Note, note.Text, GetId())]
                 : [new(SharedKinds.Note, "Encrypted note, which the recipient cannot read")],

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -74,7 +75,10 @@ internal sealed partial record SessionState
             return new Refusal(
                 ErrorCodes.Conflict,
                 $"Idempotency key '{recall.IdempotencyKey}' was already used in this session with a different operation or input. Use a new key."
-            );
+            )
+            {
+                Data = JsonSerializer.Serialize(new { operation = known.Reserved.Operation }),
+            };
         }
 
         var reserved = known.Reserved;

@@ -56,6 +56,7 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         Command<SubtaskAnswered>(m => Execute(_execution.OnSubtaskAnswered(m.Forward, m.Reply, Now), Sender));
         Command<TaskCommands.Watch>(_ => Watch());
         Command<TaskCommands.Cancel>(_ => Cancel());
+        Command<TaskCommands.Rate>(rate => Rate(rate, Sender));
         Command<TaskCommands.Resolve>(resolve => Sender.Tell(_execution.GetPaymentStatus(resolve.ReservationId)));
         Command<TaskCommands.UpdateCost>(_ => Execute(_execution.UpdateCost()));
         Command<CostRead>(m => Execute(m.Cost.Value is { } cost ? _execution.OnCostRead(cost) : _execution));
@@ -288,6 +289,11 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         if (write.Events[^1] is TaskEvents.Ended ended)
         {
             _services.Registry.Get<TaskActorKeys.TaskLists>().Tell(new TaskListMessages.ReportEnded(_id, ended.Status, ended.At), Self);
+            _services.Outcomes.Record(WorkerCredit.GetOutcomes(_execution.State!, _execution.State!.Steps, _services.Outcomes.Self));
+            if (_execution.State.Begun.Request.Sharing.Reward is { } reward)
+            {
+                Rate(new TaskCommands.Rate(_id, reward), ActorRefs.Nobody);
+            }
         }
 
         ReportQuestions();
@@ -398,6 +404,12 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
         {
             Sender.Tell(CreateReply());
         }
+    }
+
+    private void Rate(TaskCommands.Rate rate, IActorRef replyTo)
+    {
+        var (view, rated) = (CreateReply(), _execution.State is { } state ? WorkerCredit.RateAsync(_services, state, rate) : Task.FromResult<Refusal?>(null));
+        rated.PipeTo(replyTo, Self, refusal => refusal ?? view, ReportException);
     }
 
     private void Watch()

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Models;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks.Common;
@@ -46,7 +47,12 @@ public static class TasksExtensions
                 "tasks",
                 (_, registry, resolver) =>
                 {
-                    var services = new TaskServices(registry, resolver.GetService<IPeerDirectory>(), resolver.GetService<TimeProvider>());
+                    var services = new TaskServices(
+                        registry,
+                        resolver.GetService<IPeerDirectory>(),
+                        resolver.GetService<TimeProvider>(),
+                        resolver.GetService<OutcomeLog>()
+                    );
                     network = new TaskNetwork(
                         resolver.GetService<PeerIdentity>(),
                         resolver.GetService<HybridClock>(),
@@ -56,7 +62,7 @@ public static class TasksExtensions
                         registry,
                         services.Time
                     );
-                    var (budget, calls) = (new TaskBudget(services), new StepExecutor(services, new WorkerSelector(services, network), network));
+                    var (budget, calls) = (new TaskBudget(services), new StepExecutor(services, new WorkerSelector(services, network, Random.Shared), network));
                     return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskMessage>(message => message.TaskId.Value)
@@ -65,7 +71,12 @@ public static class TasksExtensions
                 (system, registry, resolver) =>
                 {
                     var (tasks, list) = (registry.Get<TaskActorKeys.TaskRegion>(), registry.Get<TaskActorKeys.TaskLists>());
-                    var services = new TaskServices(registry, resolver.GetService<IPeerDirectory>(), resolver.GetService<TimeProvider>());
+                    var services = new TaskServices(
+                        registry,
+                        resolver.GetService<IPeerDirectory>(),
+                        resolver.GetService<TimeProvider>(),
+                        resolver.GetService<OutcomeLog>()
+                    );
                     var planner = resolver.GetService<PeerOptions>().Learning.Planner is { } model
                         ? new ModelPlanner(ModelClients.CreateChatClient(model, resolver.GetService<IInference>), services)
                         : null;

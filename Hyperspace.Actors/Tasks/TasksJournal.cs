@@ -215,16 +215,9 @@ internal static class TasksJournal
             Id = record.Id.Value,
             Status = (int)record.Status,
             AtTicks = record.At.UtcTicks,
-            Outcomes = { record.Outcomes.Select(o => ToMessage(o.TaskType, o.Worker, o.Record)) },
         };
 
-    private static TaskListEvents.Closed ToRecord(TaskClosedV1 m) =>
-        new(
-            new TaskId(m.Id),
-            (WorkStatus)m.Status,
-            FromTicks(m.AtTicks),
-            [.. m.Outcomes.Select(o => new WorkerOutcome(o.TaskType, new ToolId(o.Worker), new WorkerStats(o.Successes, o.Runs)))]
-        );
+    private static TaskListEvents.Closed ToRecord(TaskClosedV1 m) => new(new TaskId(m.Id), (WorkStatus)m.Status, FromTicks(m.AtTicks));
 
     private static TaskListSnapshotV1 ToMessage(TaskListState state) =>
         new()
@@ -232,31 +225,15 @@ internal static class TasksJournal
             Listed = { state.Tasks.Values.Select(t => ToMessage(new TaskListEvents.Listed(t.Id, t.TaskType, t.SessionId, t.StartedAt, t.Owner))) },
             Closed =
             {
-                state.Tasks.Values.Where(t => t.EndedAt is not null).Select(t => ToMessage(new TaskListEvents.Closed(t.Id, t.Status, t.EndedAt!.Value, []))),
+                state.Tasks.Values.Where(t => t.EndedAt is not null).Select(t => ToMessage(new TaskListEvents.Closed(t.Id, t.Status, t.EndedAt!.Value))),
             },
-            Outcomes = { state.Workers.Select(w => ToMessage(w.Key.TaskType, w.Key.Worker, w.Value)) },
         };
 
     private static TaskListState ToRecord(TaskListSnapshotV1 m)
     {
         var listed = m.Listed.Select(ToRecord).Aggregate(new TaskListState(), (state, e) => state.Apply(e));
-        var closed = m.Closed.Select(ToRecord).Aggregate(listed, (state, e) => state.Apply(e));
-        return closed with
-        {
-            Workers = closed.Workers.SetItems(
-                m.Outcomes.Select(o => KeyValuePair.Create((o.TaskType, new ToolId(o.Worker)), new WorkerStats(o.Successes, o.Runs)))
-            ),
-        };
+        return m.Closed.Select(ToRecord).Aggregate(listed, (state, e) => state.Apply(e));
     }
-
-    private static WorkerOutcomeV1 ToMessage(string taskType, ToolId worker, WorkerStats record) =>
-        new()
-        {
-            TaskType = taskType,
-            Worker = worker.Value,
-            Successes = record.Successes,
-            Runs = record.Runs,
-        };
 
     private static void SetIfNotNull(string? value, Action<string> set)
     {

@@ -12,6 +12,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -172,10 +173,10 @@ internal sealed class LearnPeer : IAsyncDisposable
     public void Observe(string query, string toolId, bool ok) =>
         GetActor<ActorKeys.Matrix>()
             .Tell(
-                new MatrixCommands.Observe(Guid.NewGuid().ToString("n"), query, [new CapabilityOutcome(toolId, ok)])
-                {
-                    Sharing = new OutcomeSharing(Audience.Public, PublishesCounts: true),
-                }
+                new MatrixCommands.Observe(
+                    [new(OutcomeKind.Tool, toolId, Outcome.ResultOf(ok), Audience.Public) { Situation = query, Occasion = Guid.NewGuid().ToString("n") }],
+                    PublishesCounts: true
+                )
             );
 
     /// <summary>Trusts another peer, which exempts its tools and outcomes from the quotas for strangers.</summary>

@@ -22,7 +22,6 @@ internal sealed class Learner
     private LocalOutcomes _localOutcomes = new();
     private readonly Dictionary<string, Tally> _predicted = new(StringComparer.Ordinal);
     private Func<string, double> _getWeight = _ => 1;
-    private Fusion _fusion = Fusion.Initial;
 
     /// <param name="name">The learner's peer ID.</param>
     /// <param name="descriptions">The index of tool descriptions.</param>
@@ -51,14 +50,12 @@ internal sealed class Learner
     public double GetWeight(string author) => _getWeight(author);
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
-    public string? GetTopRanked(string query) =>
-        SearchResultRanker.Order(GetCandidates(query), _fusion.GetBestMixture(withEmbedder: false)) is [var first, ..] ? first.Capability : null;
+    public string? GetTopRanked(string query) => SearchResultRanker.Order(GetCandidates(query)) is [var first, ..] ? first.Capability : null;
 
     /// <summary>Scores the predictions for a local outcome, and then learns that outcome.</summary>
     public void Learn(BanditRun run)
     {
         var terms = _descriptions.Search(run.Query.Text).Terms;
-        _fusion = _fusion.With(SearchResultRanker.GetRanks(GetCandidates(run.Query.Text), run.Tool, withEmbedder: false), run.Ok);
         var outcome = new LocalOutcome(run.Tool, [.. terms], run.Ok);
         Predict(outcome);
         _localOutcomes = _localOutcomes.With(outcome);

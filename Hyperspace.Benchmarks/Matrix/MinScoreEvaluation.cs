@@ -27,12 +27,12 @@ internal sealed class MinScoreEvaluation(ToolQueries data, QuerySplit split, str
     ];
 
     /// <summary>Returns the nDCG@10 of discovery over all tools, and the mean number of tools per result.</summary>
-    public (double Gain, double Answers) Evaluate(SearchResultRanker ranker, Mixture mixture)
+    public (double Gain, double Answers) Evaluate(SearchResultRanker ranker)
     {
         var (gain, resultCount) = (0.0, 0);
         foreach (var (text, right) in split.HeldOut)
         {
-            var found = new DiscoveredToolRanker(text, []).Rank(_tools, ranker.Scores(text, mixture, []), ToolCommands.Discover.DefaultMinScore);
+            var found = new DiscoveredToolRanker(text, []).Rank(_tools, ranker.Scores(text, []), ToolCommands.Discover.DefaultMinScore);
             var rank = 1 + found.Take(10).TakeWhile(t => t.Definition.Name != right).Count();
             gain += rank <= Math.Min(10, found.Count) ? 1 / Math.Log2(1 + rank) : 0;
             resultCount += found.Count;

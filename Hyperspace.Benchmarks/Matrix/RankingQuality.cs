@@ -9,7 +9,7 @@ namespace Hyperspace.Benchmarks.Matrix;
 
 /// <summary>
 /// Measures how well the matrix rankers and their fusion rank the ToolE tools. It reports nDCG@10 and recall@5 on held-out queries after a given number of
-/// votes for the correct tool. Each vote is used for validation before it is learned.
+/// votes for the correct tool.
 /// </summary>
 internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
 {
@@ -18,13 +18,13 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
     private readonly QuerySplit _split = data.Split(seed);
     private readonly MatrixStore _store = new(null);
 
-    private static readonly (string Name, Func<RankerScores, Mixture, double> Score)[] RankerScores =
+    private static readonly (string Name, Func<RankerScores, double> Score)[] RankerScores =
     [
-        ("words (BM25)", (scores, _) => scores.Lexical),
-        ("character n-grams", (scores, _) => scores.Similar),
-        ("learned", (scores, _) => scores.Learned),
-        ("equal-weight RRF of the three", (_, _) => 0),
-        ("fusion", (scores, mixture) => scores.Combine(mixture)),
+        ("words (BM25)", scores => scores.Lexical),
+        ("character n-grams", scores => scores.Similar),
+        ("learned", scores => scores.Learned),
+        ("equal-weight RRF of the three", _ => 0),
+        ("fusion", scores => scores.Total),
     ];
 
     /// <summary>Returns the figures after each vote count. The counts must be in ascending order.</summary>
@@ -38,7 +38,6 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
 
         var model = new MatrixModel();
         var ranker = new SearchResultRanker(index, new OutcomeRanker(model, Self, _ => 1));
-        var fusion = Fusion.Initial;
         var figures = new List<Figure>();
         var voted = 0;
         foreach (var count in votes)
@@ -46,11 +45,10 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
             for (; voted < count; voted++)
             {
                 var (text, tool) = _split.Train[voted];
-                fusion = fusion.With(SearchResultRanker.GetRanks(ranker.GetCandidates(text, []), $"{Provider}/{tool}", withEmbedder: false), good: true);
                 model.Record(Self, $"{Provider}/{tool}", MatrixTerms.FromText(text), good: true);
             }
 
-            figures.AddRange(Evaluate(ranker, fusion.GetBestMixture(withEmbedder: false), count));
+            figures.AddRange(Evaluate(ranker, count));
         }
 
         return [.. figures, .. new MinScoreEvaluation(data, _split, Provider).MeasureSmallCatalog(seed)];
@@ -58,7 +56,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
 
     public void Dispose() => _store.Dispose();
 
-    private IEnumerable<Figure> Evaluate(SearchResultRanker ranker, Mixture mixture, int votes)
+    private IEnumerable<Figure> Evaluate(SearchResultRanker ranker, int votes)
     {
         var (gains, hits) = (new double[RankerScores.Length], new double[RankerScores.Length]);
         foreach (var (text, tool) in _split.HeldOut)
@@ -68,13 +66,13 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
             {
                 var rank = RankerScores[i].Name.Contains("RRF", StringComparison.Ordinal)
                     ? GetRank(FuseReciprocalRanks(candidates), $"{Provider}/{tool}")
-                    : GetRank([.. candidates.Select(c => new Scored(c.Capability, RankerScores[i].Score(c, mixture)))], $"{Provider}/{tool}");
+                    : GetRank([.. candidates.Select(c => new Scored(c.Capability, RankerScores[i].Score(c)))], $"{Provider}/{tool}");
                 gains[i] += rank is > 0 and <= 10 ? 1 / Math.Log2(1 + rank) : 0;
                 hits[i] += rank is > 0 and <= 5 ? 1 : 0;
             }
         }
 
-        var (discovered, resultCount) = new MinScoreEvaluation(data, _split, Provider).Evaluate(ranker, mixture);
+        var (discovered, resultCount) = new MinScoreEvaluation(data, _split, Provider).Evaluate(ranker);
         var best = gains.SkipLast(2).Max() / _split.HeldOut.Length;
         for (var i = 0; i < RankerScores.Length; i++)
         {
@@ -90,12 +88,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
             "",
             AtMost: 0.02
         );
-        yield return new Figure(
-            $"{votes} votes: best ranker − fusion (learned × {mixture.Learned}), nDCG@10",
-            best - (gains[^1] / _split.HeldOut.Length),
-            "",
-            AtMost: 0.02
-        );
+        yield return new Figure($"{votes} votes: best ranker − fusion, nDCG@10", best - (gains[^1] / _split.HeldOut.Length), "", AtMost: 0.02);
     }
 
     /// <summary>Computes naive reciprocal rank fusion, the sum of 1 / (60 + rank) over the rankers. This fusion dampens the learned signal.</summary>
@@ -106,10 +99,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
         {
             var rank = 0;
             foreach (
-                var one in candidates
-                    .Where(c => ranker.Score(c, default) > 0)
-                    .OrderByDescending(c => ranker.Score(c, default))
-                    .ThenBy(c => c.Capability, StringComparer.Ordinal)
+                var one in candidates.Where(c => ranker.Score(c) > 0).OrderByDescending(c => ranker.Score(c)).ThenBy(c => c.Capability, StringComparer.Ordinal)
             )
             {
                 sums[one.Capability] += 1.0 / (60 + ++rank);

@@ -1,6 +1,8 @@
-using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Routing;
 using Hyperspace.Benchmarks.Loop;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Benchmarks.Tasks;
 
@@ -23,6 +25,11 @@ internal static class RoutingSimulation
     // Half of the other callers' outcomes are rated and reach this caller. Fake ratings from strangers count as two successes.
     private const double SharedOutcomeRate = 0.5;
     private const double FakeSuccesses = 2;
+
+    private readonly record struct WorkerStats(int Successes, int Runs)
+    {
+        public static WorkerStats operator +(WorkerStats a, WorkerStats b) => new(a.Successes + b.Successes, a.Runs + b.Runs);
+    }
 
     private enum Rule
     {
@@ -83,14 +90,16 @@ internal static class RoutingSimulation
 
             // When there are many agents, a search returns those with the highest reputation.
             var candidates = rule == Rule.Ideal ? free : [.. free.OrderByDescending(i => GetReputation(i)).ThenBy(_ => random.Next()).Take(Candidates)];
-            var chosen = candidates.MaxBy(i =>
-                rule switch
-                {
-                    Rule.Production => WorkerRanking.EstimateSuccessRate(local.GetValueOrDefault((caller, i)), GetReputation(i)),
-                    Rule.Best => (all[i].Successes + 1.0) / (all[i].Runs + 2.0),
-                    _ => skill[i],
-                }
-            );
+            var chosen =
+                rule == Rule.Production
+                    ? Choose(caller, candidates)
+                    : candidates.MaxBy(i =>
+                        rule switch
+                        {
+                            Rule.Best => (all[i].Successes + 1.0) / (all[i].Runs + 2.0),
+                            _ => skill[i],
+                        }
+                    );
             var succeeded = random.NextDouble() < skill[chosen];
             all[chosen] += new WorkerStats(succeeded ? 1 : 0, 1);
             local[(caller, chosen)] = local.GetValueOrDefault((caller, chosen)) + new WorkerStats(succeeded ? 1 : 0, 1);
@@ -99,6 +108,18 @@ internal static class RoutingSimulation
         }
 
         return (first / (double)WindowSize, last / (double)WindowSize);
+
+        int Choose(int caller, List<int> candidates)
+        {
+            var definition = new ToolDefinition("", "", [], "", Amount.Zero(Currency.Usdc));
+            var workers = candidates.ToDictionary(i => new DiscoveredTool(new($"{i}"), definition, "", GetReputation(i), 1, "")
+            {
+                Relation = PeerRelation.Stranger,
+            });
+            return workers[
+                WorkerRanking.Choose([.. workers.Keys], w => local.TryGetValue((caller, workers[w]), out var own) ? (own.Successes, own.Runs) : default, random)
+            ];
+        }
 
         double GetReputation(int agent)
         {

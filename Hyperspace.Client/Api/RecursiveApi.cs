@@ -115,6 +115,14 @@ public sealed record RecursiveList([MaxLength(128)] string? SessionId = null, [M
 [Method("recursive.cancel"), Repeatable]
 public sealed record RecursiveCancel([MaxLength(64)] string TaskId) : IRequest<TaskResult>;
 
+/// <summary>Judges the result of an ended task. Later tasks, also those of the circle, go to the workers whose results were judged best.</summary>
+/// <param name="TaskId">The task ID.</param>
+/// <param name="Reward">The quality of the result, from 0 (wrong) to 1 (right). It replaces an earlier reward.</param>
+/// <param name="StepId">The step to judge. Its reward takes precedence over the task's. Defaults to all steps of a completed task.</param>
+[Method("recursive.rate"), Repeatable]
+public sealed record RecursiveRate([MaxLength(64)] string TaskId, [Range(0.0, 1.0)] double Reward, [MaxLength(64)] string? StepId = null)
+    : IRequest<TaskResult>;
+
 /// <summary>
 /// Registers the caller as a worker for a task type while this WebSocket is open. Each task arrives as a recursive.task notification. Respond with
 /// recursive.complete or recursive.fail. If the connection drops, reconnect and call this method within one minute. Your unfinished tasks are then delivered

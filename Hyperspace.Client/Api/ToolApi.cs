@@ -170,6 +170,10 @@ public sealed record ToolDiscover(
 /// <param name="ProgressId">
 /// A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the WebSocket (/ws) or an NDJSON response.
 /// </param>
+/// <param name="Fallback">
+/// A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params.
+/// They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each try trains the ranking.
+/// </param>
 [Method("tool.invoke")]
 public sealed record ToolInvoke(
     [MaxLength(256)] string ToolId,
@@ -179,7 +183,8 @@ public sealed record ToolInvoke(
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
     [Range(1, 600_000)] int TimeoutMs = 30_000,
     [MaxLength(4096)] string? Folder = null,
-    [MaxLength(256)] string? ProgressId = null
+    [MaxLength(256)] string? ProgressId = null,
+    [MaxLength(1024)] string? Fallback = null
 ) : IRequest<ToolResult>;
 
 /// <summary>
@@ -380,6 +385,7 @@ public sealed record DiscoveryTier(string Tier, int Found, double DurationMs);
 /// </param>
 /// <param name="Step">The step that the call added to the session's trace. Null for a retry of an earlier call, whose step is available from state.get.</param>
 /// <param name="Budget">The session's budget after the call, or null for a retry of an earlier call.</param>
+/// <param name="Tried">For a call with a fallback, the IDs of the tools that were tried. The result is that of the last one.</param>
 public sealed record ToolResult(
     bool Ok,
     string Content,
@@ -394,7 +400,8 @@ public sealed record ToolResult(
     Receipt? Receipt,
     double Score,
     TraceStep? Step = null,
-    Budget? Budget = null
+    Budget? Budget = null,
+    IReadOnlyList<string>? Tried = null
 );
 
 /// <summary>The result of a streaming tool call.</summary>

@@ -1,4 +1,5 @@
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Records;
 
 namespace Hyperspace.Contracts.Matrix;
 
@@ -71,27 +72,11 @@ public static class MatrixCommands
         public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
     }
 
-    /// <summary>
-    /// Records the success or failure of each tool, skill or agent that a local run used for a query. These outcomes are not gossiped individually. Instead,
-    /// they are added to the search ranking statistics that this peer publishes next. Replies with <see cref="RunObserved"/> once the outcomes are persisted.
-    /// No reply is sent if the write fails.
-    /// </summary>
-    /// <param name="RunId">The run ID, which prevents the same run from being counted twice.</param>
-    /// <param name="Query">The input of the run.</param>
-    /// <param name="Outcomes">The outcome for each capability that the run used.</param>
-    public sealed record Observe(string RunId, string Query, IReadOnlyList<CapabilityOutcome> Outcomes)
-    {
-        /// <summary>
-        /// The recipients of the outcomes. They depend on the run's audience and on whether its outline is published. By default, nothing leaves this peer.
-        /// </summary>
-        public OutcomeSharing Sharing { get; init; } = OutcomeSharing.None;
-    }
+    /// <summary>Adds outcomes of tools to the sums that rank them. Replies with <see cref="RunObserved"/> once they are persisted, or not at all.</summary>
+    /// <param name="Outcomes">The outcomes of one occasion, at least one. An occasion that is already known is not counted again.</param>
+    /// <param name="PublishesCounts">Whether every peer receives the counts of public tools, without the query's words.</param>
+    public sealed record Observe(IReadOnlyList<Outcome> Outcomes, bool PublishesCounts = false);
 }
-
-/// <summary>The outcome of using a capability in a run.</summary>
-/// <param name="Id">The capability ID. The outcome is ignored if the ID is malformed.</param>
-/// <param name="Ok">Whether the capability succeeded.</param>
-public sealed record CapabilityOutcome(string Id, bool Ok);
 
 /// <summary>Confirms that the outcomes of a run were persisted.</summary>
 /// <param name="RunId">The run ID.</param>

@@ -59,9 +59,15 @@ public sealed record Outcome(OutcomeKind Kind, string Subject, OutcomeResult Res
     /// <summary>The caller's judgement of an occasion, from 0 to 1, or null if the result is all that is known.</summary>
     public double? Score { get; init; }
 
+    /// <summary>How specific a judgement is. It never replaces one with a higher value. With 0, it counts only for a known use that nobody has judged.</summary>
+    public int Precedence { get; init; } = 1;
+
     /// <summary>The number of tokens that showing the subject cost.</summary>
     public int Tokens { get; init; }
 
     /// <summary>Returns the result for a success or a failure.</summary>
     public static OutcomeResult ResultOf(bool isSuccess) => isSuccess ? OutcomeResult.Succeeded : OutcomeResult.Failed;
+
+    /// <summary>Returns the result for a score from 0 to 1, or for no judgement.</summary>
+    public static OutcomeResult ResultOf(double? score) => score is null ? OutcomeResult.Used : ResultOf(score >= 0.5);
 }

@@ -104,7 +104,11 @@ public static class ReputationCommands
     /// <param name="SessionId">The session whose payees to rate.</param>
     /// <param name="RequestId">The ID of the paid call whose payee to rate.</param>
     /// <param name="Value">The rating, from −1 (bad) to 1 (good).</param>
-    public sealed record Rate(string? PeerId, SessionId? SessionId, string? RequestId, double Value);
+    public sealed record Rate(string? PeerId, SessionId? SessionId, string? RequestId, double Value)
+    {
+        /// <summary>The peers that worked on the session's tasks. They were paid from the tasks' own sessions, if at all.</summary>
+        public IReadOnlyList<string> Workers { get; init; } = [];
+    }
 
     /// <summary>
     /// Gets a peer's reputation and the evidence behind it. First fetches the peer's ratings if the local copy is stale. Replies with

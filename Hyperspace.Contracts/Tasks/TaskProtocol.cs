@@ -125,6 +125,13 @@ public static class TaskCommands
     /// <summary>Cancels a task and all of its subtasks. Payments already made are not refunded. Has no effect on a task that has ended.</summary>
     public sealed record Cancel(TaskId TaskId) : ITaskMessage;
 
+    /// <summary>Judges the answers of an ended task, or of one step, with a reward from 0 to 1.</summary>
+    public sealed record Rate(TaskId TaskId, double Reward, string? StepId = null) : ITaskMessage
+    {
+        /// <summary>Whether the reward is that of the task's session, so that it applies only to answers that nobody has judged.</summary>
+        public bool IsInherited { get; init; }
+    }
+
     /// <summary>Answers one of the task's <see cref="TaskView.Questions"/>. Replies once the answer is persisted, and the task continues.</summary>
     /// <param name="TaskId">The task ID.</param>
     /// <param name="StepId">The step that asked, or null if the task has only one open question.</param>

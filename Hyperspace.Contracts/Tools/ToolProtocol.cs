@@ -252,6 +252,9 @@ public static class ToolCommands
 
         /// <summary>The minimum relevance score of the returned tools, from 0 to 1.</summary>
         public double MinScore { get; init; } = DefaultMinScore;
+
+        /// <summary>Whether the caller sees the results, so that a later call may pay the listed prices.</summary>
+        public bool QuotesPrices { get; init; } = true;
     }
 
     /// <summary>Loads the records of matching providers into the search index. Replies with <see cref="ProvidersLoaded"/>.</summary>

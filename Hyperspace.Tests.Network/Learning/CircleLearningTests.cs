@@ -199,7 +199,7 @@ public class CircleLearningTests : VirtualTimeTest
         return text;
     }
 
-    private static async Task<McpClient> ConnectAsync(TestPeer member)
+    internal static async Task<McpClient> ConnectAsync(TestPeer member)
     {
         var token = (await File.ReadAllTextAsync(member.Process.TokenFile)).Trim();
         var headers = new Dictionary<string, string> { ["Authorization"] = $"Bearer {token}", [McpEndpoint.RunHeader] = "learning" };

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Identity;
 using Hyperspace.Tests.Indexing;
@@ -56,11 +57,8 @@ public class MatrixActorTests : VirtualTimeTest
     public async Task Duplicate_run_counts_once_even_after_a_restart()
     {
         var alice = await StartAsync();
-        var run = new MatrixCommands.Observe(
-            "run",
-            Query,
-            [new CapabilityOutcome(Sky.Id, true), new CapabilityOutcome(Sky.Id, false), new CapabilityOutcome("no capability", true)]
-        );
+        var good = new Outcome(OutcomeKind.Tool, Sky.Id, OutcomeResult.Succeeded, Audience.Private) { Situation = Query, Occasion = "run" };
+        var run = new MatrixCommands.Observe([good, good with { Result = OutcomeResult.Failed }, good with { Subject = "no capability" }]);
         Assert.Equal("run", (await alice.AskMatrixAsync<RunObserved>(run)).RunId);
         await alice.AskMatrixAsync<RunObserved>(run);
         await alice.RestartAsync();

@@ -107,7 +107,7 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
         index.Put(new Capability("me/own", "tool", "own", "", [], Self), long.MaxValue);
 
         var state = new MatrixState(store, Self, trust: null);
-        state.Learn(id, "rain", good: true, [], new OutcomeSharing(Parse(asked), counts));
+        state.Learn(id, "rain", good: true, new OutcomeSharing(Parse(asked), counts));
         Assert.Equal([OutcomeSource.Create(Self, Parse(words))], state.Model.Authors.Where(author => !state.Model.Find(author, id).Terms.IsEmpty));
         Assert.Equal(hasPublicSums, state.Model.Find(Self, id).Outcomes > 0);
     }
@@ -125,7 +125,7 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
         using var state = new MatrixState(new MatrixStore(null), Self, trust: null);
         state.Model.Record("right", "p/sky", [], good: true);
         state.Model.Record("wrong", "p/sky", [], good: false);
-        state.Learn("p/sky", "rain", good: true, []);
+        state.Learn("p/sky", "rain", good: true);
         Assert.Equal([new("right", 1, 0), new("wrong", 0, 1)], state.TakePredictions().OrderBy(replay => replay.PeerId, StringComparer.Ordinal));
     }
 

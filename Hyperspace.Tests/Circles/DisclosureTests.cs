@@ -68,6 +68,7 @@ public sealed partial class DisclosureTests : RealTimeTest
         "recursive.fail",
         "recursive.get",
         "recursive.plan",
+        "recursive.rate",
         "recursive.progress",
         "recursive.resume",
         "selfImproving.get",

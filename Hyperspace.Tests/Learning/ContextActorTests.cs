@@ -7,6 +7,7 @@ using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Transport;
 using Hyperspace.Contracts.Wire;
@@ -19,8 +20,6 @@ namespace Hyperspace.Tests.Learning;
 
 public class ContextActorTests
 {
-    private static readonly string Topic = Topics.Trajectories(Runs.TaskType);
-
     [ThoroughFact]
     public async Task Outcome_credits_only_the_issued_exemplars_once_even_after_a_restart()
     {
@@ -34,47 +33,14 @@ public class ContextActorTests
 
         await peer.Engine.RestartAsync();
         await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux windows") with { ContextId = context.ContextId });
-        var credits = await Credits(peer);
-        Assert.Equal((Runs.TaskType, 1), (credits.TaskType, credits.Credits.Count));
-        Assert.Equal(
-            (exemplar, 1UL, 1UL),
-            (Convert.ToHexStringLower(credits.Credits[0].TrajectoryId.Span), credits.Credits[0].Retrieved, credits.Credits[0].Succeeded)
-        );
+        await Context(peer);
+        var credited = Assert.Single(peer.Engine.Services.GetRequiredService<OutcomeLog>().List(OutcomeKind.Exemplar));
+        Assert.Equal((exemplar, 1), (credited.Subject, credited.Count(OutcomeResult.Succeeded)));
         Assert.Equal(0UL, (await Insight(peer)).Helpful);
 
         var again = await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = context.ContextId });
         Assert.Contains("already used for another run", again.Message, StringComparison.Ordinal);
         Assert.Equal(ErrorCodes.InvalidParams, (await peer.Ask<Refusal>(Record(1.0, "yamux") with { ContextId = "ctx_unknown" })).Code);
-    }
-
-    [ThoroughFact]
-    public async Task Credit_is_signed_when_its_exemplar_is_loaded_after_the_first_attempt()
-    {
-        await using var peer = await LearningPeer.StartAsync(1);
-        var kit = new Akka.TestKit.Xunit2.TestKit(peer.Engine.System);
-        var (parent, playbook) = (kit.CreateTestProbe(), kit.CreateTestProbe());
-        using var directories = new TemporaryDirectories();
-        var exchange = peer.Engine.Services.GetRequiredService<PublicExchange>();
-        using var store = new TrajectoryStore(directories.Next(), RunFiles.Self, exchange.Records, new(), peer.Directory);
-        var trajectories = new TrajectoryServices(peer.Identity, new HybridClock(peer.Time), peer.Time, exchange, store, null!, peer.Access);
-        using var ranker = new BulletRanker();
-        var services = new LearningServices(trajectories, new LearningOptions(), null!, null!, ActorRefs.Nobody, null, ranker);
-        var contexts = parent.ChildActorOf(Props.Create(() => new ContextActor(Runs.TaskType, services, ActorRefs.Nobody, playbook.Ref)));
-        var (early, late) = (Runs.Stored(1, 1.0, "yamux window"), Runs.Stored(1, 1.0, "noise handshake", 1));
-        contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early, late], 0));
-        var issuing = contexts.Ask<LearningContext>(new TrajectoryCommands.GetContext(Runs.TaskType, null, 0), EngineFixture.Timeout);
-        await playbook.ExpectMsgAsync<TrajectoryCommands.GetPlaybook>(EngineFixture.Timeout);
-        playbook.Reply(new PlaybookView(Runs.TaskType, []));
-        var context = await issuing;
-        Assert.Equal(2, context.Exemplars.Count);
-
-        contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early], 0));
-        contexts.Tell(new TrajectoryMessages.LocalRunRecorded(Runs.Stored(1, 0.0, "run", 2), new RunOrigin(context.ContextId, null)));
-        Assert.Equal(early.Id, await NextCreditedAsync());
-        contexts.Tell(new TrajectoryMessages.WorkingSetChanged([early, late], 0));
-        Assert.Equal(late.Id, await NextCreditedAsync());
-
-        async Task<string> NextCreditedAsync() => Convert.ToHexStringLower((await Credits(peer)).Credits[0].TrajectoryId.Span);
     }
 
     [Fact]
@@ -113,34 +79,6 @@ public class ContextActorTests
     }
 
     [Fact]
-    public async Task Credits_from_other_peers_break_exemplar_ties_and_survive_a_restart()
-    {
-        await using var peer = await LearningPeer.StartAsync(1);
-        await peer.Ask<TaskTypeFollowed>(new TrajectoryCommands.Follow(Runs.TaskType));
-        await peer.Sent<GossipCommands.Subscribe>();
-        var (good, bad) = (Runs.Sealed(2, 1.0, "yamux window"), Runs.Sealed(3, 1.0, "window of yamux", 1));
-        peer.Deliver(Topic, good.Bytes);
-        peer.Deliver(Topic, bad.Bytes);
-        foreach (var (run, succeeded) in new[] { (good, 0UL), (bad, 9UL) })
-        {
-            var credits = new ExemplarCredits { TaskType = Runs.TaskType };
-            credits.Credits.Add(
-                new ExemplarCredit
-                {
-                    TrajectoryId = Google.Protobuf.ByteString.CopyFrom(Convert.FromHexString(run.Id)),
-                    Retrieved = 9,
-                    Succeeded = succeeded,
-                }
-            );
-            peer.Deliver(Topic, Runs.Seal(4, EnvelopeTypes.ExemplarCredits, credits, (int)succeeded).Bytes);
-        }
-
-        await Until(peer, async () => (await Context(peer)).Exemplars.Select(run => run.TrajectoryId).SequenceEqual([bad.Id, good.Id]));
-        await peer.Engine.RestartAsync();
-        await Until(peer, async () => (await Context(peer)).Exemplars.Select(run => run.TrajectoryId).SequenceEqual([bad.Id, good.Id]));
-    }
-
-    [Fact]
     public async Task Repair_must_reference_a_failed_run_with_the_same_input_and_is_marked_as_a_repair()
     {
         await using var peer = await LearningPeer.StartAsync(1);
@@ -162,27 +100,6 @@ public class ContextActorTests
         await peer.Ask<TrajectoryRecorded>(Record(1.0, "noise"));
         var goal = Assert.Single((await peer.Ask<CurriculumView>(new TrajectoryCommands.Curriculum(Runs.TaskType, 10))).Goals);
         Assert.Equal(("yamux window", 0.5, 2L, 1.0), (goal.Input, goal.SuccessRate, goal.Attempts, goal.Value));
-    }
-
-    [Fact]
-    public async Task Ten_local_exemplars_without_contexts_create_a_version_that_survives_a_restart()
-    {
-        await using var peer = await LearningPeer.StartAsync(1);
-        for (var i = 0; i < 10; i++)
-        {
-            await peer.Ask<TrajectoryRecorded>(Record(1.0, $"noise {i}"));
-        }
-
-        await peer.Engine.RestartAsync();
-        var newest = (await peer.Ask<TrajectoryRecorded>(Record(1.0, "yamux window"))).TrajectoryId;
-        var shown = new bool[4];
-        for (var i = 0; i < shown.Length; i++)
-        {
-            shown[i] = (await Context(peer)).Exemplars.Any(run => run.TrajectoryId == newest);
-        }
-
-        // Every fourth context comes from the stable version, which excludes runs recorded after it.
-        Assert.Equal([true, true, true, false], shown);
     }
 
     [Fact]
@@ -211,26 +128,4 @@ public class ContextActorTests
 
     private static async Task<BulletView> Insight(LearningPeer peer) =>
         (await peer.Ask<PlaybookView>(new TrajectoryCommands.GetPlaybook(Runs.TaskType))).Bullets.Single(bullet => bullet.Text == "Use few words.");
-
-    private static async Task<ExemplarCredits> Credits(LearningPeer peer)
-    {
-        while (true)
-        {
-            var envelope = SignedEnvelope.Open((await peer.Sent<GossipCommands.Publish>()).Data, Runs.Now.AddMinutes(1), out _)!;
-            if (envelope.Type == EnvelopeTypes.ExemplarCredits)
-            {
-                return ExemplarCredits.Parser.ParseFrom(envelope.Payload.Span);
-            }
-        }
-    }
-
-    /// <summary>Polls until the condition holds. Polling is necessary because gossip messages are not acknowledged.</summary>
-    private static async Task Until(LearningPeer peer, Func<Task<bool>> condition)
-    {
-        using var timeout = new CancellationTokenSource(Engine.EngineFixture.Timeout);
-        while (!await condition())
-        {
-            Assert.False(timeout.IsCancellationRequested, $"{peer.Identity.PeerId} never met the condition.");
-        }
-    }
 }

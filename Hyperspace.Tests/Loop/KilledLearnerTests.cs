@@ -153,7 +153,7 @@ public sealed class KilledLearnerTests(ITestOutputHelper output) : RealTimeTest(
             return $"The matrix has no outcome for run {unseen.Id}.";
         }
 
-        var (lessons, credits) = (LearnerFiles.Lessons(Data), LearnerFiles.Credits(Data, LearningStorm.TaskType));
+        var (lessons, credits) = (LearnerFiles.Lessons(Data), LearnerFiles.Credits(Data));
         var rated = storm.Operations.Where(operation => operation is { Kind: "helped", IsAcknowledged: true });
         Assert.All(rated, rating => Assert.Contains(lessons, record => record.Vote?.LessonId == rating.Word));
 

@@ -1,10 +1,10 @@
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Data.Sqlite;
 
@@ -53,10 +53,11 @@ internal static class LearnerFiles
         [.. ReadRecords(directory, EnvelopeTypes.Lesson).Concat(ReadRecords(directory, EnvelopeTypes.LessonVote)).Select(record => SignedLesson.Read(record)!)];
 
     /// <summary>Returns how often each exemplar was retrieved, according to the stored credits.</summary>
-    public static Dictionary<string, ulong> Credits(string directory, string taskType) =>
-        ReadRecords(directory, EnvelopeTypes.ExemplarCredits)
-            .SelectMany(record => ExemplarCreditRecord.Read(record, taskType, out _)!)
-            .ToDictionary(credit => credit.TrajectoryId, credit => credit.Retrieved);
+    public static Dictionary<string, ulong> Credits(string directory) =>
+        ReadRecords(directory, EnvelopeTypes.Outcomes)
+            .Select(record => OutcomeHistory.Read(record)!)
+            .Where(history => history.Kind == OutcomeKind.Exemplar)
+            .ToDictionary(history => history.Subject, history => (ulong)history.Days.Sum(day => day.Count));
 
     private static List<T> Read<T>(string directory, string file, string sql, Func<SqliteDataReader, T> read)
     {

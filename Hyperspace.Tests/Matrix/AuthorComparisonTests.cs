@@ -46,7 +46,7 @@ public sealed class AuthorComparisonTests
         for (var i = 0; i < 200; i++)
         {
             var (query, kind) = Query(random);
-            state.Learn($"other/tool{kind}", query, good: true, []);
+            state.Learn($"other/tool{kind}", query, good: true);
         }
 
         RecordOutcomes(state, "sleeper", runs: 500, seed: 1, lies: false);

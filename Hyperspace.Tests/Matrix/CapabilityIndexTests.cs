@@ -158,30 +158,7 @@ public sealed class CapabilityIndexTests : IDisposable
     public void Ranker_scores_are_fused_and_failures_lower_the_rank()
     {
         var scores = SearchResultRanker.Join([new("a", 4), new("b", 2)], [new("b", 0.5), new("c", 0.25)], [], [new("c", 0.3), new("a", -0.06)]);
-        Assert.Equal(["c", "b"], SearchResultRanker.Order(scores, new Mixture(16, 0)).Select(l => l.Capability));
-        Assert.Equal(["a", "b", "c"], SearchResultRanker.Order(scores, new Mixture(0, 0)).Select(l => l.Capability));
-        Assert.Equal([1, 3, 0, 0, 0, 0], SearchResultRanker.GetRanks(scores, "a", withEmbedder: false));
-    }
-
-    [Fact]
-    public void Fusion_selects_the_best_performing_mixture_and_discounts_old_evidence()
-    {
-        Assert.Equal(32, Fusion.Initial.GetBestMixture(withEmbedder: false).Learned);
-        var fusion = Fusion.Initial;
-        for (var i = 0; i < 40; i++)
-        {
-            fusion = fusion.With([9, 7, 5, 3, 2, 1], good: true);
-        }
-
-        Assert.Equal(128, fusion.GetBestMixture(withEmbedder: false).Learned);
-        for (var i = 0; i < 600; i++)
-        {
-            fusion = fusion.With([1, 2, 2, 2, 3, 4], good: true);
-        }
-
-        Assert.Equal(0, fusion.GetBestMixture(withEmbedder: false).Learned);
-        Assert.Equal(fusion.Credits.AsEnumerable(), Fusion.Restore(fusion.Credits, fusion.Trials).Credits);
-        Assert.Equal(Fusion.Initial, Fusion.Restore([1, 2], 0));
+        Assert.Equal(["c", "b"], SearchResultRanker.Order(scores).Select(l => l.Capability));
     }
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);

@@ -16,9 +16,9 @@ public sealed class MatrixEvictionTests
     {
         using var state = new MatrixState(new MatrixStore(null), Self, trust: null);
         Fill(state.Model, Enumerable.Range(0, MatrixModel.MaxAuthors));
-        Assert.Equal(1UL, state.Learn("dora/weather", "rain", good: true, []));
-        Assert.Equal(2UL, state.Learn("dora/weather", "rain", good: true, []));
-        Assert.Equal(1UL, state.Learn(Self + "/tool", "rain", good: true, []));
+        Assert.Equal(1UL, state.Learn("dora/weather", "rain", good: true));
+        Assert.Equal(2UL, state.Learn("dora/weather", "rain", good: true));
+        Assert.Equal(1UL, state.Learn(Self + "/tool", "rain", good: true));
         Assert.Equal(MatrixModel.MaxAuthors + 1, state.Model.Authors.Count);
         Assert.False(state.Model.Merge("another", "dora/weather", One));
     }

@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>A run that can be shown to an agent as an example.</summary>
 /// <param name="Run">The run.</param>
-/// <param name="Value">The product of quality (Q), similarity and trust, from 0 to 1.</param>
+/// <param name="Value">The product of quality and similarity, from 0 to 1.</param>
 internal sealed record Exemplar(StoredTrajectory Run, double Value);
 
 /// <summary>Ranks runs for use as examples. The ranking is deterministic and does no I/O.</summary>
@@ -19,41 +19,31 @@ internal static class ExemplarRanker
     // Values are rounded so that floating-point noise does not break ties.
     private const int RoundingDigits = 6;
 
+    // A run that was never shown has a quality of one half, which counts as this many outcomes.
+    private const double PriorWeight = 4;
+
     /// <summary>
-    /// Ranks runs for use as examples. The rank depends on a run's quality, its similarity to the input, and the trust in its author. For variety, every task
-    /// contributes its best run before any task contributes a second one. Retries of failed runs come after other successful runs. Runs by untrusted authors
-    /// are used only if there are none by trusted authors.
+    /// Ranks runs by their similarity to the input, and by how often agents succeeded after seeing them (arXiv:2505.00234). For variety, every task
+    /// contributes its best run before any task contributes a second one. Retries of failed runs come after other successful runs.
     /// </summary>
-    /// <param name="bestFirst">The stored runs, best first.</param>
+    /// <param name="bestFirst">The trusted runs, best first.</param>
     /// <param name="input">The input of the new task, or null to match any input.</param>
-    /// <param name="scorer">The source of quality scores and author weights.</param>
-    /// <param name="isAllowed">A predicate that returns whether a run belongs to the exemplar set in use.</param>
+    /// <param name="weigh">Returns the weighted numbers of successes and of all outcomes after a run was shown.</param>
     public static IReadOnlyList<Exemplar> Rank(
         IReadOnlyList<StoredTrajectory> bestFirst,
         string? input,
-        ExemplarScorer scorer,
-        Func<StoredTrajectory, bool> isAllowed
+        Func<StoredTrajectory, (double Sum, double Count)> weigh
     )
     {
-        var candidates = bestFirst.Where(run => run.IsExemplar && isAllowed(run)).ToList();
-        double Weight(StoredTrajectory run) => run.Author == scorer.Self ? 1 : scorer.WeightOf(run.Author);
-        if (candidates.Exists(run => Weight(run) > 0))
-        {
-            candidates.RemoveAll(run => Weight(run) <= 0);
-        }
+        var candidates = bestFirst.Where(run => run.IsExemplar).ToList();
+        double Quality((double Sum, double Count) outcomes) => (outcomes.Sum + (PriorWeight / 2)) / (outcomes.Count + PriorWeight);
 
         var turns = new Dictionary<string, int>(StringComparer.Ordinal);
         return
         [
             .. TrajectoryRetrieval
                 .ScoreSimilarity(candidates, input)
-                .Select(near => new Exemplar(
-                    near.Run,
-                    Math.Round(
-                        scorer.Score(near.Run) * Math.Max(MinSimilarity, near.Nearness) * (Weight(near.Run) is > 0 and var weight ? weight : 1),
-                        RoundingDigits
-                    )
-                ))
+                .Select(near => new Exemplar(near.Run, Math.Round(Quality(weigh(near.Run)) * Math.Max(MinSimilarity, near.Nearness), RoundingDigits)))
                 .OrderBy(exemplar => exemplar.Run.IsRepair)
                 .ThenByDescending(exemplar => exemplar.Value)
                 .Select(exemplar => (Exemplar: exemplar, Turn: turns[exemplar.Run.Goal] = turns.GetValueOrDefault(exemplar.Run.Goal, -1) + 1))

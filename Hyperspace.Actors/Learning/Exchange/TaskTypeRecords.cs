@@ -1,6 +1,5 @@
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Records;
@@ -10,7 +9,7 @@ using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Exchange;
 
-/// <summary>The rules for the public runs, lessons and exemplar credits of task types.</summary>
+/// <summary>The rules for the public runs and lessons of task types.</summary>
 internal static class TaskTypeRecords
 {
     // The bonuses are in days: a run with reward 1 ranks like a run with reward 0 that is a week newer.
@@ -23,7 +22,6 @@ internal static class TaskTypeRecords
     public static RecordKind Kind { get; } =
         new(
             CreateType(EnvelopeTypes.Trajectory, TrajectoryRules.MaxSharedEnvelopeBytes, PlaceRun),
-            CreateType(EnvelopeTypes.ExemplarCredits, ExemplarCreditRecord.MaxEnvelopeBytes, PlaceCredits),
             CreateType(EnvelopeTypes.Lesson, PlaybookRules.MaxEnvelopeBytes, PlaceLesson),
             CreateType(EnvelopeTypes.LessonVote, PlaybookRules.MaxEnvelopeBytes, PlaceLesson)
         )
@@ -46,7 +44,7 @@ internal static class TaskTypeRecords
     /// <summary>Returns the key of a task type's runs, outlines and run retractions.</summary>
     public static IndexKey GetRunsKey(string taskType) => IndexKey.For("runs", taskType);
 
-    /// <summary>Returns the key of a task type's lessons and credits. It is adjacent to the key of the runs, so the same index peers store both.</summary>
+    /// <summary>Returns the key of a task type's lessons. It is adjacent to the key of the runs, so the same index peers store both.</summary>
     public static IndexKey GetLessonsKey(string taskType) => new(GetRunsKey(taskType).Value ^ 1);
 
     // A retraction has the slot of its run, so index peers stop serving the run.
@@ -54,13 +52,6 @@ internal static class TaskTypeRecords
         record.TryParse(Trajectory.Parser)?.TaskType is not { } taskType || StoredTrajectory.ReadRemote(record, taskType, out _) is not { } run ? null
         : run.Retracts is { } id ? Place(record, taskType, GetRunsKey(taskType), id, RetractionBonus, Urgency.Immediate)
         : Place(record, taskType, GetRunsKey(taskType), run.Id, (run.Reward * RewardBonus) + (run.IsOutline ? OutlineBonus : 0), Urgency.Optional);
-
-    private static IndexPlacement? PlaceCredits(SignedEnvelope record) =>
-        record.TryParse(ExemplarCredits.Parser)?.TaskType is { } taskType
-        && TrajectoryRules.IsTaskType(taskType)
-        && ExemplarCreditRecord.Read(record, taskType, out _) is [var credit, ..]
-            ? Place(record, taskType, GetLessonsKey(taskType), credit.TrajectoryId, 0, Urgency.Optional)
-            : null;
 
     private static IndexPlacement? PlaceLesson(SignedEnvelope record)
     {

@@ -1,5 +1,4 @@
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts.Wire;
 using Microsoft.Data.Sqlite;
@@ -7,7 +6,7 @@ using Microsoft.Data.Sqlite;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// The schema of <c>learning.db</c> and its longer statements. The file indexes the runs and credits of the record store, without their text, and caches the
+/// The schema of <c>learning.db</c> and its longer statements. The file indexes the runs of the record store, without their text, and caches the
 /// public ones of other peers. A cached row has no audience.
 /// </summary>
 internal static class ExperienceFile
@@ -37,9 +36,6 @@ internal static class ExperienceFile
         END;
         CREATE TABLE IF NOT EXISTS attempts (
             task_type TEXT, goal TEXT, tries INTEGER, successes INTEGER, latest INTEGER, PRIMARY KEY (task_type, goal)) WITHOUT ROWID;
-        CREATE TABLE IF NOT EXISTS credits (
-            task_type TEXT, run TEXT, author TEXT, retrieved INTEGER, succeeded INTEGER, id BLOB, audience TEXT, UNIQUE (task_type, run, author));
-        CREATE INDEX IF NOT EXISTS credits_by_id ON credits (id);
         """;
 
     /// <summary>Returns the ID in the first column of a row.</summary>
@@ -75,27 +71,6 @@ internal static class ExperienceFile
             (long)run.Successes,
             (long)run.Time.WallMs
         );
-
-    /// <summary>Adds the counts of a credit record, if it is valid. An author's counts never decrease.</summary>
-    public static void AddCredits(this SqliteStatements file, SignedEnvelope record, bool isCached)
-    {
-        const string Upsert = """
-            INSERT INTO credits VALUES ($0, $1, $2, $3, $4, $5, $6)
-            ON CONFLICT DO UPDATE SET (retrieved, succeeded, id, audience) = ($3, $4, $5, $6) WHERE ($3, $4) > (retrieved, succeeded)
-            """;
-        var (taskType, id) = (record.TryParse(ExemplarCredits.Parser)?.TaskType ?? "", Convert.FromHexString(record.Id));
-        foreach (var (run, author, retrieved, succeeded) in ExemplarCreditRecord.Read(record, taskType, out _) ?? [])
-        {
-            file.Execute(Upsert, taskType, run, author, (long)retrieved, (long)succeeded, id, isCached ? null : record.Audience.Value);
-        }
-
-        if (isCached)
-        {
-            const string Excess =
-                "SELECT rowid FROM credits WHERE task_type = $0 AND author = $1 AND audience IS NULL ORDER BY retrieved DESC LIMIT -1 OFFSET $2";
-            file.Execute($"DELETE FROM credits WHERE rowid IN ({Excess})", taskType, record.Author.ToString(), ExemplarCreditRecord.MaxCachedPerAuthor);
-        }
-    }
 
     /// <summary>Returns the IDs of the runs that <see cref="TrajectoryState"/> would select, by reproducing its ranking without reading any envelope.</summary>
     public static List<string> SelectWorkingSet(this SqliteStatements file, string taskType, TrajectoryLimits limits, string self, Func<string, bool> isTrusted)

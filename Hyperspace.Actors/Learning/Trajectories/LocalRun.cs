@@ -3,7 +3,7 @@ using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
@@ -90,15 +90,18 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
     }
 
     /// <summary>
-    /// Returns a success or a failure for each tool call in a run. A call counts as a failure if the call itself failed or if the whole run failed.
+    /// Returns the outcome of each tool call in a run. A call that answered shares the run's result, unless a tool that never answered explains the failure.
     /// </summary>
-    public static IReadOnlyList<CapabilityOutcome> GetToolOutcomes(StoredTrajectory run, Trajectory signed) =>
-        !run.HasInput
-            ? []
-            :
-            [
-                .. signed
-                    .Steps.Where(step => step.Kind == "tool" && (!step.Ok || run.IsFailure || run.IsSuccess))
-                    .Select(step => new CapabilityOutcome(step.Name, step.Ok && run.IsSuccess)),
-            ];
+    public static IReadOnlyList<Outcome> GetToolOutcomes(StoredTrajectory run, Trajectory signed)
+    {
+        var calls = signed.Steps.Where(step => run.HasInput && step.Kind == "tool").ToList();
+        var isJudged = run.IsSuccess || (run.IsFailure && calls.GroupBy(call => call.Name).All(tool => tool.Any(call => call.Ok)));
+        return calls
+            .FindAll(call => !call.Ok || isJudged)
+            .ConvertAll(call => new Outcome(OutcomeKind.Tool, call.Name, Outcome.ResultOf(call.Ok && run.IsSuccess), run.Audience)
+            {
+                Situation = signed.Input,
+                Occasion = run.Id,
+            });
+    }
 }

@@ -6,7 +6,7 @@ using Hyperspace.Contracts.Matrix;
 namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>
-/// Performs two steps after a local run is recorded. First, the run's success or failure is attributed to the playbook lessons and examples that the agent was
+/// Performs two steps after a local run is recorded. First, the run's success or failure is attributed to the examples that the agent was
 /// given. Second, the results of the run's tool calls are reported to the actor that ranks tools. The run is marked as unfinished on disk until both steps are
 /// acknowledged, so the work resumes after a crash. Both steps are idempotent.
 /// </summary>
@@ -18,14 +18,14 @@ internal sealed partial class TrajectoryActor
     private enum PostProcessingSteps
     {
         None = 0,
-        Reflected = 1,
+        Credited = 1,
         Observed = 2,
-        All = Reflected | Observed,
+        All = Credited | Observed,
     }
 
     private void RegisterPostProcessingHandlers()
     {
-        Receive<TrajectoryMessages.LocalRunReflected>(reflected => OnStepCompleted(reflected.TrajectoryId, PostProcessingSteps.Reflected));
+        Receive<TrajectoryMessages.LocalRunCredited>(credited => OnStepCompleted(credited.TrajectoryId, PostProcessingSteps.Credited));
         Receive<RunObserved>(observed => OnStepCompleted(observed.RunId, PostProcessingSteps.Observed));
     }
 
@@ -41,20 +41,18 @@ internal sealed partial class TrajectoryActor
         foreach (var (envelope, origin) in unfinished)
         {
             // Whether an outline was allowed is not stored, so none is assumed.
-            StartPostProcessing(StoredTrajectory.Read(envelope)!, origin, hasOutline: false, isRepeated: true);
+            StartPostProcessing(StoredTrajectory.Read(envelope)!, origin, hasOutline: false);
         }
     }
 
-    private void StartPostProcessing(StoredTrajectory run, RunOrigin origin, bool hasOutline, bool isRepeated)
+    private void StartPostProcessing(StoredTrajectory run, RunOrigin origin, bool hasOutline)
     {
         _unfinished[run.Id] = PostProcessingSteps.None;
-        Context.Parent.Tell(new TrajectoryMessages.LocalRunRecorded(run, origin) { IsRepeated = isRepeated });
+        Context.Parent.Tell(new TrajectoryMessages.LocalRunRecorded(run, origin));
         var signed = run.Parse();
         if (_registry.TryGet<ActorKeys.Matrix>(out var matrix) && LocalRun.GetToolOutcomes(run, signed) is { Count: > 0 } outcomes)
         {
-            matrix.Tell(
-                new MatrixCommands.Observe(run.Id, signed.Input, outcomes) { Sharing = new OutcomeSharing(run.Audience, hasOutline || run.Audience.IsPublic) }
-            );
+            matrix.Tell(new MatrixCommands.Observe(outcomes, hasOutline || run.Audience.IsPublic));
         }
         else
         {

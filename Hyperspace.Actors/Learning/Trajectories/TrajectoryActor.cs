@@ -212,7 +212,7 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             // Reply after ranking, so that the caller's next request finds the run.
             RankNewRuns();
             ReportPredictions(local.Run);
-            StartPostProcessing(local.Run, origin, sharing.HasOutline, isRepeated: false);
+            StartPostProcessing(local.Run, origin, sharing.HasOutline);
             var recorded = new TrajectoryRecorded(local.Run.Id, sharing.Audience, sharing.HasOutline, local.Redacted);
             var members = awaitsMembers ? outcome.Value.Confirmations.WaitAsync(ConfirmationTimeout, _services.Time) : Task.FromResult(1);
             members.PipeTo(Sender, Self, count => recorded with { IsWaiting = count == 0 }, _ => recorded with { IsWaiting = true });

@@ -12,19 +12,12 @@ internal static class TrajectoryMessages
 
     /// <summary>
     /// A message that notifies the task type's actor that a local run has been written to disk. The message includes the run's context id and session id. After
-    /// a crash, the message is sent again unless <see cref="LocalRunReflected"/> was already received. Handlers must therefore be idempotent.
+    /// a crash, the message is sent again unless <see cref="LocalRunCredited"/> was already received. Handlers must therefore be idempotent.
     /// </summary>
-    public sealed record LocalRunRecorded(StoredTrajectory Run, RunOrigin Origin)
-    {
-        /// <summary>Whether this message may be a redelivery.</summary>
-        public bool IsRepeated { get; init; }
-    }
+    public sealed record LocalRunRecorded(StoredTrajectory Run, RunOrigin Origin);
 
-    /// <summary>
-    /// A message that reports that the lessons learned from a local run were persisted. After a crash, the run therefore does not need to be analyzed
-    /// again. The message is sent to both <c>TrajectoryActor</c> and <c>ContextActor</c>.
-    /// </summary>
-    public sealed record LocalRunReflected(string TrajectoryId);
+    /// <summary>Reports that the examples that a local run was shown have received its outcome.</summary>
+    public sealed record LocalRunCredited(string TrajectoryId);
 
     /// <summary>A message that asks the task type's actor to add the task type to this peer's list.</summary>
     /// <param name="IsPublic">Whether to also subscribe to the task type, which reveals its name to strangers.</param>

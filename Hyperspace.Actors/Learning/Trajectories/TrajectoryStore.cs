@@ -4,7 +4,6 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Telemetry;
@@ -40,7 +39,7 @@ internal sealed record UnfinishedRun(SignedEnvelope Envelope, RunOrigin Origin);
 internal sealed record RunChanges(string TaskType, List<string> Removed, List<StoredTrajectory> Added);
 
 /// <summary>
-/// The view of the record store for runs and exemplar credits, and the cache of other peers' public ones. Every read includes the writes that were acknowledged
+/// The view of the record store for runs, and the cache of other peers' public ones. Every read includes the writes that were acknowledged
 /// before it. The file is rebuilt if it is lost. This type is thread-safe.
 /// </summary>
 internal sealed class TrajectoryStore : IDisposable
@@ -58,7 +57,7 @@ internal sealed class TrajectoryStore : IDisposable
     {
         (_self, _records, _limits, _directory, _retention) = (self, records, limits, directory, new RunRetention(limits, IsTrusted));
         _database = new(Path.Combine(dataDirectory, ExperienceFile.FileName), ExperienceFile.Schema) { MaxIdleLogBytes = RunRetention.GetMaxLogBytes(limits) };
-        _feed = records.Subscribe([EnvelopeTypes.Trajectory, EnvelopeTypes.ExemplarCredits, EnvelopeTypes.PendingRun], ApplyAsync, GetKnownAsync);
+        _feed = records.Subscribe([EnvelopeTypes.Trajectory, EnvelopeTypes.PendingRun], ApplyAsync, GetKnownAsync);
     }
 
     /// <summary>Raised after runs have changed, before the write is acknowledged. Handlers must not block.</summary>
@@ -136,16 +135,6 @@ internal sealed class TrajectoryStore : IDisposable
                 .Aggregate(GoalAttempts.Empty, (attempts, row) => attempts.With(row.Goal, row.Counts))
         );
 
-    /// <summary>Returns the exemplar credits of a task type.</summary>
-    public Task<List<ExemplarCreditRecord>> GetCreditsAsync(string taskType) =>
-        ReadAsync(file =>
-            file.Query(
-                "SELECT run, author, retrieved, succeeded FROM credits WHERE task_type = $0 ORDER BY run, author",
-                row => new ExemplarCreditRecord(row.GetString(0), row.GetString(1), (ulong)row.GetInt64(2), (ulong)row.GetInt64(3)),
-                taskType
-            )
-        );
-
     /// <summary>Loads the runs of a task type that <see cref="TrajectoryState"/> would select from all of them.</summary>
     public Task<IReadOnlyList<SignedEnvelope>> LoadAsync(string taskType, TrajectoryLimits limits) =>
         ReadAsync<IReadOnlyList<SignedEnvelope>>(file =>
@@ -182,7 +171,7 @@ internal sealed class TrajectoryStore : IDisposable
             file.Execute($"DELETE FROM bodies WHERE place IN (SELECT place FROM ({Totals}) WHERE total > $0)", _limits.MaxBodyBytes);
         });
 
-    /// <summary>Caches public runs and credits. Invalid and retracted runs are skipped, as are strangers' credits, which would not count.</summary>
+    /// <summary>Caches public runs. Invalid and retracted runs are skipped.</summary>
     public async Task CacheAsync(IReadOnlyList<SignedEnvelope> records)
     {
         const string IsKnown = "SELECT 1 FROM runs WHERE id = $0 UNION ALL SELECT 1 FROM runs WHERE goal = $0 AND author = $1 AND pool = 4";
@@ -200,11 +189,6 @@ internal sealed class TrajectoryStore : IDisposable
                 {
                     batch.Add(run, record, !IsTrusted(run.Author));
                     _retention.EvictCached(batch.File, run, !IsTrusted(run.Author), batch.Delete);
-                }
-
-                foreach (var credits in records.Where(record => record.Type == EnvelopeTypes.ExemplarCredits && IsTrusted(record.Author.ToString())))
-                {
-                    batch.File.AddCredits(credits, isCached: true);
                 }
             })
             .ConfigureAwait(false);
@@ -242,10 +226,7 @@ internal sealed class TrajectoryStore : IDisposable
 
     private Task<IReadOnlyDictionary<string, Audience>> GetKnownAsync() =>
         _database.ReadAsync<IReadOnlyDictionary<string, Audience>>(file =>
-            file.Query("SELECT id, audience FROM runs WHERE audience NOTNULL UNION SELECT id, audience FROM credits WHERE audience NOTNULL", row =>
-                    (ExperienceFile.ToId(row), new Audience(row.GetString(1)))
-                )
-                .ToDictionary()
+            file.Query("SELECT id, audience FROM runs WHERE audience NOTNULL", row => (ExperienceFile.ToId(row), new Audience(row.GetString(1)))).ToDictionary()
         );
 
     private async Task ApplyAsync(RecordChanges changes, CancellationToken cancellationToken)
@@ -264,16 +245,11 @@ internal sealed class TrajectoryStore : IDisposable
                 foreach (var id in changes.Removed.Union(changes.Added.Select(record => record.Id)))
                 {
                     batch.Delete(id);
-                    batch.File.Execute("DELETE FROM credits WHERE id = $0", Convert.FromHexString(id));
                 }
 
                 foreach (var record in changes.Added)
                 {
-                    if (record.Type == EnvelopeTypes.ExemplarCredits)
-                    {
-                        batch.File.AddCredits(record, isCached: false);
-                    }
-                    else if (StoredTrajectory.Read(record) is { } run)
+                    if (StoredTrajectory.Read(record) is { } run)
                     {
                         batch.Add(run, null, isStranger: false);
                         excess.AddRange(run.Author == _self ? _retention.SelectOwn(batch.File, run) : []);

@@ -17,6 +17,10 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
 
     // The balance ignores the query, so it only scales the score of a capability that matches.
     private const double BalanceWeight = 0.5;
+    private const double EmbeddedWeight = 3;
+
+    /// <summary>The weight of the learned score, relative to the best keyword match.</summary>
+    public const double LearnedWeight = 32;
 
     /// <summary>The capability's <see cref="OutcomeRanker.GetBalance"/>, from −1 to 1.</summary>
     public double Balance { get; init; }
@@ -25,8 +29,7 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
     public double DescriptionScore => (LexicalWeight * Lexical) + ((1 - LexicalWeight) * Similar);
 
     /// <summary>Returns the weighted sum of all scores. The result is not normalized.</summary>
-    public double Combine(Mixture mixture) =>
-        ((DescriptionScore + (mixture.Embedded * Embedded)) * (1 + (BalanceWeight * Balance))) + (mixture.Learned * Learned);
+    public double Total => ((DescriptionScore + (EmbeddedWeight * Embedded)) * (1 + (BalanceWeight * Balance))) + (LearnedWeight * Learned);
 }
 
 /// <summary>
@@ -94,10 +97,10 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     }
 
     /// <summary>Sorts candidates by their weighted score, best first, with ties broken by id. Candidates without a positive score are omitted.</summary>
-    public static IReadOnlyList<RankerScores> Order(IReadOnlyList<RankerScores> candidates, Mixture mixture) =>
+    public static IReadOnlyList<RankerScores> Order(IReadOnlyList<RankerScores> candidates) =>
         [
             .. candidates
-                .Select(c => (Scores: c, Score: c.Combine(mixture)))
+                .Select(c => (Scores: c, Score: c.Total))
                 .Where(c => c.Score > 0)
                 .OrderByDescending(c => c.Score)
                 .ThenBy(c => c.Scores.Capability, StringComparer.Ordinal)
@@ -105,52 +108,11 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         ];
 
     /// <summary>
-    /// Returns the positions that a capability would have in the search results, one for each candidate set of ranking weights. Positions start at 1, and 0
-    /// means that the capability would not appear in the results. The positions are passed to <see cref="Fusion.With"/>.
-    /// </summary>
-    public static IReadOnlyList<int> GetRanks(IReadOnlyList<RankerScores> candidates, string capability, bool withEmbedder)
-    {
-        var ranks = new int[withEmbedder ? Fusion.Mixtures.Length : Fusion.MixturesWithoutEmbedder];
-        foreach (var candidate in candidates.Where(c => c.Capability == capability))
-        {
-            for (var i = 0; i < ranks.Length; i++)
-            {
-                var mixture = Fusion.Mixtures[i];
-                var score = candidate.Combine(mixture);
-                ranks[i] =
-                    score <= 0
-                        ? 0
-                        : 1
-                            + candidates.Count(c =>
-                                c.Combine(mixture) is var other && (other > score || (other == score && string.CompareOrdinal(c.Capability, capability) < 0))
-                            );
-            }
-        }
-
-        return ranks;
-    }
-
-    /// <summary>
     /// Returns the capabilities that best match a query, including their texts. Capabilities that merely share a few character sequences with the query by
     /// coincidence are excluded. Good matches from trusted providers come before all capabilities of strangers, regardless of score.
     /// </summary>
-    public IReadOnlyList<MatrixHit> Search(
-        string query,
-        IReadOnlyList<string> types,
-        int limit,
-        Mixture mixture,
-        IReadOnlyList<Scored> embedded,
-        ProjectScope? scope = null
-    ) =>
-        ToHits(
-            [.. GetCandidates(query, embedded).Where(c => scope?.CanCall(index.GetAudience(c.Capability)) != false)],
-            query,
-            types,
-            limit,
-            mixture,
-            embedded,
-            scope
-        );
+    public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null) =>
+        ToHits([.. GetCandidates(query, embedded).Where(c => scope?.CanCall(index.GetAudience(c.Capability)) != false)], query, types, limit, embedded, scope);
 
     /// <summary>
     /// Returns the capabilities that match another peer's query well. Past outcomes are ignored, because their effect on the ranking would reveal the words
@@ -160,8 +122,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     {
         embedded = Filter(embedded);
         var candidates = Join(Filter(index.SearchLexical(search.Query)), Filter(index.SearchNGrams(search.Query)), embedded, []);
-        var mixture = Fusion.Initial.GetBestMixture(embedded.Count > 0);
-        return [.. ToHits(candidates, search.Query, search.Types, search.Limit, mixture, embedded).Where(hit => hit.Fits)];
+        return [.. ToHits(candidates, search.Query, search.Types, search.Limit, embedded).Where(hit => hit.Fits)];
 
         IReadOnlyList<Scored> Filter(IReadOnlyList<Scored> scored) => [.. scored.Where(hit => isVisible(index.GetAudience(hit.Capability)))];
     }
@@ -171,21 +132,20 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         string query,
         IReadOnlyList<string> types,
         int limit,
-        Mixture mixture,
         IReadOnlyList<Scored> embedded,
         ProjectScope? scope = null
     )
     {
-        var ordered = Order(candidates, mixture);
-        var (maxScore, baseline) = (GetMaxScore(ordered, mixture), GetSimilarityBaseline(embedded));
+        var ordered = Order(candidates);
+        var (maxScore, baseline) = (GetMaxScore(ordered), GetSimilarityBaseline(embedded));
         var words = new QueryRelevance(query);
         List<MatrixHit> first = [],
             others = [];
 
         // Strangers' votes can make a score negative, which must not hide a trusted capability.
-        foreach (var scores in ordered.Concat(candidates.Where(c => c.Lexical > 0 && c.Combine(mixture) <= 0)).TakeWhile(_ => first.Count < limit))
+        foreach (var scores in ordered.Concat(candidates.Where(c => c.Lexical > 0 && c.Total <= 0)).TakeWhile(_ => first.Count < limit))
         {
-            var (relation, score) = (index.GetRelation(scores.Capability, scope), scores.Combine(mixture));
+            var (relation, score) = (index.GetRelation(scores.Capability, scope), scores.Total);
             var isStranger = relation == PeerRelation.Stranger;
             if (
                 relation == PeerRelation.Blocked
@@ -197,11 +157,11 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
                 continue;
             }
 
-            var (evidence, matches) = (GetEvidence(scores, mixture, baseline), words.Match(capability.Name, capability.Tags, capability.Description).Sum());
+            var (evidence, matches) = (GetEvidence(scores, baseline), words.Match(capability.Name, capability.Tags, capability.Description).Sum());
             var fits = evidence >= MinFitEvidence || (matches > 0 && matches >= Math.Min(MinFitSum, MinFitAverage * words.Count));
             if (fits || (score > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0)))
             {
-                var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(score, maxScore), Explain(scores, mixture));
+                var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(score, maxScore), Explain(scores));
                 (!isStranger && (fits || others.Count == 0) ? first : others).Add(hit with { Relation = relation, Fits = fits });
             }
         }
@@ -210,13 +170,13 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     }
 
     /// <summary>Returns the scores of all hits, by capability id.</summary>
-    public IReadOnlyDictionary<string, MatrixMessages.Match> Scores(string query, Mixture mixture, IReadOnlyList<Scored> embedded)
+    public IReadOnlyDictionary<string, MatrixMessages.Match> Scores(string query, IReadOnlyList<Scored> embedded)
     {
-        var ordered = Order(GetCandidates(query, embedded), mixture);
-        var (maxScore, baseline) = (GetMaxScore(ordered, mixture), GetSimilarityBaseline(embedded));
+        var ordered = Order(GetCandidates(query, embedded));
+        var (maxScore, baseline) = (GetMaxScore(ordered), GetSimilarityBaseline(embedded));
         return ordered.ToDictionary(
             scores => scores.Capability,
-            scores => new MatrixMessages.Match(NormalizeScore(scores.Combine(mixture), maxScore), GetEvidence(scores, mixture, baseline)),
+            scores => new MatrixMessages.Match(NormalizeScore(scores.Total, maxScore), GetEvidence(scores, baseline)),
             StringComparer.Ordinal
         );
     }
@@ -228,9 +188,9 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             Description = UntrustedText.ToLine(capability.Description, MaxStrangerTextLength),
         };
 
-    private static double GetEvidence(RankerScores scores, Mixture mixture, (double Nearest, double Usual) baseline)
+    private static double GetEvidence(RankerScores scores, (double Nearest, double Usual) baseline)
     {
-        var used = mixture.Learned > 0 ? scores.Learned * OutcomeEvidenceScale : 0;
+        var used = scores.Learned * OutcomeEvidenceScale;
         var nearer = baseline.Usual < 1 ? ((scores.Embedded * baseline.Nearest) - baseline.Usual) / (1 - baseline.Usual) : 0;
         return Math.Round(Math.Clamp(Math.Max(used, (nearer - ChanceSimilarity) / (1 - ChanceSimilarity)), 0, 1), 6);
     }
@@ -248,15 +208,14 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             );
 
     // A perfect description match scores 1. If outcomes raise the best hit above 1, all scores are rescaled so that it scores 1.
-    private static double GetMaxScore(IReadOnlyList<RankerScores> ordered, Mixture mixture) =>
-        ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Combine(mixture));
+    private static double GetMaxScore(IReadOnlyList<RankerScores> ordered) => ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Total);
 
     private static double NormalizeScore(double mixed, double maxScore) => Math.Max(0.000001, Math.Round(mixed / maxScore, 6));
 
-    private static string Explain(RankerScores scores, Mixture mixture)
+    private static string Explain(RankerScores scores)
     {
         List<string> reasons = [];
-        if (mixture.Learned * scores.Learned > scores.DescriptionScore)
+        if (RankerScores.LearnedWeight * scores.Learned > scores.DescriptionScore)
         {
             reasons.Add($"performed well on similar queries ({FormatPercent(scores.Learned)} of the maximum score)");
         }

@@ -4,6 +4,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
@@ -11,7 +12,7 @@ using Hyperspace.Contracts.Tasks;
 namespace Hyperspace.Actors.Tasks.Common;
 
 /// <summary>The peer services that tasks depend on.</summary>
-internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirectory Directory, TimeProvider Time)
+internal sealed record TaskServices(IReadOnlyActorRegistry Registry, IPeerDirectory Directory, TimeProvider Time, OutcomeLog Outcomes)
 {
     private static readonly TimeSpan SessionAskTimeout = TimeSpan.FromSeconds(20);
 

@@ -237,7 +237,7 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// </summary>
     public TaskExecution CloseStaleListEntry(DateTimeOffset now) =>
         !IsIdle ? this
-        : State is null ? Emit(new TaskEffects.CloseListEntry(new(Id, WorkStatus.Failed, now, [])))
+        : State is null ? Emit(new TaskEffects.CloseListEntry(new(Id, WorkStatus.Failed, now)))
         : CloseListEntry();
 
     private TaskExecution Fund(TaskEvents.Begun begun) => Emit(new TaskEffects.Fund(begun)) with { Funding = FundingPhase.Pending };
@@ -268,8 +268,7 @@ internal sealed partial record TaskExecution(TaskId Id)
         return State!.Begun is { Request.SessionId: null, Budget.IsZero: true } ? next.Emit(new TaskEffects.NotifyWaiters()) : next;
     }
 
-    private TaskExecution CloseListEntry() =>
-        Emit(new TaskEffects.CloseListEntry(new(Id, State!.Ended!.Status, State.Ended.At, TaskProjections.ToWorkerOutcomes(State))));
+    private TaskExecution CloseListEntry() => Emit(new TaskEffects.CloseListEntry(new(Id, State!.Ended!.Status, State.Ended.At)));
 
     private TaskExecution RecordTrajectory() =>
         !HasReadPrivateFiles && TaskProjections.ToTrajectory(State!) is { } command ? Emit(new TaskEffects.RecordTrajectory(command)) : this;

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Tasks.Common;
-using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -11,10 +10,7 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks.Execution;
 
-/// <summary>
-/// Converts a task's state to three other forms: a view for callers, a recorded run, and success counts for the task's workers. Peers use the recorded run for
-/// learning.
-/// </summary>
+/// <summary>Converts a task's state to a view for callers, and to a recorded run from which peers learn.</summary>
 internal static class TaskProjections
 {
     /// <summary>Returns the view of a task that is sent to callers.</summary>
@@ -77,18 +73,6 @@ internal static class TaskProjections
             IsTaskTypePublic = request.Audience is { IsPublic: true },
         };
     }
-
-    /// <summary>
-    /// Returns the number of attempts and successes of each worker. Only steps that asked for a task type, rather than a specific tool, are counted.
-    /// </summary>
-    public static IReadOnlyList<WorkerOutcome> ToWorkerOutcomes(TaskState state) =>
-        [
-            .. state
-                .Steps.Where(step => step.Step is { Kind: StepKind.TaskType, Work.Length: > 0 })
-                .SelectMany(step => step.Outcomes.Select(o => (step.Step.Work, o.Worker, o.Ok)))
-                .GroupBy(o => (o.Work, o.Worker))
-                .Select(g => new WorkerOutcome(g.Key.Work, g.Key.Worker, new WorkerStats(g.Count(o => o.Ok), g.Count()))),
-        ];
 
     // The run is recorded after the caller has its result, so the report cannot come from the recording.
     private static string? GetRedactionReport(TrajectoryCommands.Record run)

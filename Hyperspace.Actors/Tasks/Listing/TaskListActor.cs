@@ -7,7 +7,6 @@ using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
-using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks.Listing;
 
@@ -35,9 +34,6 @@ internal static class TaskListMessages
     /// <summary>Removes a closed task before it is deleted. The reply is <see cref="Acknowledged"/>, or a <see cref="Refusal"/> if the task is open.</summary>
     public sealed record Remove(TaskId Id);
 
-    /// <summary>Requests the worker statistics for a task type. The reply is <see cref="Workers"/>.</summary>
-    public sealed record GetWorkers(string TaskType);
-
     /// <summary>Cancels all open tasks of a session. No reply is sent.</summary>
     public sealed record CancelAll(SessionId SessionId);
 
@@ -48,12 +44,9 @@ internal static class TaskListMessages
 
     /// <summary>A reply that confirms that a change to the task list was persisted.</summary>
     public sealed record Acknowledged(TaskId Id);
-
-    /// <summary>The success statistics of each worker of a task type.</summary>
-    public sealed record Workers(IReadOnlyDictionary<ToolId, WorkerStats> Records);
 }
 
-/// <summary>The singleton entity that persists this peer's task list and worker statistics. It also resumes tasks that a crash interrupted.</summary>
+/// <summary>The singleton entity that persists this peer's task list. It also resumes tasks that a crash interrupted.</summary>
 internal sealed class TaskListActor : JournaledActor
 {
     /// <summary>The id of the singleton entity.</summary>
@@ -82,7 +75,6 @@ internal sealed class TaskListActor : JournaledActor
         Command<TaskListMessages.Remove>(remove => Remove(remove.Id));
         Command<TaskListMessages.ReportEnded>(ended => _settling[ended.Id] = ended);
         Command<TaskListMessages.ReportQuestions>(report => _ = report.HasQuestions ? _asking.Add(report.Id) : _asking.Remove(report.Id));
-        Command<TaskListMessages.GetWorkers>(get => Sender.Tell(new TaskListMessages.Workers(_state.GetWorkerStats(get.TaskType))));
         Command<TaskListMessages.CancelAll>(CancelAll);
         Command<TaskListMessages.ResumeAll>(_ => ResumeAll());
         Command<TaskCommands.List>(list => Sender.Tell(new TaskList([.. _state.GetPage(list).Select(WithReportedStatus)])));

@@ -3,19 +3,8 @@ using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
-using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks.Listing;
-
-/// <summary>A worker's number of runs and successes for one task type.</summary>
-internal readonly record struct WorkerStats(int Successes, int Runs)
-{
-    /// <summary>Adds the runs and successes of two values.</summary>
-    public static WorkerStats operator +(WorkerStats a, WorkerStats b) => new(a.Successes + b.Successes, a.Runs + b.Runs);
-}
-
-/// <summary>How often a worker ran and succeeded during one task.</summary>
-internal sealed record WorkerOutcome(string TaskType, ToolId Worker, WorkerStats Record);
 
 /// <summary>A task list event that is persisted to the journal.</summary>
 internal interface ITaskListEvent;
@@ -27,26 +16,20 @@ internal static class TaskListEvents
     public sealed record Listed(TaskId Id, string? TaskType, SessionId? SessionId, DateTimeOffset At, Audience? Owner = null) : ITaskListEvent;
 
     /// <summary>A task ended and its budget was settled.</summary>
-    public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At, IReadOnlyList<WorkerOutcome> Outcomes) : ITaskListEvent;
+    public sealed record Closed(TaskId Id, WorkStatus Status, DateTimeOffset At) : ITaskListEvent;
 
     /// <summary>A task was removed from the list after its retention period.</summary>
     public sealed record Removed(TaskId Id) : ITaskListEvent;
 }
 
-/// <summary>The immutable, size-limited list of this peer's tasks, together with the worker statistics that are derived from those tasks.</summary>
+/// <summary>The immutable, size-limited list of this peer's tasks.</summary>
 internal sealed record TaskListState
 {
-    // Beyond this limit the workers with the fewest runs are evicted, and are then ranked by reputation alone.
-    private const int MaxWorkers = 4_096;
-
     /// <summary>The tasks, in the order in which they began.</summary>
     public ImmutableSortedDictionary<long, TaskEntry> Tasks { get; init; } = ImmutableSortedDictionary<long, TaskEntry>.Empty;
 
     /// <summary>The position of each task in <see cref="Tasks"/>.</summary>
     public ImmutableDictionary<TaskId, long> Positions { get; init; } = ImmutableDictionary<TaskId, long>.Empty;
-
-    /// <summary>The worker statistics, by task type and worker.</summary>
-    public ImmutableDictionary<(string TaskType, ToolId Worker), WorkerStats> Workers { get; init; } = ImmutableDictionary<(string, ToolId), WorkerStats>.Empty;
 
     /// <summary>The tasks that have not ended.</summary>
     public IEnumerable<TaskEntry> Open => Tasks.Values.Where(task => task.EndedAt is null);
@@ -78,10 +61,6 @@ internal sealed record TaskListState
         ];
     }
 
-    /// <summary>Returns the statistics of each worker of a task type.</summary>
-    public IReadOnlyDictionary<ToolId, WorkerStats> GetWorkerStats(string taskType) =>
-        Workers.Where(w => w.Key.TaskType == taskType).ToDictionary(w => w.Key.Worker, w => w.Value);
-
     private TaskListState Add(TaskListEvents.Listed listed)
     {
         var position = Tasks.IsEmpty ? 1 : Tasks.Keys.Last() + 1;
@@ -103,25 +82,11 @@ internal sealed record TaskListState
             RecentlyRemoved = (RecentlyRemoved.Count < TaskLimits.MaxListedTasks ? RecentlyRemoved : RecentlyRemoved.RemoveAt(0)).Add((id, Positions[id])),
         };
 
-    private TaskListState Close(TaskListEvents.Closed closed)
-    {
-        var workers = closed.Outcomes.Aggregate(Workers, (all, o) =>
-            all.SetItem((o.TaskType, o.Worker), all.GetValueOrDefault((o.TaskType, o.Worker)) + o.Record)
-        );
-        if (workers.Count > MaxWorkers)
-        {
-            workers = workers.RemoveRange(workers.OrderBy(w => w.Value.Runs).Take(MaxWorkers / 4).Select(w => w.Key));
-        }
-
-        return Positions.TryGetValue(closed.Id, out var position)
+    private TaskListState Close(TaskListEvents.Closed closed) =>
+        Positions.TryGetValue(closed.Id, out var position)
             ? this with
             {
-                Workers = workers,
                 Tasks = Tasks.SetItem(position, Tasks[position] with { Status = closed.Status, EndedAt = closed.At }),
             }
-            : this with
-            {
-                Workers = workers,
-            };
-    }
+            : this;
 }

@@ -1,28 +1,36 @@
-using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tasks.Routing;
 
 /// <summary>
-/// Ranks workers by expected success rate. The estimate combines a worker's reputation with the results that this peer observed for that worker. The reputation
-/// counts as much as 12 observed runs, so a worker with no observed runs can still be chosen. A worker's claims about itself have no effect.
+/// Chooses the cheapest worker that could be the best one: each is rated by an upper confidence bound on its score. A worker is therefore tried in
+/// proportion to the uncertainty about it, and nobody pays more while a cheaper worker satisfies. A worker's claims about itself have no effect.
 /// </summary>
 internal static class WorkerRanking
 {
-    private const double PriorWeight = 12;
+    // A provider's reputation counts as this many judged steps.
+    private const double PriorWeight = 2;
+    private const double Optimism = 0.75;
 
-    /// <summary>Sorts workers by expected success rate, highest first. Ties are broken by price, then by id.</summary>
-    public static IReadOnlyList<DiscoveredTool> Rank(IEnumerable<DiscoveredTool> workers, IReadOnlyDictionary<ToolId, WorkerStats> records) =>
-        [
-            .. workers
-                .OrderByDescending(w => EstimateSuccessRate(records.GetValueOrDefault(w.Id), w.Reputation))
-                .ThenBy(w => w.Definition.Price.MicroUnits)
-                .ThenBy(w => w.Id.Value, StringComparer.Ordinal),
-        ];
+    // Without jitter, the steps of a plan that is judged as a whole would change their workers in lockstep, and never find the best combination.
+    private const double Jitter = 0.4;
 
-    /// <summary>Returns a worker's expected success rate, from 0 to 1.</summary>
-    /// <param name="record">The runs and successes that this peer observed.</param>
-    /// <param name="reputation">The worker's reputation, from 0 to 1.</param>
-    public static double EstimateSuccessRate(WorkerStats record, double reputation) =>
-        (record.Successes + (PriorWeight * reputation)) / (record.Runs + PriorWeight);
+    /// <summary>Returns the worker for the next step.</summary>
+    /// <param name="workers">The candidates, at least one.</param>
+    /// <param name="weigh">Returns the sum of a worker's recent scores, and their number.</param>
+    /// <param name="random">The source of the jitter.</param>
+    public static DiscoveredTool Choose(IReadOnlyList<DiscoveredTool> workers, Func<DiscoveredTool, (double Sum, double Count)> weigh, Random random)
+    {
+        // Identities are free, so all strangers together get the benefit of the doubt of two workers.
+        var optimism = Optimism * 2 / Math.Max(2, workers.Count(worker => !worker.IsTrusted));
+        return (
+            from worker in workers
+            let scores = weigh(worker)
+            let mean = (scores.Sum + (PriorWeight * worker.Reputation)) / (scores.Count + PriorWeight)
+            let jitter = scores.Count > 0 ? Jitter * (random.NextDouble() - 0.5) : 0
+            let bound = mean + ((1 + jitter) * optimism / Math.Sqrt(scores.Count + 1))
+            orderby Math.Min(1, bound) descending, worker.Definition.Price.MicroUnits, mean descending
+            select worker
+        ).First();
+    }
 }

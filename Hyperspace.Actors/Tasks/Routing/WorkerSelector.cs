@@ -4,12 +4,12 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Actors.Tasks.Execution;
-using Hyperspace.Actors.Tasks.Listing;
 using Hyperspace.Actors.Tasks.Plans;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -19,7 +19,7 @@ namespace Hyperspace.Actors.Tasks.Routing;
 /// <summary>
 /// Selects the worker for a step. Among the known workers that have spare capacity, the one with the best track record for the task type is chosen.
 /// </summary>
-internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
+internal sealed class WorkerSelector(TaskServices services, TaskNetwork network, Random random)
 {
     /// <summary>The prefix of the tool names under which worker agents are offered. Each name consists of this prefix followed by the task type.</summary>
     public const string NamePrefix = WorkerTags.TypePrefix;
@@ -111,13 +111,13 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network)
 
         if (work.Length == 0)
         {
-            return new DiscoveredToolRanker(input, []).Rank(free).Concat(free).First();
+            // The description selects the kind of worker, and the outcomes select among the workers of that kind.
+            var matches = new DiscoveredToolRanker(input, []).Rank(free);
+            free = matches is [var best, ..] ? free.FindAll(t => t.Definition.Name == best.Definition.Name) : free;
         }
 
-        var known = await services
-            .AskAsync<TaskActorKeys.TaskLists, TaskListMessages.Workers>(new TaskListMessages.GetWorkers(work), GracePeriod)
-            .ConfigureAwait(false);
-        return WorkerRanking.Rank(free, known.Value?.Records ?? new Dictionary<ToolId, WorkerStats>())[0];
+        await services.Outcomes.WaitAsync().ConfigureAwait(false);
+        return WorkerRanking.Choose(free, t => services.Outcomes.Weigh(OutcomeKind.Worker, t.Id.Value, t.PeerId), random);
 
         bool IsAllowed(DiscoveredTool tool) =>
             services.Directory.IsInAudience(tool.PeerId, audience ?? request.Owner)

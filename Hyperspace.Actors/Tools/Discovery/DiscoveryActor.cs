@@ -94,7 +94,7 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
     private async Task<Reply<DiscoveryResult>> RunAsync(ToolCommands.Discover command)
     {
         var response = await _discovery.RunAsync(command, _stopping.Token).ConfigureAwait(false);
-        if (response.Value is { Tools.Count: > 0 } result)
+        if (command.QuotesPrices && response.Value is { Tools.Count: > 0 } result)
         {
             _prices.Put(result.Tools.Select(tool => (tool.Id, ToolPrice.From(tool.Definition))));
             _peer.Trust.PrefetchRatings(result.Tools.Select(tool => tool.PeerId));

@@ -19,7 +19,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
         matrix.feedback matrix.search tool.discover tool.invoke tool.stream
         memory.forget memory.get memory.list memory.recall memory.store
         micropayments.channel.get micropayments.channel.list micropayments.channel.open micropayments.channel.pay
-        recursive.answer recursive.cancel recursive.get recursive.plan recursive.resume recursive.run
+        recursive.answer recursive.cancel recursive.get recursive.plan recursive.rate recursive.resume recursive.run
         selfImproving.curriculum selfImproving.get selfImproving.preview selfImproving.query selfImproving.recordTrajectory
         """
     );

@@ -160,6 +160,8 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
             return new Dto.RecordedRun("", preview.Audience, preview.Outline is not null, GetHint(request.Audience, preview.Audience), preview);
         }
 
+        // First, because it is safe to repeat, and recording a run is not.
+        await TaskMethods.RateSessionAsync(actors, request.SessionId, Math.Clamp(request.Reward, 0, 1), cancellationToken);
         var recorded = await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(
             ToRecordCommand(request) with
             {

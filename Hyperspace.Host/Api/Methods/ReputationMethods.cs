@@ -23,8 +23,14 @@ internal static class ReputationMethods
                 async (Dto.ReputationRate request, CancellationToken ct) =>
                 {
                     var peerId = request.PeerId is { } named ? PeerIdParameter.Normalize(named, "peerId") : null;
+                    var workers = await TaskMethods.RateSessionAsync(
+                        actors,
+                        (peerId ?? request.RequestId) is null ? request.SessionId : null,
+                        (request.Value + 1) / 2,
+                        ct
+                    );
                     var rated = await actors.AskAsync<ActorKeys.Reputation, PeersRated>(
-                        new ReputationCommands.Rate(peerId, SessionId.FromNullable(request.SessionId), request.RequestId, request.Value),
+                        new ReputationCommands.Rate(peerId, SessionId.FromNullable(request.SessionId), request.RequestId, request.Value) { Workers = workers },
                         cancellationToken: ct
                     );
                     return new Dto.RatedPeers(rated.Peers, rated.Gossiped);

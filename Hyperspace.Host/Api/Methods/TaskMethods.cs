@@ -63,6 +63,10 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                     )
             ),
             ApiMethod.Create(
+                async (Dto.RecursiveRate r, CancellationToken ct) =>
+                    ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Rate(new(r.TaskId), r.Reward, r.StepId), cancellationToken: ct))
+            ),
+            ApiMethod.Create(
                 async (Dto.RecursiveCancel request, CancellationToken ct) =>
                     ToApi(await actors.AskAsync<ActorKeys.Tasks, TaskView>(new TaskCommands.Cancel(new TaskId(request.TaskId)), cancellationToken: ct))
             ),
@@ -89,6 +93,17 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
                     await ReportAsync(new WorkerCommands.Complete(request.TaskId, null, request.Error), ct)
             ),
         ];
+
+    /// <summary>Passes the judgement of a session on to its latest completed tasks, and returns the peer IDs of their workers.</summary>
+    public static async Task<List<string>> RateSessionAsync(PeerActors actors, string? sessionId, double reward, CancellationToken ct)
+    {
+        const int MaxTasks = 16;
+        var list = new TaskCommands.List(ToSessionId(sessionId), Limit: MaxTasks);
+        var tasks = sessionId is null ? [] : (await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct)).Tasks;
+        var ratings = tasks.Where(task => task.Status == WorkStatus.Completed).Select(task => new TaskCommands.Rate(task.Id, reward) { IsInherited = true });
+        var rated = await Task.WhenAll(ratings.Select(rate => actors.AskAsync<ActorKeys.Tasks, TaskView>(rate, cancellationToken: ct)));
+        return [.. rated.SelectMany(task => task.Steps).Select(step => step.Worker?.Value.Split('/')[0]).OfType<string>().Distinct()];
+    }
 
     /// <summary>Derives a task ID from an idempotency key.</summary>
     public static string DeriveTaskId(string key) => "task_" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)).AsSpan(0, 16));

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Actor;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
@@ -123,7 +124,10 @@ internal static class ToolMethods
                             ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
                             : null,
                     };
-                    return ApiResults.From(await calls.InvokeAsync(invoke, ToolProgressObserver.Find(request.ProgressId, client), ct), invoke.Params);
+                    var onProgress = ToolProgressObserver.Find(request.ProgressId, client);
+                    return request.Fallback is { } query
+                        ? await new ToolFallback(actors, directory, calls, system.GetClock()).InvokeAsync(invoke, query, onProgress, ct)
+                        : ApiResults.From(await calls.InvokeAsync(invoke, onProgress, ct), invoke.Params);
                 }
             ),
             ApiMethod.Create(

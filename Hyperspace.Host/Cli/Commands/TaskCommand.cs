@@ -2,9 +2,12 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Help;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 
@@ -28,6 +31,7 @@ internal static class TaskCommand
             Resume(),
             List(),
             Cancel(),
+            Rate(),
             ServeCommand.Create(),
         };
 
@@ -208,6 +212,20 @@ internal static class TaskCommand
             (_, client, ct) => client.CallAsync("recursive.list", null, ct),
             tasks => Print.Table(tasks, ["taskId", "status", "taskType", "startedAt", "endedAt"])
         );
+
+    private static Command Rate()
+    {
+        var (id, reward) = (CreateTaskIdArgument(), new Argument<double>("REWARD") { Description = ApiHelp.For<RecursiveRate>(nameof(RecursiveRate.Reward)) });
+        var step = new Option<string?>("--step") { Description = "The step to judge (default: all steps)." };
+        return new Command("rate", "Judge a task's result, so that later tasks go to the best worker.") { id, reward, step }.WithApiCall(
+            (parsed, client, ct) =>
+            {
+                var request = new RecursiveRate(parsed.GetValue(id)!, parsed.GetValue(reward), parsed.GetValue(step));
+                return client.CallAsync("recursive.rate", JsonSerializer.SerializeToNode(request, ApiJson.Options)!.AsObject(), ct);
+            },
+            _ => Print.Lines("Recorded the reward.")
+        );
+    }
 
     private static Command Cancel()
     {

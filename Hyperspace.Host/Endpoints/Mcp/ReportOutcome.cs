@@ -45,14 +45,13 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         var outcome = ReadArguments<Arguments>(arguments);
         var (texts, helped, wrong) = (Clean(outcome.Lessons), Clean(outcome.Helped), Clean(outcome.Wrong));
         var session = await run.GetSessionIdAsync(cancellationToken);
-        var steps = (await run.Api.CallAsync(new StateGet(session), cancellationToken))
-            .Trace!.Where(s => s.Kind is StepKinds.Tool or StepKinds.Private)
-            .TakeLast(MaxSteps)
-            .ToList();
-        if (texts.Count + helped.Count + wrong.Count == 0 && (steps.Count == 0 || outcome.Score is null))
+        var trace = (await run.Api.CallAsync(new StateGet(session), cancellationToken)).Trace!;
+        var tasks = trace.Where(s => s.Kind == StepKinds.Task).TakeLast(MaxSteps).ToList();
+        var steps = trace.Where(s => s.Kind is StepKinds.Tool or StepKinds.Private).TakeLast(MaxSteps).ToList();
+        if (texts.Count + helped.Count + wrong.Count == 0 && (steps.Count + tasks.Count == 0 || outcome.Score is null))
         {
             return ErrorResult(
-                steps.Count == 0
+                steps.Count + tasks.Count == 0
                     ? "Nothing to record: no tool was called for this task. Pass 'lessons' with advice for the next run, or lesson IDs in 'helped' or 'wrong'."
                     : "Nothing to record: 'score' is missing. Pass a number from 0 (failure) to 1 (success)."
             );
@@ -61,6 +60,12 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         var (recorded, notes, audience, details) = (new List<string>(), new List<string>(), (string?)null, "");
         string? trajectoryId = null;
         var isRunWaiting = false;
+        if (tasks.Count > 0 && outcome.Score is { } reward)
+        {
+            await Task.WhenAll(tasks.Select(task => run.Api.CallAsync(new RecursiveRate(task.Name, reward), cancellationToken)));
+            recorded.Add($"the score of {FormatCount(tasks.Count, "delegated task")}");
+        }
+
         if (steps.Count > 0 && outcome.Score is { } score)
         {
             var (result, hasResults) = await RecordRunAsync(run, session, outcome, score, steps, cancellationToken);

@@ -1,7 +1,7 @@
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Wire;
 
@@ -89,7 +89,10 @@ public class LocalRunTests
     public void Failed_step_or_failed_run_is_a_negative_outcome_for_the_tool(double reward, bool ok, bool hasInput, string expected)
     {
         var run = Make(Record(reward, hasInput ? "yamux" : null, ok), [], out _)!;
-        Assert.Equal(expected.Length == 0 ? [] : [new CapabilityOutcome("docs-search", expected == "good")], LocalRun.GetToolOutcomes(run.Run, run.Signed));
+        Assert.Equal(
+            expected.Length == 0 ? [] : [("docs-search", Outcome.ResultOf(expected == "good"))],
+            LocalRun.GetToolOutcomes(run.Run, run.Signed).Select(o => (o.Subject, o.Result))
+        );
     }
 
     private static LocalRun? Make(

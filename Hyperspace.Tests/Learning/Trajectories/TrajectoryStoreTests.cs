@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts;
@@ -182,18 +181,6 @@ public sealed class TrajectoryStoreTests : IDisposable
         Execute("DROP TRIGGER fail");
         await store.KeepAsync(Runs.Sealed(2, 1.0, "second"));
         Assert.Equal(2, ReadIds(Runs.TaskType).Count);
-    }
-
-    [Fact]
-    public async Task Credits_never_decrease_and_those_of_strangers_are_not_cached()
-    {
-        _files.Trust(2);
-        var store = Open();
-        await store.CacheAsync([Credit(2, 3), Credit(2, 5), Credit(2, 4), Credit(3, 9)]);
-        Assert.Equal(5UL, Assert.Single(await store.GetCreditsAsync(Runs.TaskType)).Retrieved);
-
-        static SignedEnvelope Credit(int author, ulong count) =>
-            Runs.Seal(author, EnvelopeTypes.ExemplarCredits, ExemplarCreditRecord.ToWire(Runs.TaskType, [new(new string('a', 64), new(count, 0))]));
     }
 
     [Fact]

@@ -59,6 +59,9 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
 
     public int Code { get; } = code;
 
+    /// <inheritdoc cref="Refusal.Data"/>
+    public string? Details { get; } = details;
+
     public string? StableCode { get; } = stableCode;
 
     public static IEnumerable<(int Number, string Code)> Table => CodesInNumberOrder.Select(code => (GetErrorNumber(code), code));
@@ -72,7 +75,7 @@ internal sealed class JsonRpcException(int code, string message, string? stableC
         var error = new JsonObject { ["code"] = Code, ["message"] = Message };
         if (StableCode is not null)
         {
-            var data = details is null ? [] : StrictJson.ParseNode(details)!.AsObject();
+            var data = Details is null ? [] : StrictJson.ParseNode(Details)!.AsObject();
             data.Insert(0, "code", StableCode);
             error["data"] = data;
         }

@@ -10,32 +10,23 @@ public class ExemplarRankerTests
     public void Exemplar_with_better_credits_ranks_first_among_equally_similar_runs()
     {
         var (a, b) = (Runs.Stored(1, 1.0, "yamux window"), Runs.Stored(2, 1.0, "window of yamux", 1));
-        ExemplarCreditRecord[] credits = [Credit(3, a, 10, 1), Credit(3, b, 10, 9)];
-        Assert.Equal([b, a], Rank([a, b], "yamux", credits, _ => 1));
-        Assert.Equal([b, a], Rank([b, a], "yamux", credits, _ => 1));
+        Dictionary<string, (double, double)> credits = new() { [a.Id] = (1, 10), [b.Id] = (9, 10) };
+        Assert.Equal([b, a], Rank([a, b], "yamux", credits));
+        Assert.Equal([b, a], Rank([b, a], "yamux", credits));
     }
 
     [Fact]
     public void More_similar_run_ranks_first_among_runs_of_equal_value()
     {
         var (near, far) = (Runs.Stored(1, 1.0, "yamux flow control window"), Runs.Stored(2, 1.0, "noise handshake"));
-        Assert.Equal([near, far], Rank([far, near], "yamux window", [], _ => 1));
+        Assert.Equal([near, far], Rank([far, near], "yamux window", []));
     }
 
     [Fact]
     public void Best_run_of_every_goal_ranks_before_the_second_run_of_any_goal()
     {
         var runs = Enumerable.Range(0, 4).Select(i => Runs.Stored(i, 1.0, "yamux window", i)).Append(Runs.Stored(5, 0.8, "noise", 9)).ToList();
-        Assert.Equal(runs[4], Rank(runs, "yamux window", [], _ => 1)[1]);
-    }
-
-    [Fact]
-    public void Untrusted_authors_are_used_only_when_no_author_is_trusted()
-    {
-        var (proven, unproven) = (Runs.Stored(1, 0.8, "noise"), Runs.Stored(2, 1.0, "yamux window"));
-        ExemplarCreditRecord[] none = [];
-        Assert.Equal([proven], Rank([unproven, proven], "yamux window", none, peer => peer == proven.Author ? 0.2 : 0));
-        Assert.Equal([unproven], Rank([unproven], "yamux window", none, _ => 0));
+        Assert.Equal(runs[4], Rank(runs, "yamux window", [])[1]);
     }
 
     [Fact]
@@ -43,7 +34,7 @@ public class ExemplarRankerTests
     {
         var (success, failure) = (Runs.Stored(1, 0.8, "noise"), Runs.Stored(2, 0.1, "yamux"));
         var (good, bad) = (Runs.Repair(3, 1.0, "yamux", failure), Runs.Repair(4, 0.5, "yamux", failure));
-        Assert.Equal([success, good], Rank([good, success, bad, failure], "yamux", [], _ => 1));
+        Assert.Equal([success, good], Rank([good, success, bad, failure], "yamux", []));
         Assert.Equal((false, false, true), (good.IsSuccess, bad.IsFailure, good.IsVerifiedRepair));
         Assert.Equal(failure.Id, good.Repairs);
     }
@@ -93,26 +84,6 @@ public class ExemplarRankerTests
         Assert.Null(Failed(Runs.Repair(1, 1, "yamux", newer), Runs.Repair(1, 0.9, "yamux", older)));
     }
 
-    private static IReadOnlyList<StoredTrajectory> Rank(
-        IReadOnlyList<StoredTrajectory> runs,
-        string input,
-        ExemplarCreditRecord[] credits,
-        Func<string, double> weightOf
-    ) =>
-        [
-            .. ExemplarRanker
-                .Rank(runs, input, new ExemplarScorer("self", credits.ToLookup(credit => credit.TrajectoryId), weightOf), _ => true)
-                .Select(exemplar => exemplar.Run),
-        ];
-
-    private static ExemplarCreditRecord Credit(int author, StoredTrajectory run, ulong retrieved, ulong succeeded) =>
-        ExemplarCreditRecord.Read(
-            Runs.Seal(
-                author,
-                EnvelopeTypes.ExemplarCredits,
-                ExemplarCreditRecord.ToWire(Runs.TaskType, [new(run.Id, new ExemplarTally(retrieved, succeeded))])
-            ),
-            Runs.TaskType,
-            out _
-        )![0];
+    private static IReadOnlyList<StoredTrajectory> Rank(IReadOnlyList<StoredTrajectory> runs, string input, Dictionary<string, (double, double)> credits) =>
+        [.. ExemplarRanker.Rank(runs, input, run => credits.GetValueOrDefault(run.Id)).Select(exemplar => exemplar.Run)];
 }

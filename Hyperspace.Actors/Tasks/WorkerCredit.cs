@@ -1,0 +1,58 @@
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tasks.Common;
+using Hyperspace.Actors.Tasks.Execution;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Tasks;
+
+namespace Hyperspace.Actors.Tasks;
+
+/// <summary>Records an outcome for each attempt at each step of a task. An error is a failure, and an answer is only a use until the caller judges it.</summary>
+internal static class WorkerCredit
+{
+    private static readonly TimeSpan SubtaskTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Returns the outcomes of some steps, with the caller's judgement of their answers if there is one.</summary>
+    public static IEnumerable<Outcome> GetOutcomes(TaskState task, IEnumerable<StepState> steps, string self, TaskCommands.Rate? rate = null) =>
+        from step in steps
+        from attempt in step.Outcomes.Index()
+        let request = task.Begun.Request
+        let worker = attempt.Item.Worker.Value
+        // The circle may not know this peer's own workers, and would ignore its opinion of them.
+        let isShared = request is { IsShared: true, Audience: not { IsPrivate: true } } && !worker.StartsWith(self, StringComparison.Ordinal)
+        let score = attempt.Item.Ok ? rate?.Reward : 0
+        select new Outcome(OutcomeKind.Worker, worker, Outcome.ResultOf(score), isShared ? request.Scope.Audience : request.Scope.Private)
+        {
+            Occasion = $"{task.Begun.Id} {task.Begun.At.UtcTicks} {step.Step.Id} {attempt.Index}",
+            Score = score,
+            Precedence =
+                rate is { IsInherited: true } ? 0
+                : rate?.StepId is null ? 1
+                : 2,
+        };
+
+    /// <summary>Applies a judgement, also to nested plans. The failure of a task is never held against the steps that completed.</summary>
+    public static async Task<Refusal?> RateAsync(TaskServices services, TaskState task, TaskCommands.Rate rate)
+    {
+        var steps = task.Steps.FindAll(step => rate.StepId is null ? task.Ended?.Status == WorkStatus.Completed : step.Step.Id == rate.StepId);
+        if (task.Ended is null)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"Task {rate.TaskId} has not ended. Rate it when it has a result.");
+        }
+
+        if (rate.StepId is not null && steps.IsEmpty)
+        {
+            var known = string.Join(", ", task.Steps.Select(step => step.Step.Id));
+            return new Refusal(ErrorCodes.NotFound, $"Task {rate.TaskId} has no step '{rate.StepId}'. Use one of: {known}.");
+        }
+
+        var refusal = await services.Outcomes.SaveAsync(GetOutcomes(task, steps, services.Outcomes.Self, rate)).ConfigureAwait(false);
+        foreach (var step in steps.Where(step => step is { Step.Kind: Plans.StepKind.Plan, Status: WorkStatus.Completed, Attempt: > 0 }))
+        {
+            var nested = rate with { TaskId = TaskValidation.GetSubtaskId(rate.TaskId, step.Step.Id, step.Attempt), StepId = null };
+            refusal ??= (await services.AskAsync<ActorKeys.Tasks, TaskView>(nested, SubtaskTimeout).ConfigureAwait(false)).Refusal;
+        }
+
+        return refusal;
+    }
+}

@@ -1,0 +1,131 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tools.Schemas;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>
+/// Calls a tool, and the next-ranked tools if it fails without side effects. The tries share one idempotency key. The session frees that key only if a tool
+/// has certainly not run, so an unknown outcome, a retry and a restart cannot run or pay a second tool, whatever the ranking is by then.
+/// </summary>
+internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, InterruptedCalls calls, TimeProvider time)
+{
+    private const int MaxTries = 3;
+    private const int MaxCandidates = 20;
+    private const double MinScore = 0.5;
+
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(2);
+    private static readonly PeerRelation[] LeastTrustedFirst = [PeerRelation.Trusted, PeerRelation.Member, PeerRelation.Self];
+    private static readonly string[] UnavailableCodes =
+    [
+        ErrorCodes.PeerUnreachable,
+        ErrorCodes.ToolNotFound,
+        ErrorCodes.RateLimited,
+        ErrorCodes.BridgeStarting,
+        ErrorCodes.BridgeFailed,
+        ErrorCodes.StrangerQuotaExceeded,
+        ErrorCodes.ChannelRefused,
+    ];
+
+    /// <summary>Returns the result of the last try.</summary>
+    /// <exception cref="JsonRpcException">The last try was refused, or its outcome is unknown.</exception>
+    public async Task<Dto.ToolResult> InvokeAsync(ToolCommands.Invoke call, string query, Action<ToolProgress>? onProgress, CancellationToken ct)
+    {
+        if (call.IdempotencyKey is null || string.IsNullOrWhiteSpace(query))
+        {
+            throw JsonRpcException.BadParams("'fallback' needs a search query, and an 'idempotencyKey' so that a retry cannot pay a second tool.");
+        }
+
+        var search = new ToolCommands.Discover(query, [], null, null, MaxCandidates, SearchTimeout) { QuotesPrices = false };
+        var ranked = (await actors.AskAsync<ActorKeys.Tools, DiscoveryResult>(search, cancellationToken: ct)).Tools;
+        var first = ranked.FirstOrDefault(tool => tool.Id == call.ToolId);
+        var limit = call.MaxPrice ?? new ToolPrice(first?.Definition.Price ?? Amount.Zero(Currency.Usdc));
+        var others = ranked.Where(tool => ToolPrice.From(tool.Definition).IsWithin(limit) && CanReplace(tool, first, call)).ToList();
+        var (tried, started, timeout) = (new List<string>(), time.GetTimestamp(), call.Timeout);
+        Task<InvocationResult>? last = null;
+        while (true)
+        {
+            var attempt = calls.InvokeAsync(call, onProgress, ct);
+            await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var error = attempt.Exception?.InnerException as JsonRpcException;
+            if (error is { StableCode: ErrorCodes.Conflict, Details: { } details } && (string?)JsonNode.Parse(details)!["operation"] is { } holder)
+            {
+                // Either a tool that was just tried may have run, or this is a retry and an alternative has the result.
+                if (tried.Contains(holder) || holder == call.ToolId.Value)
+                {
+                    return await ToResultAsync(last ?? attempt);
+                }
+
+                call = call with { ToolId = new ToolId(holder), MaxPrice = limit };
+                continue;
+            }
+
+            tried.Add(call.ToolId.Value);
+            var (result, isUnavailable) = (attempt.IsCompletedSuccessfully ? await attempt : null, UnavailableCodes.Contains(error?.StableCode));
+            if (isUnavailable || result is { IsLost: false })
+            {
+                await RecordAsync(call, query, result is not null && ApiResults.From(result, call.Params).Score > 0);
+            }
+
+            var isHarmless = result is { Ok: false, IsLost: false, Cost.IsZero: true } && ranked.Any(tool => tool.Id == call.ToolId && IsReadOnly(tool));
+            var left = timeout - time.GetElapsedTime(started);
+            if (!(isUnavailable || isHarmless) || tried.Count == MaxTries || left <= TimeSpan.Zero || others.Find(IsUntried) is not { } next)
+            {
+                return await ToResultAsync(attempt);
+            }
+
+            // A read-only tool that ran keeps its key. The next key is derived from it, so that a retry arrives at the same one.
+            var key = isHarmless ? "fallback-" + Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(call.IdempotencyKey!))) : call.IdempotencyKey;
+            (last, call) = (attempt, call with { ToolId = next.Id, MaxPrice = limit, Timeout = left, IdempotencyKey = key });
+        }
+
+        bool IsUntried(DiscoveredTool tool) => !tried.Contains(tool.Id.Value);
+
+        async Task<Dto.ToolResult> ToResultAsync(Task<InvocationResult> final) => ApiResults.From(await final, call.Params) with { Tried = tried };
+    }
+
+    private bool CanReplace(DiscoveredTool other, DiscoveredTool? first, ToolCommands.Invoke call)
+    {
+        var (named, definition) = (call.ToolId.Value.Split('/'), other.Definition);
+        var isAsTrusted = GetTrust(other.PeerId) >= GetTrust(named[0]) && (other.IsTrusted || other.Reputation >= first?.Reputation);
+
+        // A tool that may write must do the same job: "delete an issue" also matches "get an issue" quite well.
+        var isSameJob = definition.Name == named[^1] || (other.Score >= MinScore && (IsReadOnly(other) || other.Score >= first?.Score));
+        using var parameters = StrictJson.Parse(call.Params);
+        return isAsTrusted
+            && directory.In(actors.Scope).Circles.All(circle => circle.Members.Contains(other.PeerId) || !circle.Members.Contains(named[0]))
+            && isSameJob
+            && (first is null || IsReadOnly(first) == IsReadOnly(other))
+            && !definition.Streams
+            && JsonSchema.TryCompile(definition.InputSchema, out var schema, out _)
+            && schema.Validate(parameters.RootElement).Count == 0;
+    }
+
+    private int GetTrust(string peerId) => Array.IndexOf(LeastTrustedFirst, directory.In(actors.Scope).GetRelation(peerId));
+
+    private static bool IsReadOnly(DiscoveredTool tool) => tool.Definition.Hints?.IsReadOnly == true;
+
+    // The reply is not awaited, because a failure to learn must not cost the caller a paid result.
+    private async Task RecordAsync(ToolCommands.Invoke call, string query, bool isSuccess)
+    {
+        var outcome = new Outcome(OutcomeKind.Tool, call.ToolId.Value, Outcome.ResultOf(isSuccess), actors.Scope.Audience)
+        {
+            Situation = query,
+            Occasion = $"{call.SessionId} {call.IdempotencyKey} {call.ToolId}",
+        };
+        (await actors.GetAsync<ActorKeys.Matrix>(CancellationToken.None)).Tell(new MatrixCommands.Observe([outcome]), Akka.Actor.ActorRefs.Nobody);
+    }
+}
