@@ -53,6 +53,21 @@ public sealed class A2aRunnerTests : IDisposable
         Assert.Equal(expected, run.Error ?? run.Content);
     }
 
+    [Theory]
+    [InlineData("""{"role":"agent","parts":[THOUGHTS,{"text":"42"}]}""")]
+    [InlineData("""{"id":"1","status":{"state":"completed"},"artifacts":[{"parts":[{"text":"4"},THOUGHTS,{"text":"2"}]}]}""")]
+    [InlineData("""{"id":"1","status":{"state":"completed","message":{"parts":[{"text":"42"}]}},"artifacts":[{"parts":[THOUGHTS]}]}""")]
+    [InlineData("""{"id":"1","status":{"state":"completed"},"artifacts":[{"parts":[THOUGHTS]}],"history":[{"role":"agent","parts":[{"text":"42"}]}]}""")]
+    public async Task Reasoning_and_tool_calls_of_an_agent_are_kept_apart_from_its_answer(string response)
+    {
+        const string Thoughts = """{"text":"Hmm.","metadata":{"adk_thought":true}},{"data":{"name":"add"},"metadata":{"adk_type":"function_call"}}""";
+        response = response.Replace("THOUGHTS", Thoughts, StringComparison.Ordinal);
+        await using var site = await LoopbackSite.StartAsync(app => app.MapPost("/", () => Results.Content(response, "application/json")));
+        var run = await CallAsync(site, """{"message":"go"}""");
+        Assert.Equal(("42", null), (run.Content, run.Structured));
+        Assert.Contains($"\"hyperspace/thoughts\":[{Thoughts}]", Assert.Single(run.Blocks).Json, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Credentials_are_sent_to_the_agent_and_redacted_from_its_response()
     {

@@ -29,7 +29,16 @@ internal sealed record A2aAgentError(int Code, string Message, bool IsReadable =
 /// <param name="Error">The error, or null if the request succeeded.</param>
 internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
 {
+    private static readonly string[] MetadataPrefixes = ["adk_", "kagent_", ""];
     private static readonly string[] Wrappers = ["task", "message", "statusUpdate", "artifactUpdate"];
+
+    /// <summary>Returns whether a part is the agent's reasoning or one of its own tool calls. A long-running call is a question to the client.</summary>
+    public static bool IsThought(JsonElement part) =>
+        part.GetPropertyOrDefault("metadata") is var marks
+        && MetadataPrefixes.Any(prefix =>
+            marks.GetBooleanOrFalse($"{prefix}thought")
+            || (marks.GetStringOrNull($"{prefix}type") is "function_call" or "function_response" && !marks.GetBooleanOrFalse($"{prefix}is_long_running"))
+        );
 
     /// <summary>Creates an error response.</summary>
     public static A2aAgentResponse Failed(int code, string message) => new(default, new A2aAgentError(code, message));
@@ -88,7 +97,8 @@ internal sealed record A2aAgentResponse(JsonElement Body, A2aAgentError? Error)
 
     /// <summary>Whether the task has completed or requires input, but has neither artifacts nor a status message.</summary>
     public bool LacksReply =>
-        State is "completed" or "input-required" && !Body.GetArrayOrEmpty("artifacts").Append(StatusMessage).Any(item => item.GetArrayOrEmpty("parts").Any());
+        State is "completed" or "input-required"
+        && !Body.GetArrayOrEmpty("artifacts").Append(StatusMessage).Any(item => item.GetArrayOrEmpty("parts").Any(part => !IsThought(part)));
 
     /// <summary>The messages that the agent sent while it worked on the call. Set only if <see cref="LacksReply"/> is true.</summary>
     public IReadOnlyList<JsonElement> EarlierMessages { get; init; } = [];

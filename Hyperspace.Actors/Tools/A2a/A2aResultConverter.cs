@@ -16,6 +16,9 @@ namespace Hyperspace.Actors.Tools.A2a;
 /// </summary>
 internal static class A2aResultConverter
 {
+    // Longer reasoning is omitted, so that it does not displace the answer.
+    private const int MaxThoughtsLength = 64 * 1024;
+
     /// <summary>Converts a finished or interrupted task, a message or an error to a tool result.</summary>
     /// <param name="response">The agent's last response.</param>
     /// <param name="isAnswer">Whether the call answered a question, so that the task's artifacts may predate the call.</param>
@@ -33,7 +36,7 @@ internal static class A2aResultConverter
 
         if (response.IsMessage)
         {
-            return FromParts(GetParts(response.Body));
+            return FromParts(GetParts(response.Body), GetThoughts(response));
         }
 
         var status = response.LacksReply ? JoinMessages(response.EarlierMessages) : GetParts(response.StatusMessage);
@@ -44,7 +47,7 @@ internal static class A2aResultConverter
         var omitsText = !isAnswer && artifacts.Exists(p => p.Text is not null);
         return response.State switch
         {
-            "completed" => FromParts([.. artifacts, .. remarks.Where(p => p.Text is null || !omitsText)]),
+            "completed" => FromParts([.. artifacts, .. remarks.Where(p => p.Text is null || !omitsText)], GetThoughts(response)),
             "input-required" => CreateInputRequiredResult(response, FromParts([.. artifacts, .. remarks])),
             _ => CreateFailure(response, FromParts(status).Content, FromParts(artifacts)),
         };
@@ -91,7 +94,8 @@ internal static class A2aResultConverter
         return sharesId || parts.Exists(p => p.Text is [' ', ..] or [.., ' ']) ? [.. JoinChunks(parts)] : parts;
     }
 
-    private static List<Part> GetParts(JsonElement parent) => [.. parent.GetArrayOrEmpty("parts").Select(Part.Parse)];
+    private static List<Part> GetParts(JsonElement parent) =>
+        [.. parent.GetArrayOrEmpty("parts").Where(part => !A2aAgentResponse.IsThought(part)).Select(Part.Parse)];
 
     // An agent stores each streamed chunk as another part of the artifact, so a chunk cannot be distinguished from a part that was sent whole.
     private static IEnumerable<Part> JoinChunks(List<Part> parts)
@@ -108,7 +112,15 @@ internal static class A2aResultConverter
         }
     }
 
-    private static ToolRunResult FromParts(IEnumerable<Part> parts)
+    private static JsonArray GetThoughts(A2aAgentResponse response) =>
+        [
+            .. from parent in response.EarlierMessages.Concat(response.Body.GetArrayOrEmpty("artifacts")).Append(response.StatusMessage).Append(response.Body)
+            from part in parent.GetArrayOrEmpty("parts")
+            where A2aAgentResponse.IsThought(part)
+            select JsonSerializer.SerializeToNode(part),
+        ];
+
+    private static ToolRunResult FromParts(IEnumerable<Part> parts, JsonArray? thoughts = null)
     {
         var (blocks, data, unreadableParts) = (new List<ContentBlock>(), new List<string>(), 0);
         foreach (var part in parts)
@@ -125,6 +137,13 @@ internal static class A2aResultConverter
             {
                 unreadableParts++;
             }
+        }
+
+        if (thoughts?.Count > 0 && blocks is [var first, ..] && thoughts.ToJsonString().Length <= MaxThoughtsLength)
+        {
+            var annotated = StrictJson.ParseNode(first.Json)!;
+            annotated["_meta"] = new JsonObject { ["hyperspace/thoughts"] = thoughts };
+            first.Json = annotated.ToJsonString();
         }
 
         var structured = data.Count switch
