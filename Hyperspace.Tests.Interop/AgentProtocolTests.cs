@@ -65,7 +65,10 @@ public sealed class AgentProtocolTests : RealTimeTest
               "raced": 1,
               "filtered": ["c", "b"],
               "wildcard": [["scores", "a"]],
-              "expired": ["c", "b", "a"]
+              "expired": ["c", "b", "a"],
+              "traced": ["metadata", "tasks", "task", "on_chain_start", "tasks", "task_result", "checkpoints", "on_chain_stream", "on_chain_end"],
+              "instances": ["system: Be loud.", "ai: Yes.", "tool: Dry.", "human: hi", "ai: HI after 3"],
+              "byGraph": [true, 1, 0, 1, 0]
             }
             """
         )!;

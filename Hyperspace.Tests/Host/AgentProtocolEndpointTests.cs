@@ -31,7 +31,7 @@ public class AgentProtocolEndpointTests(PeerProcessFixture peer) : IClassFixture
     [InlineData("POST", "threads", "{", 422, "INVALID_PARAMS")]
     [InlineData("POST", "threads", """{"thread_id":"../x"}""", 422, "INVALID_PARAMS")]
     [InlineData("POST", "runs", "{}", 422, "INVALID_PARAMS")]
-    [InlineData("POST", "runs", """{"input":"a","stream_mode":"debug"}""", 422, "INVALID_PARAMS")]
+    [InlineData("POST", "runs", """{"input":"a","stream_mode":"verbose"}""", 422, "INVALID_PARAMS")]
     [InlineData("POST", "runs", """{"input":"a","webhook":"http://a"}""", 422, "INVALID_PARAMS")]
     [InlineData("POST", "runs", """{"input":"a","metadata":{"budget":"much"}}""", 422, "INVALID_PARAMS")]
     [InlineData("POST", "runs", """{"messages":[{"role":"user","content":[{"type":"image_url"}]}]}""", 422, "INVALID_PARAMS")]

@@ -24,6 +24,7 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
         ("system", "system"),
         ("system", "developer"),
         ("tool", "tool"),
+        ("tool", "function"),
     ];
 
     /// <summary>Parses a client's list of messages, or a single message. Returns null if the value is absent.</summary>
@@ -61,6 +62,11 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
     private static ChatMessage Parse(JsonElement message) =>
         message.ValueKind switch
         {
+            // LangChain serializes an instance as the path of its class, such as HumanMessage, and the constructor's arguments.
+            JsonValueKind.Object when message.FindMember("kwargs") is { ValueKind: JsonValueKind.Object } arguments => ParseObject(
+                arguments,
+                message.FindMember("id").EnumerateItems().LastOrDefault().ToString().Split("Message")[0].ToLowerInvariant()
+            ),
             JsonValueKind.Object => ParseObject(message),
             JsonValueKind.String => new ChatMessage(Guid.NewGuid().ToString(), "user", message.GetString()!),
             JsonValueKind.Array when message.GetArrayLength() == 2 && message[0].ValueKind == JsonValueKind.String => ParseObject(
@@ -71,9 +77,9 @@ internal sealed record ChatMessage(string Id, string Role, string Text, string? 
             ),
         };
 
-    private static ChatMessage ParseObject(JsonElement message)
+    private static ChatMessage ParseObject(JsonElement message, string? className = null)
     {
-        var name = message.FindString("role") ?? message.FindString("type") ?? "user";
+        var name = message.FindString("role") ?? className ?? message.FindString("type") ?? "user";
         var role = Names.FirstOrDefault(n => n.Role == name || n.Type == name).Role
             ?? throw AgentProtocolException.Invalid($"Unknown message role '{name}': expected user, assistant, system or tool.");
         var content = message.FindMember("content");

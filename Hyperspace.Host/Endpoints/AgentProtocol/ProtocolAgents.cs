@@ -50,10 +50,14 @@ internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory
     /// <summary>Searches agents by name and metadata. If several peers accept the same task type, they appear in the results as a single agent.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        var (name, (offset, limit)) = (body.FindString("name") ?? body.FindString("graph_id"), ProtocolThreads.ReadPage(body));
-        var found = (await FindAsync(name, [WorkerTags.Agent], cancellationToken)).Select(ToJson).DistinctBy(agent => agent["agent_id"]!.ToString());
+        var (name, (offset, limit)) = (body.FindString("name"), ProtocolThreads.ReadPage(body));
+        var id = body.FindString("graph_id");
+        var found = await (id is null ? FindAsync(name, [WorkerTags.Agent], cancellationToken) : FindByIdAsync(id, cancellationToken));
         var all = found
+            .Select(ToJson)
+            .DistinctBy(agent => agent["agent_id"]!.ToString())
             .Prepend(CreateDefaultAgent())
+            .Where(agent => id is null || agent["graph_id"]!.ToString() == id)
             .Where(agent => name is null || agent["name"]!.ToString().Contains(name, StringComparison.OrdinalIgnoreCase))
             .Where(agent => JsonFilter.Matches(agent["metadata"], ProtocolThreads.ReadMetadata(body)));
         return new JsonArray([.. all.Skip(offset).Take(limit)]);
@@ -68,11 +72,7 @@ internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory
             return CreateDefaultAgent();
         }
 
-        var isTool = id.Contains('/', StringComparison.Ordinal);
-        var found = isTool
-            ? await FindAsync(id.Split('/', 2)[1], [], cancellationToken)
-            : await FindAsync(null, [WorkerTags.TypePrefix + id], cancellationToken);
-        return found.FirstOrDefault(tool => isTool ? tool.Id.Value == id : directory.In(actors.Scope).IsTrusted(tool.PeerId)) is { } agent
+        return await FindByIdAsync(id, cancellationToken) is [var agent, ..]
             ? ToJson(agent)
             : throw AgentProtocolException.NotFound(
                 $"Agent '{id}' not found. List agents with POST /agents/search, or use '{RunRequest.DefaultAgentId}' to select the best match automatically."
@@ -92,6 +92,11 @@ internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory
         json["config_schema"] = new JsonObject { ["type"] = "object" };
         return json;
     }
+
+    private async Task<IReadOnlyList<DiscoveredTool>> FindByIdAsync(string id, CancellationToken cancellationToken) =>
+        id.Split('/', 2) is [_, var name]
+            ? [.. (await FindAsync(name, [], cancellationToken)).Where(tool => tool.Id.Value == id)]
+            : [.. (await FindAsync(null, [WorkerTags.TypePrefix + id], cancellationToken)).Where(tool => directory.In(actors.Scope).IsTrusted(tool.PeerId))];
 
     private async Task<IReadOnlyList<DiscoveredTool>> FindAsync(string? query, string[] tags, CancellationToken cancellationToken)
     {

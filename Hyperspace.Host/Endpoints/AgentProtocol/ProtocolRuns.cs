@@ -126,9 +126,15 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     )
     {
         yield return ("metadata", new JsonObject { ["run_id"] = ProtocolRunMapper.ToRunId(run.Id), ["thread_id"] = A2aTaskMapper.GetContextId(run) });
+        var input = (await GetStateBeforeAsync(run, cancellationToken)).WithInput(run).ToJson();
         if (!ProtocolRunMapper.HasStopped(run) && modes.Contains("values"))
         {
-            yield return ("values", (await GetStateBeforeAsync(run, cancellationToken)).WithInput(run).ToJson());
+            yield return ("values", input);
+        }
+
+        foreach (var evt in CreateTraceEvents(run, input, isEnd: false).Where(e => modes.Contains(e.Event)))
+        {
+            yield return evt;
         }
 
         await foreach (var (change, now, detail) in WatchAsync(run.Id, cancellationToken))
@@ -189,6 +195,83 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
                 .Aggregate(thread.State, (state, r) => state.After(r))
             : ThreadState.Empty;
 
+    // The tracing modes show a run as a graph with one node.
+    private static IEnumerable<(string Event, JsonNode Data)> CreateTraceEvents(TaskView run, JsonObject values, bool isEnd)
+    {
+        var (id, name, none) = (ProtocolRunMapper.ToRunId(run.Id), ProtocolRunMapper.GetAgentId(run), Array.Empty<string>());
+        var (metadata, interrupts) = (
+            new
+            {
+                run_id = id,
+                thread_id = A2aTaskMapper.GetContextId(run),
+                langgraph_node = name,
+            },
+            RunInterrupt.ToJson(run)
+        );
+        object task = isEnd
+            ? new
+            {
+                id,
+                name,
+                interrupts,
+                result = RunReply.CreateUpdate(run),
+            }
+            : new
+            {
+                id,
+                name,
+                interrupts,
+                input = values,
+            };
+        yield return Create("tasks", task);
+        yield return Create(
+            "debug",
+            new
+            {
+                type = isEnd ? "task_result" : "task",
+                step = 1,
+                timestamp = ProtocolRunMapper.GetUpdatedAt(run),
+                payload = task,
+            }
+        );
+        if (!isEnd)
+        {
+            yield return CreateCallback("on_chain_start", new { input = values });
+            yield break;
+        }
+
+        var config = new { configurable = new { metadata.thread_id, checkpoint_id = id } };
+        yield return Create(
+            "checkpoints",
+            new
+            {
+                config,
+                values,
+                metadata,
+                next = interrupts.Count > 0 ? [name] : none,
+                tasks = none,
+            }
+        );
+        yield return CreateCallback("on_chain_stream", new { chunk = new JsonObject { [name] = RunReply.CreateUpdate(run) } });
+        yield return CreateCallback("on_chain_end", new { output = values });
+
+        static (string, JsonNode) Create(string mode, object data) => (mode, JsonSerializer.SerializeToNode(data)!);
+        (string, JsonNode) CreateCallback(string @event, object data) =>
+            Create(
+                "events",
+                new
+                {
+                    @event,
+                    name,
+                    run_id = id,
+                    tags = none,
+                    parent_ids = none,
+                    metadata,
+                    data,
+                }
+            );
+    }
+
     private static IEnumerable<(string Event, JsonNode Data)> CreateFinalEvents(TaskView run, ThreadState before, IReadOnlyList<string> modes)
     {
         if (run.Status is not (WorkStatus.Completed or WorkStatus.InputRequired))
@@ -206,6 +289,11 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         foreach (var reply in modes.Contains("messages-tuple") ? replies : [])
         {
             yield return ("messages", new JsonArray(reply.ToJson(), new JsonObject { ["run_id"] = ProtocolRunMapper.ToRunId(run.Id) }));
+        }
+
+        foreach (var evt in CreateTraceEvents(run, before.GetValuesAfter(run), isEnd: true).Where(e => modes.Contains(e.Event)))
+        {
+            yield return evt;
         }
 
         var isInterrupted = run.Status == WorkStatus.InputRequired;

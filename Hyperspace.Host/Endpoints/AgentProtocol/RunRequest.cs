@@ -21,7 +21,18 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
     public const string DefaultAgentId = "hyperspace";
 
     private const int MaxHistoryCharacters = 128 * 1024;
-    private static readonly string[] SupportedStreamModes = ["values", "updates", "messages", "messages-tuple", "custom"];
+    private static readonly string[] SupportedStreamModes =
+    [
+        "values",
+        "updates",
+        "messages",
+        "messages-tuple",
+        "custom",
+        "events",
+        "tasks",
+        "checkpoints",
+        "debug",
+    ];
     private static readonly string[] WorkerFields = ["name", "tool_calls", "tool_call_id"];
 
     /// <summary>The tool id of the target agent, or null if the request does not name a specific agent.</summary>

@@ -89,9 +89,14 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
             }
         }
 
-        var started = await tasks.RunAsync(submission, CancellationToken.None);
-        store.Update(thread.Id, (changed, _) => changed);
-        return started;
+        store.Update(thread.Id, (changed, _) =>
+        {
+            // Chat interfaces list an agent's threads by these labels.
+            var metadata = (JsonObject)changed.Metadata.DeepClone();
+            (metadata["graph_id"], metadata["assistant_id"]) = (run.AgentId, run.AgentId);
+            return changed with { Metadata = metadata };
+        });
+        return await tasks.RunAsync(submission, CancellationToken.None);
     }
 
     private async Task<TaskView> AnswerAsync(string threadId, TaskView task, RunRequest run, ThreadState state)

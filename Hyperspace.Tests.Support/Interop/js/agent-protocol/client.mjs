@@ -1,6 +1,7 @@
 // Calls a peer with the LangGraph client. Prints one line of JSON.
 // Usage: node client.mjs URL TOKEN AGENT
 import { setTimeout as delay } from 'node:timers/promises'
+import { AIMessage, HumanMessage, SystemMessage, ToolMessage } from '@langchain/core/messages'
 import { Client } from '@langchain/langgraph-sdk'
 
 const [apiUrl, token, agent] = process.argv.slice(2)
@@ -61,4 +62,14 @@ seen.wildcard = (await client.store.listNamespaces({ prefix: ['*', 'a'] })).name
 await client.store.putItem(['scores'], 'brief', { score: 0 }, { ttl: 0.005 })
 while (await client.store.getItem(['scores'], 'brief')) await delay(50)
 seen.expired = await keysOf()
+
+const traced = (await client.threads.create()).thread_id
+const messages = [new SystemMessage('Be loud.'), new AIMessage('Yes.'), new ToolMessage({ content: 'Dry.', tool_call_id: 'c' }), new HumanMessage('hi')]
+seen.traced = []
+for await (const { event, data } of client.runs.stream(traced, agent, { input: { messages }, streamMode: ['events', 'tasks', 'debug', 'checkpoints'] })) {
+  seen.traced.push(data.event ?? data.type ?? event)
+  if (data.event === 'on_chain_end') seen.instances = textsOf(data.data.output)
+}
+seen.byGraph = [(await client.threads.search({ metadata: { graph_id: agent } }))[0].thread_id === traced]
+for (const graphId of [agent, agent.slice(1), 'hyperspace', 'No Such']) seen.byGraph.push((await client.assistants.search({ graphId })).length)
 console.log(JSON.stringify(seen))
