@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
+using Hyperspace.Client;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.CommandLine;
@@ -206,6 +207,17 @@ public sealed class McpBuyerTests(McpAccountFixture fixture)
         var result = await Cli.WaitForExitAsync(cli);
         Assert.True(result.ExitCode == 0, result.Errors);
         Assert.Equal(Path.GetFullPath(McpServersFixture.Folder), await fixture.InvokeAsync(fixture.Seller, "account.where"));
+    }
+
+    [SkippableFact]
+    public async Task Relative_command_from_an_SDK_runs_in_the_callers_directory()
+    {
+        fixture.At("open");
+        using var client = new HyperspaceClient(
+            new HyperspaceClientOptions { DataDirectory = fixture.Seller.DataDirectory, Folder = McpServersFixture.Folder }
+        );
+        await client.CallAsync(new Client.Api.BridgeRegisterMcpServer("stdio://node", ["account-server.mjs"], Tools: ["where"], Name: "sdk"));
+        Assert.Equal(Path.GetFullPath(McpServersFixture.Folder), await fixture.InvokeAsync(fixture.Seller, "sdk.where"));
     }
 
     [SkippableFact]

@@ -3,9 +3,13 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
+using Hyperspace.Client;
+using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
+using ModelContextProtocol;
+using ModelContextProtocol.Client;
 
 namespace Hyperspace.Tests.Interop;
 
@@ -55,6 +59,35 @@ public sealed class PaidToolContentTests(McpServersFixture partner) : RealTimeTe
         var trace = (await _payer.CallAsync("state.get", new { sessionId = _session }))["trace"]!.ToJsonString();
         Assert.Contains("[image image/png", trace, StringComparison.Ordinal);
         Assert.DoesNotContain(Convert.ToBase64String(bytes[..30]), trace, StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Resource_link_is_readable_only_by_the_MCP_client_that_received_it()
+    {
+        var tool = (await SellAsync(partner.Everything(), "get-resource-links"))["get-resource-links"];
+        var blocks = (await InvokeAsync(tool))["blocks"]!.AsArray();
+        var links = blocks.Select(block => (string?)block!["uri"]).OfType<string>().ToList();
+        Assert.Equal(links, blocks.Select(block => (string?)block!["resource"]?["uri"]).OfType<string>());
+
+        await using var caller = await ConnectAsync();
+        await using var other = await ConnectAsync();
+        await caller.CallToolAsync("find_tools", new Dictionary<string, object?> { ["task"] = "get resource links" });
+        var result = await caller.CallToolAsync("call_tool", new Dictionary<string, object?> { ["tool"] = tool, ["arguments"] = new JsonObject() });
+        Assert.True(result.IsError != true, string.Concat(result.Content));
+        Assert.DoesNotContain("created at", JsonSerializer.Serialize(result), StringComparison.Ordinal);
+        var text = links.First(link => link.Contains("text", StringComparison.Ordinal));
+        Assert.Contains("created at", JsonSerializer.Serialize(await caller.ReadResourceAsync(text)), StringComparison.Ordinal);
+        await Assert.ThrowsAsync<McpProtocolException>(async () => await other.ReadResourceAsync(text));
+
+        Task<McpClient> ConnectAsync()
+        {
+            var headers = new Dictionary<string, string>
+            {
+                ["Authorization"] = $"Bearer {PeerLocation.Read(_payer.DataDirectory)!.Token}",
+                [McpEndpoint.RunHeader] = AgentRunCache.NewId(),
+            };
+            return McpClient.CreateAsync(new HttpClientTransport(new() { Endpoint = new Uri(_payer.Process.Api, "mcp"), AdditionalHeaders = headers }));
+        }
     }
 
     [ThoroughFact]

@@ -111,13 +111,13 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
         Skip.If(OperatingSystem.IsWindows(), "The server at the sample's path is a script with a shebang line.");
         var missing = await NpmFolder.InstallAsync("mcp");
         Skip.If(missing is not null, missing);
-        var server = Path.Combine(network.WorkingDirectory, "path", "to", "server");
+        var server = Path.Combine(network.WorkingDirectory, "caller", "path", "to", "server");
         Directory.CreateDirectory(Path.GetDirectoryName(server)!);
 
         // The sandbox follows a link to the script and its packages, but would hide a script that a wrapper starts.
         File.CreateSymbolicLink(server, Path.Combine(McpServersFixture.Folder, "files-server.mjs"));
         var value = await EvaluateAsync(
-            $"{Client}{Mcp}",
+            $"process.chdir('{network.WorkingDirectory}/caller')\n{Client}{Mcp}",
             "(await hyperspace.tool.list()).map(tool => tool.name).filter(name => name.startsWith('files.')).sort()"
         );
         Assert.Equal("""["files.read_file","files.search"]""", value.ToJsonString());

@@ -224,8 +224,8 @@ public sealed record ToolStream(
 /// <param name="Url">The server address: stdio://COMMAND, or an http:// or https:// URL.</param>
 /// <param name="Args">The command-line arguments for a stdio server.</param>
 /// <param name="Env">
-/// Environment variables for a stdio server, in addition to PATH, HOME, LANG and TMPDIR. The variables are stored in the data directory and are never
-/// displayed.
+/// Environment variables for a stdio server, in addition to PATH, HOME, LANG, TMPDIR and the peer's proxy and certificate settings. The variables are
+/// stored in the data directory and are never displayed.
 /// </param>
 /// <param name="Headers">
 /// HTTP headers to send with every request to an HTTP server, such as Authorization. The headers are stored in the data directory and are never displayed.
@@ -257,7 +257,7 @@ public sealed record ToolStream(
 /// <param name="Name">
 /// The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args.
 /// </param>
-/// <param name="Cwd">The absolute path of a stdio server's working directory. Defaults to the peer's working directory.</param>
+/// <param name="Cwd">The absolute path of a stdio server's working directory. Defaults to the caller's folder, or else the peer's.</param>
 /// <param name="AllowHosts">
 /// The hosts, as HOST or HOST:PORT, that a public stdio server may reach on this machine or a private network. By default, it reaches only the internet.
 /// ["*"] removes the restriction.

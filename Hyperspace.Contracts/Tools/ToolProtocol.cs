@@ -113,7 +113,7 @@ public static class ToolCommands
     /// <param name="Url">The server address: <c>stdio://COMMAND</c> or <c>http(s)://…</c>.</param>
     /// <param name="Args">The command-line arguments for a stdio server.</param>
     /// <param name="Env">
-    /// Environment variables for a stdio server. The server inherits only PATH, HOME, LANG, TMPDIR and the variables that Windows requires from this peer's
+    /// Environment variables for a stdio server. The server inherits only basic variables such as PATH, and network settings, from this peer's
     /// environment.
     /// </param>
     /// <param name="Tools">

@@ -151,6 +151,22 @@ public sealed class McpSandboxTests : IDisposable
     }
 
     [SkippableFact]
+    public async Task Buyer_gets_the_installed_package_without_the_data_that_the_owner_stored_in_it()
+    {
+        var spec = Shell("cd ~/.npm/_npx && printf x >> package && cat package", SandboxSettings.Default);
+        Assert.Equal("x", await RunAsync(spec with { IsInstaller = true }));
+        Assert.Equal(("xx", "xxx"), (await RunAsync(spec), await RunAsync(spec)));
+        Assert.Equal("xx", await RunAsync(spec with { Buyer = new McpBuyer("ann", IsTrusted: false) }));
+    }
+
+    [SkippableFact]
+    public async Task Server_reads_its_certificate_file_but_no_secret_that_a_variable_names()
+    {
+        var variables = new Dictionary<string, string> { ["NODE_EXTRA_CA_CERTS"] = $"{_project}/docs/note.txt", ["SSL_CERT_DIR"] = $"{_home}:{_data}" };
+        Assert.Equal("note", await RunAsync(Shell(ReadSecrets, SandboxSettings.Default) with { Env = variables }));
+    }
+
+    [SkippableFact]
     public async Task Folders_in_memory_have_a_size_limit_for_a_stranger()
     {
         Skip.IfNot(Bubblewrap.CanLimitSize, "This bubblewrap has no size limits.");

@@ -13,6 +13,9 @@ namespace Hyperspace.Actors.Tools.Common;
 /// <summary>Converts content blocks between MCP's JSON format and the wire format, which carries binary data as raw bytes.</summary>
 public static class ContentBlocks
 {
+    /// <summary>The <c>_meta</c> key of an embedded resource that holds a link's contents. Its value is the link's URI.</summary>
+    public const string LinkKey = "hyperspace/link";
+
     private const int MaxDescriptionLength = 300;
     private static readonly JsonWriterOptions RelaxedWriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 

@@ -1,6 +1,10 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -26,6 +30,7 @@ internal sealed class McpConnection : IAsyncDisposable
     private const string FirstStatelessVersion = "2026-07-28";
 
     private static readonly TimeSpan ToolListLifetime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LinksTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MinRefreshDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRefreshDelay = TimeSpan.FromMinutes(10);
@@ -187,6 +192,59 @@ internal sealed class McpConnection : IAsyncDisposable
         {
             _progress.Remove(token ?? "");
         }
+    }
+
+    /// <summary>
+    /// Reads the resources that a tool's result links to, because the caller cannot reach this server. Returns them as embedded resources. Omits web links,
+    /// and resources that are unavailable or exceed the result's size limit.
+    /// </summary>
+    public async Task<IReadOnlyList<JsonElement>> ReadLinksAsync(JsonElement result, CancellationToken cancellationToken)
+    {
+        var blocks = result.GetArrayOrEmpty("content").ToList();
+        var links = blocks.Where(block => block.GetStringOrNull("type") == "resource_link").Select(block => block.GetStringOrNull("uri")).OfType<string>();
+        var uris = links.Where(uri => uri.Split(':')[0] is not ("http" or "https")).Distinct().ToList();
+        if (uris.Count == 0 || _client.ServerCapabilities.Resources is null)
+        {
+            return [];
+        }
+
+        // A result has its text twice: in the blocks and as plain text.
+        var (embedded, freeBytes) = (new List<JsonElement>(), ToolLimits.MaxResultBytes - (2 * JsonMarshal.GetRawUtf8Value(result).Length));
+        using var timeout = new CancellationTokenSource(LinksTimeout, _time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
+        foreach (var uri in uris.TakeWhile(_ => !linked.IsCancellationRequested))
+        {
+            try
+            {
+                var response = await RequestAsync(RequestMethods.ResourcesRead, new() { ["uri"] = uri }, linked.Token).ConfigureAwait(false);
+                var meta = new JsonObject { [ContentBlocks.LinkKey] = uri };
+                var files = response
+                    .GetArrayOrEmpty("contents")
+                    .Select(resource =>
+                        JsonSerializer.SerializeToElement(
+                            new
+                            {
+                                type = "resource",
+                                resource,
+                                _meta = meta,
+                            }
+                        )
+                    )
+                    .ToList();
+                var bytes = files.Sum(file => JsonMarshal.GetRawUtf8Value(file).Length + ToolRunResult.MaxOmissionBytes);
+                if (bytes <= freeBytes && blocks.Count + embedded.Count + files.Count <= ToolRunResult.MaxBlocks)
+                {
+                    embedded.AddRange(files);
+                    freeBytes -= bytes;
+                }
+            }
+            catch (Exception e) when (McpServerPool.IsServerFailure(e))
+            {
+                // The tool has run, so its result is returned with the link alone.
+            }
+        }
+
+        return embedded;
     }
 
     private static JsonObject CreateCallParameters(string tool, string arguments)

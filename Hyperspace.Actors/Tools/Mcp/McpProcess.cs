@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// <summary>
 /// The process of a stdio MCP server. Disposing this object stops the process. If the peer is killed, the server's standard input closes, which MCP defines as
 /// the shutdown signal. The peer's environment may contain secrets, so the server does not inherit all of it. The server gets only its configured variables and
-/// those listed in <see cref="InheritedVariables"/>. On Windows, that list includes the variables that every process needs.
+/// those in <see cref="InheritedVariables"/> and <see cref="NetworkVariables"/>.
 /// </summary>
 internal sealed class McpProcess : IAsyncDisposable
 {
@@ -131,6 +131,13 @@ internal sealed class McpProcess : IAsyncDisposable
             }
         }
 
+        // Programs prefer https_proxy to HTTPS_PROXY, so a configured variable replaces both.
+        var network = NetworkVariables.Read(Environment.GetEnvironmentVariable, spec.IsPublic);
+        foreach (var (name, value) in network.Where(e => !spec.Env.Keys.Contains(e.Name, StringComparer.OrdinalIgnoreCase)))
+        {
+            start.Environment[name] = value;
+        }
+
         var (isSandboxed, advice) = (
             McpSandbox.IsUsed(spec.Sandbox),
             spec.Command!.Contains(' ', StringComparison.Ordinal) ? " (pass its arguments separately in args)" : ""
@@ -140,7 +147,7 @@ internal sealed class McpProcess : IAsyncDisposable
             if (isSandboxed)
             {
                 start.FileName = ProgramFiles.FindExecutable(start.FileName) ?? throw new Win32Exception("No executable file with this name was found.");
-                sandbox.Wrap(start, spec.Key, spec.Sandbox, spec.Buyer);
+                sandbox.Wrap(start, spec.Key, spec.Sandbox, spec.Buyer, spec.IsInstaller, [.. NetworkVariables.GetCertificatePaths(spec.Env)]);
             }
 
             foreach (var (name, value) in spec.Env)

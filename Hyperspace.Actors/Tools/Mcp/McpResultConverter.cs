@@ -15,7 +15,8 @@ internal static class McpResultConverter
 {
     /// <summary>Converts a response to a tool result, skipping parts that cannot be parsed.</summary>
     /// <param name="result">The response's result, as sanitized by <see cref="McpMessageStream"/>.</param>
-    public static ToolRunResult ToResult(JsonElement result)
+    /// <param name="linked">The blocks with the contents of the result's links.</param>
+    public static ToolRunResult ToResult(JsonElement result, params IEnumerable<JsonElement> linked)
     {
         var content = default(JsonElement);
         if (
@@ -31,7 +32,7 @@ internal static class McpResultConverter
             return InvalidResult("the response is an asynchronous task, which the bridge does not support.");
         }
 
-        var parsedBlocks = content.ValueKind == JsonValueKind.Array ? content.EnumerateArray().Select(ContentBlocks.Read).ToList() : [];
+        var parsedBlocks = content.ValueKind == JsonValueKind.Array ? content.EnumerateArray().Concat(linked).Select(ContentBlocks.Read).ToList() : [];
         var hasStructured = result.TryGetProperty("structuredContent", out var json) && json.ValueKind != JsonValueKind.Null;
         var structured = hasStructured ? UntrustedJson.Sanitize(json.GetRawText()) : null;
         IReadOnlyList<ContentBlock> blocks = [.. parsedBlocks.OfType<ContentBlock>()];

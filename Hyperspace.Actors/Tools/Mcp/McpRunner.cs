@@ -152,7 +152,7 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             try
             {
                 var response = await connection.CallAsync(request.Config.Tool, request.Parameters, request.OnProgress, cancellationToken).ConfigureAwait(false);
-                return McpResultConverter.ToResult(response);
+                return McpResultConverter.ToResult(response, await connection.ReadLinksAsync(response, cancellationToken).ConfigureAwait(false));
             }
             catch (McpProtocolException e) when (attempt == 0 && IsSessionExpired(e))
             {

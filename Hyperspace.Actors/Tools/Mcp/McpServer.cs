@@ -90,7 +90,8 @@ internal sealed class McpServer(
     }
 
     /// <summary>Creates the mask for the server's credentials, including those of its login.</summary>
-    public CredentialMask CreateMask() => spec.CreateMask(login?.Secrets ?? []);
+    public CredentialMask CreateMask() =>
+        spec.CreateMask(spec.Command is null ? login?.Secrets ?? [] : NetworkVariables.GetPasswords(Environment.GetEnvironmentVariable));
 
     /// <summary>Masks the server's credentials in text that the server produced.</summary>
     public string Redact(string text) => CreateMask().Apply(text);

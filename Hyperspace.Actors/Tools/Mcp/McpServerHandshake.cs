@@ -71,7 +71,7 @@ internal sealed class McpServerHandshake(
         var sandboxNote =
             _process is not null && McpSandbox.IsUsed(spec.Sandbox)
                 ? "\nThe server ran in a sandbox. If it needs more files, grant them with allowRead or allowWrite."
-                    + (spec.IsPublic ? " Grant hosts on this machine or its network with allowHosts." : "")
+                    + (spec.IsPublic ? " Grant hosts on this machine or its network, including a proxy, with allowHosts." : "")
                 : "";
         throw new IOException(string.Join(" Then: ", failures.Distinct()) + stderrNote + sandboxNote, last);
     }
@@ -80,10 +80,19 @@ internal sealed class McpServerHandshake(
     {
         if (spec.Command is not null)
         {
-            var process = McpProcess.Start(spec, sandbox);
-            _process = process;
-            var pipe = new StreamClientTransport(process.Input, new McpMessageStream(process.Output, McpFraming.Lines));
-            return await OpenAsync(handshake, pipe, process, cancellationToken).ConfigureAwait(false);
+            // A public server has new buyers often, so each start updates its package.
+            if (
+                spec.Buyer is null
+                && Path.GetFileName(spec.Command) == "npx"
+                && McpSandbox.IsUsed(spec.Sandbox)
+                && (spec.IsPublic || !sandbox.HasPackage(spec.Key))
+            )
+            {
+                var installer = await StartAsync(handshake, spec with { IsInstaller = true }, cancellationToken).ConfigureAwait(false);
+                await installer.DisposeAsync().ConfigureAwait(false);
+            }
+
+            return await StartAsync(handshake, spec, cancellationToken).ConfigureAwait(false);
         }
 
         var options = new HttpClientTransportOptions
@@ -100,6 +109,13 @@ internal sealed class McpServerHandshake(
             .ConfigureAwait(false);
         connection.HasSession |= handshake == HandshakeKind.ServerSentEvents;
         return connection;
+    }
+
+    private Task<McpConnection> StartAsync(HandshakeKind handshake, McpServerSpec instance, CancellationToken cancellationToken)
+    {
+        var process = _process = McpProcess.Start(instance, sandbox);
+        var pipe = new StreamClientTransport(process.Input, new McpMessageStream(process.Output, McpFraming.Lines));
+        return OpenAsync(handshake, pipe, process, cancellationToken);
     }
 
     private Task<McpConnection> OpenAsync(HandshakeKind handshake, IClientTransport transport, McpProcess? process, CancellationToken cancellationToken) =>

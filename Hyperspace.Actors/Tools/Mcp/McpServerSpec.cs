@@ -16,9 +16,7 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// </summary>
 /// <param name="Url">The server's URL: <c>stdio://COMMAND</c> or <c>http(s)://…</c>.</param>
 /// <param name="Args">The command's arguments.</param>
-/// <param name="Env">
-/// The command's environment variables, in addition to PATH, HOME, LANG and TMPDIR. The command inherits nothing else from this peer's environment.
-/// </param>
+/// <param name="Env">The command's environment variables, in addition to those that <see cref="McpProcess"/> passes on.</param>
 internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IReadOnlyDictionary<string, string> Env)
 {
     /// <summary>
@@ -49,6 +47,9 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
 
     /// <summary>The buyer that this instance of the server serves, or null for the owner's instance. The value is never persisted.</summary>
     public McpBuyer? Buyer { get; init; }
+
+    /// <summary>Whether this instance only installs the server's package for the other instances, and serves no calls.</summary>
+    public bool IsInstaller { get; init; }
 
     /// <summary>
     /// The key that identifies the server on this peer: a hash of its name or, if it has none, of its URL and arguments. The working directory is included

@@ -16,10 +16,12 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     /// <summary>The maximum number of content blocks in a result.</summary>
     public const int MaxBlocks = 1000;
 
+    /// <summary>The maximum size of the description that replaces a block in the text.</summary>
+    public const int MaxOmissionBytes = 350;
+
     private const int MaxMessageLength = 2000;
     private const int MaxListedOmissions = 5;
     private const string OverLimit = "The result exceeds the limit";
-    private const int MaxOmissionBytes = 350;
 
     /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];

@@ -36,6 +36,9 @@ internal static class RequestScope
     /// <summary>Whether the current request has used its scope, and the scope is unbound.</summary>
     public static bool IsUnbound => Current.Value?.Scope?.Kind == ScopeKind.Unbound;
 
+    /// <summary>The caller's working directory, or null if it is unknown or does not exist on this machine.</summary>
+    public static string? LocalFolder => Current.Value?.Folder is { } folder && Path.IsPathFullyQualified(folder) && Directory.Exists(folder) ? folder : null;
+
     private static Audience? TokenAudience => ApiCaller.Current.Audience;
 
     /// <summary>Begins the scope of an HTTP request. It lasts until the calling async method returns.</summary>

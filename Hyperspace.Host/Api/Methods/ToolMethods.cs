@@ -150,7 +150,7 @@ internal static class ToolMethods
                         IsPriceOmitted = request.Price is null,
                         IsStateless = request.Stateless,
                         Name = request.Name,
-                        WorkingDirectory = request.Cwd,
+                        WorkingDirectory = request.Cwd ?? (isCommand ? RequestScope.LocalFolder : null),
                         Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox)
                         {
                             AllowHosts = request.AllowHosts ?? [],

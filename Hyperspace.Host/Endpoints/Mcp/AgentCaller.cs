@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Api.JsonRpc;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -26,6 +27,9 @@ internal sealed record AgentCaller(
 {
     /// <summary>The value that distinguishes this client's canceled calls from those of other clients.</summary>
     public string Client { get; init; } = "";
+
+    /// <summary>The value that distinguishes this caller's resource links from those of other clients, projects and tokens.</summary>
+    public object Reader => (Client, Scope.Partition, ApiCaller.Current.TokenId);
 
     /// <summary>The scope of the agent's project.</summary>
     public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;

@@ -223,8 +223,13 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
 
     private CallToolResult Respond(AgentRun run, string toolId, JsonElement parameters, IReadOnlyList<JsonElement> blocks, string? error, decimal cost)
     {
-        var parts = new ResultParts(error is null ? blocks : PrependError(error, blocks), Caller.Directory.IsStrangerTool(toolId), error is not null);
-        Caller.Runs.LongResults.Store(run.Id, toolId, parameters, parts);
+        var parts = new ResultParts(
+            error is null ? blocks : PrependError(error, blocks),
+            Caller.Directory.IsStrangerTool(toolId),
+            error is not null,
+            defersLinks: true
+        );
+        Caller.Runs.LongResults.Store(run.Id, toolId, parameters, parts, Caller.Reader);
         var response = parts.Get(1, DescribePartRequest);
         if (error is null || cost > 0)
         {

@@ -13,18 +13,19 @@ internal sealed class LongResultCache(int maxResults = 256, long maxCharacters =
     private readonly List<Entry> _entries = [];
     private readonly Lock _gate = new();
 
-    /// <summary>Replaces the stored result of a call. A result with one part is not stored.</summary>
-    public void Store(string runId, string toolId, JsonElement arguments, ResultParts result)
+    /// <summary>Replaces the stored result of a call. A result with one part is stored only for its links, which only the reader may read.</summary>
+    public void Store(string runId, string toolId, JsonElement arguments, ResultParts result, object? reader = null)
     {
         lock (_gate)
         {
-            _entries.RemoveAll(entry => entry.Matches(runId, toolId, arguments));
-            if (result.Count == 1)
+            _entries.RemoveAll(entry => entry.Matches(runId, toolId, arguments) && entry.Result.Linked.Count == 0);
+            if (result is { Count: 1, Linked.Count: 0 })
             {
                 return;
             }
 
-            _entries.Add(new Entry(runId, toolId, arguments.Clone(), result, result.Size + arguments.GetRawText().Length));
+            var size = result.Size + arguments.GetRawText().Length + result.Linked.Sum(link => link.Sum(file => file.GetRawText().Length));
+            _entries.Add(new Entry(runId, toolId, arguments.Clone(), result, size, reader));
             while (_entries.Count > maxResults || (_entries.Count > 1 && _entries.Sum(entry => entry.Size) > maxCharacters))
             {
                 _entries.RemoveAt(0);
@@ -37,11 +38,20 @@ internal sealed class LongResultCache(int maxResults = 256, long maxCharacters =
     {
         lock (_gate)
         {
-            return _entries.Find(entry => entry.Matches(runId, toolId, arguments))?.Result;
+            return _entries.FindLast(entry => entry.Matches(runId, toolId, arguments))?.Result;
         }
     }
 
-    private sealed record Entry(string RunId, string ToolId, JsonElement Arguments, ResultParts Result, long Size)
+    /// <summary>Returns the reader's newest result that has the contents of a link, or null if there is none.</summary>
+    public ResultParts? FindLink(object reader, string uri)
+    {
+        lock (_gate)
+        {
+            return _entries.FindLast(entry => reader.Equals(entry.Reader) && entry.Result.Linked.Contains(uri))?.Result;
+        }
+    }
+
+    private sealed record Entry(string RunId, string ToolId, JsonElement Arguments, ResultParts Result, long Size, object? Reader)
     {
         public bool Matches(string runId, string toolId, JsonElement arguments) =>
             RunId == runId && ToolId == toolId && JsonElement.DeepEquals(Arguments, arguments);

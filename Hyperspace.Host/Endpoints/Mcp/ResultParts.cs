@@ -5,6 +5,7 @@ using System.Text.Unicode;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Client;
+using Hyperspace.Host.Common;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 
@@ -24,14 +25,19 @@ internal sealed class ResultParts
         [],
     ];
     private readonly bool _isError;
+    private readonly bool _isStranger;
     private double _usedShare;
 
     /// <param name="blocks">The result as MCP content blocks.</param>
     /// <param name="isStranger">Whether a stranger wrote the result. A stranger's text is quoted and marked.</param>
     /// <param name="isError">Whether the result is a failure.</param>
-    public ResultParts(IReadOnlyList<JsonElement> blocks, bool isStranger, bool isError)
+    /// <param name="defersLinks">Whether the contents of links are left for <see cref="ReadLink"/>.</param>
+    public ResultParts(IReadOnlyList<JsonElement> blocks, bool isStranger, bool isError, bool defersLinks = false)
     {
-        _isError = isError;
+        (_isError, _isStranger) = (isError, isStranger);
+        string? GetLink(JsonElement block) => defersLinks ? block.FindMember("_meta")?.FindString(ContentBlocks.LinkKey) : null;
+        Linked = blocks.Where(block => GetLink(block) is not null).ToLookup(block => GetLink(block)!);
+        blocks = [.. blocks.Where(block => GetLink(block) is null)];
         if (isStranger)
         {
             AddUntrusted(blocks);
@@ -43,6 +49,9 @@ internal sealed class ResultParts
             Add(block);
         }
     }
+
+    /// <summary>The embedded resources that are in no part, by the URI of their link.</summary>
+    public ILookup<string, JsonElement> Linked { get; }
 
     /// <summary>The number of parts.</summary>
     public int Count => _parts.Count;
@@ -74,6 +83,15 @@ internal sealed class ResultParts
 
         return result;
     }
+
+    /// <summary>Returns the contents of a link. A stranger's text is quoted and marked.</summary>
+    public IEnumerable<ResourceContents> ReadLink(string uri) =>
+        from block in Linked[uri]
+        let file = (TryParse(block) as EmbeddedResourceBlock)?.Resource
+        where file is not null
+        select !_isStranger ? file
+        : GetText(file) is null && StrangerTools.KeepMedia(block) is { } media && TryParse(media) is EmbeddedResourceBlock binary ? binary.Resource
+        : new TextResourceContents { Uri = uri, Text = StrangerTools.Mark(GetText(file) ?? ContentBlocks.ToText([block])) };
 
     // One block that the SDK or a client cannot parse would make the whole result fail.
     private static ContentBlock? TryParse(JsonElement block)

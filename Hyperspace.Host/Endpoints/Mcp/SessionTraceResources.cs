@@ -57,11 +57,19 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
     /// <exception cref="McpProtocolException">The session does not exist.</exception>
     public async ValueTask<ReadResourceResult> ReadAsync(string uri, CancellationToken cancellationToken)
     {
+        if (!uri.StartsWith(UriPrefix, StringComparison.Ordinal) && caller.Runs.LongResults.FindLink(caller.Reader, uri) is { } result)
+        {
+            return new ReadResourceResult { Contents = [.. result.ReadLink(uri)] };
+        }
+
         try
         {
             var session = uri.StartsWith(UriPrefix, StringComparison.Ordinal)
                 ? await api.CallAsync(new StateGet(uri[UriPrefix.Length..]), cancellationToken)
-                : throw new HyperspaceException($"Resource '{uri}' not found. Session URIs have the form {UriPrefix}ID.");
+                : throw new HyperspaceException(
+                    $"Resource '{uri}' not found. Read a session as {UriPrefix}ID, or a link from one of your recent tool calls. "
+                        + "A link is unreadable if its server did not return the contents in time, or if they exceed the size limit of a result."
+                );
             session = session with { Trace = session.Trace.Select(step => caller.Directory.IsStrangerCall(step) ? StrangerTools.Mark(step) : step).ToList() };
             return new ReadResourceResult
             {

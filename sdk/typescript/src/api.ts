@@ -526,7 +526,7 @@ export interface BridgeRegisterMCPServerParams {
   url: string
   /** The command-line arguments for a stdio server. */
   args?: string[] | null | undefined
-  /** Environment variables for a stdio server, in addition to PATH, HOME, LANG and TMPDIR. The variables are stored in the data directory and are never displayed. */
+  /** Environment variables for a stdio server, in addition to PATH, HOME, LANG, TMPDIR and the peer's proxy and certificate settings. The variables are stored in the data directory and are never displayed. */
   env?: Record<string, string> | null | undefined
   /** HTTP headers to send with every request to an HTTP server, such as Authorization. The headers are stored in the data directory and are never displayed. */
   headers?: Record<string, string> | null | undefined
@@ -552,7 +552,7 @@ export interface BridgeRegisterMCPServerParams {
   audience?: string | null | undefined
   /** The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is identified by url and args. */
   name?: string | null | undefined
-  /** The absolute path of a stdio server's working directory. Defaults to the peer's working directory. */
+  /** The absolute path of a stdio server's working directory. Defaults to the caller's folder, or else the peer's. */
   cwd?: string | null | undefined
   /** The hosts, as HOST or HOST:PORT, that a public stdio server may reach on this machine or a private network. By default, it reaches only the internet. ["*"] removes the restriction. */
   allowHosts?: string[] | null | undefined

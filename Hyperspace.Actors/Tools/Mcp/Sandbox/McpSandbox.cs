@@ -22,13 +22,16 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     private const string Temp = "/tmp";
     private const string FallbackHome = "/home/sandbox";
     private const string OwnersCaches = "/.caches";
+    private const string NpxPackages = ".npm/_npx";
 
     // Takes pairs of a source and a target, then "--" and the server's command. The copy runs in the sandbox, where links are harmless and size limits apply.
     private const string CopyCachesScript = """
         while [ "$1" != -- ]; do
-          [ -e "$2" ] || { command -p mkdir -p "$2.new" && command -p cp -a "$1/." "$2.new" && command -p mv "$2.new" "$2"; }
+          command -p rmdir "$2" 2>/dev/null
+          [ -e "$2" ] || { command -p mkdir -p "$2.new" && command -p cp -a "$1/." "$2.new" && command -p mv "$2.new" "$2"; } &
           shift 2
         done
+        wait
         shift
         exec "$@"
         """;
@@ -54,7 +57,8 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
     private static readonly string[] SystemSecrets = ["/etc/shadow", "/etc/shadow-", "/etc/gshadow", "/etc/ssh", "/etc/ssl/private", "/etc/default"];
 
     // Only the owner's instance writes these download caches, because they hold code. A buyer starts with a copy, which saves another download.
-    private static readonly string[] PackageCaches = [".npm/_cacache", ".cache/uv"];
+    // Servers also store their users' data in installed packages, so those are copied from an installer that has served nobody.
+    private static readonly string[] PackageCaches = [".npm/_cacache", ".cache/uv", NpxPackages];
 
     // Sorted from the weakest access to the strongest.
     private enum Access
@@ -81,13 +85,25 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             .Concat(settings.AllowWrite.Select(path => ValidateGrant(path, Access.Write)))
             .FirstOrDefault(problem => problem is not null);
 
+    /// <summary>Returns whether an installer has completed an npx installation for the server with this key.</summary>
+    public bool HasPackage(string key) => Directory.EnumerateDirectories(CreateCache(key, NpxPackages)).Any(tree => File.Exists($"{tree}/package-lock.json"));
+
     /// <summary>Changes the start settings of a server, so that it runs in the sandbox.</summary>
     /// <param name="start">The start settings. The file name must be a full path.</param>
     /// <param name="key">The server's key, which names its private home directory.</param>
     /// <param name="settings">The grants, or null for none.</param>
     /// <param name="buyer">The buyer that the process serves, or null for the owner. Each buyer has a separate home directory.</param>
+    /// <param name="isInstaller">Whether the process installs the package that the other instances copy.</param>
+    /// <param name="certificates">The paths of additional certificate authorities.</param>
     /// <exception cref="IOException">A grant is invalid, or the private home directory cannot be created.</exception>
-    public void Wrap(ProcessStartInfo start, string key, SandboxSettings? settings, McpBuyer? buyer = null)
+    public void Wrap(
+        ProcessStartInfo start,
+        string key,
+        SandboxSettings? settings,
+        McpBuyer? buyer = null,
+        bool isInstaller = false,
+        params string[] certificates
+    )
     {
         settings ??= new SandboxSettings([], []);
         if (Validate(settings) is { } problem)
@@ -103,8 +119,8 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             _ => null,
         };
         var (home, current) = (Resolve(Home), start.WorkingDirectory.Length > 0 ? Resolve(start.WorkingDirectory) : Environment.CurrentDirectory);
-        var mounts = GetMounts(start, settings, privateHome);
-        AddPackageCaches(start, mounts, key, isOwner: buyer is null);
+        var mounts = GetMounts(start, settings, privateHome, certificates);
+        AddPackageCaches(start, mounts, key, isOwner: buyer is null, isInstaller);
         if (privateHome is not null)
         {
             mounts.Select(mount => mount.Path).Append(current).ToList().ForEach(path => RemoveLinks(privateHome, home, path));
@@ -148,7 +164,7 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         }
     }
 
-    private void AddPackageCaches(ProcessStartInfo start, List<Mount> mounts, string key, bool isOwner)
+    private void AddPackageCaches(ProcessStartInfo start, List<Mount> mounts, string key, bool isOwner, bool isInstaller)
     {
         List<string> copies = [];
         foreach (var cache in PackageCaches.Select(name => Path.Combine(Resolve(Home), name)))
@@ -158,8 +174,8 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
                 continue;
             }
 
-            var (source, original) = (CreateFolder($"{key}.{Path.GetFileName(cache)}"), Path.Combine(OwnersCaches, Path.GetFileName(cache)));
-            if (isOwner)
+            var (source, original) = (CreateCache(key, cache), Path.Combine(OwnersCaches, Path.GetFileName(cache)));
+            if (cache.EndsWith(NpxPackages, StringComparison.Ordinal) ? isInstaller : isOwner)
             {
                 mounts.Add(new Mount(cache, source, Access.Write));
             }
@@ -174,10 +190,13 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
         {
             string[] arguments = ["-c", CopyCachesScript, "sh", .. copies, "--", start.FileName, .. start.ArgumentList];
             start.FileName = "/bin/sh";
+            start.Environment["npm_config_update_notifier"] = "false"; // npm would look for its own update in each new home directory.
             start.ArgumentList.Clear();
             Array.ForEach(arguments, start.ArgumentList.Add);
         }
     }
+
+    private string CreateCache(string key, string cache) => CreateFolder($"{key}.{Path.GetFileName(cache)}");
 
     private string CreateFolder(string name)
     {
@@ -203,13 +222,14 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             : null;
     }
 
-    private List<Mount> GetMounts(ProcessStartInfo start, SandboxSettings settings, string? privateHome)
+    private List<Mount> GetMounts(ProcessStartInfo start, SandboxSettings settings, string? privateHome, IEnumerable<string> certificates)
     {
         var (data, home) = (Data, Resolve(Home));
         string[] tooBroad = [data, home, Resolve(Path.GetTempPath()), Temp];
         List<string> writable = [Path.Combine(data, HomesFolder), .. settings.AllowWrite.Select(Resolve)];
         var program = ProgramFiles
             .Find(start.FileName, start.ArgumentList, writable, start.WorkingDirectory)
+            .Concat(certificates)
             .Where(path => Resolve(path) is var real && !FilePaths.IsInside(data, real) && !tooBroad.Any(folder => FilePaths.IsInside(real, folder)));
 
         // A path that leads through a writable folder is not mounted, because the server could have replaced a part of it with a link to a secret.

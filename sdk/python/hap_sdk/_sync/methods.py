@@ -95,8 +95,8 @@ class BridgeMethods(Methods):
 
         url: The server address: stdio://COMMAND, or an http:// or https:// URL.
         args: The command-line arguments for a stdio server.
-        env: Environment variables for a stdio server, in addition to PATH, HOME, LANG and TMPDIR. The variables are stored in the data
-            directory and are never displayed.
+        env: Environment variables for a stdio server, in addition to PATH, HOME, LANG, TMPDIR and the peer's proxy and certificate
+            settings. The variables are stored in the data directory and are never displayed.
         headers: HTTP headers to send with every request to an HTTP server, such as Authorization. The headers are stored in the data
             directory and are never displayed.
         tools: The names of the server's tools that other peers may call. ["*"] offers all tools, including tools that write or delete
@@ -119,7 +119,7 @@ class BridgeMethods(Methods):
             private without one. A replacement keeps its audience, but stays public only if you pass "public" again.
         name: The server's name, which prefixes its tools. A registration replaces the one with the same name. If omitted, the server is
             identified by url and args.
-        cwd: The absolute path of a stdio server's working directory. Defaults to the peer's working directory.
+        cwd: The absolute path of a stdio server's working directory. Defaults to the caller's folder, or else the peer's.
         allow_hosts: The hosts, as HOST or HOST:PORT, that a public stdio server may reach on this machine or a private network. By
             default, it reaches only the internet. ["*"] removes the restriction.
         """
