@@ -7,7 +7,7 @@ using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Tasks;
 
-/// <summary>Records an outcome for each attempt at each step of a task. An error is a failure, and an answer is only a use until the caller judges it.</summary>
+/// <summary>Records an outcome for each attempt at a step. An error is a failure, and an answer is only a use until the caller judges it.</summary>
 internal static class WorkerCredit
 {
     private static readonly TimeSpan SubtaskTimeout = TimeSpan.FromSeconds(10);

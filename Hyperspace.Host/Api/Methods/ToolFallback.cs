@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
@@ -61,7 +60,7 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             var attempt = calls.InvokeAsync(call, onProgress, ct);
             await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var error = attempt.Exception?.InnerException as JsonRpcException;
-            if (error is { StableCode: ErrorCodes.Conflict, Details: { } details } && (string?)JsonNode.Parse(details)!["operation"] is { } holder)
+            if (error is { StableCode: ErrorCodes.Conflict, Details: { } details } && (string?)StrictJson.ParseNode(details)!["operation"] is { } holder)
             {
                 // Either a tool that was just tried may have run, or this is a retry and an alternative has the result.
                 if (tried.Contains(holder) || holder == call.ToolId.Value)
