@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Chain;
@@ -19,11 +20,11 @@ using Hyperspace.Actors.Micropayments.Fetch;
 using Hyperspace.Actors.Micropayments.Ledger;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Micropayments.Wallet;
-using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Search;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
@@ -34,6 +35,7 @@ using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Transport;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
@@ -71,7 +73,15 @@ public static class PeerExtensions
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)
         {
-            services.AddSingleton(s => new TextEmbedder(model, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<IInference>));
+            services.AddSingleton(s =>
+            {
+                var time = s.GetRequiredService<TimeProvider>();
+                var embedder = new TextEmbedder(model, time, s.GetRequiredService<IInference>);
+                return new VectorStore(embedder, options.DataDirectory, time, s.GetRequiredService<ILogger<VectorStore>>())
+                {
+                    Redact = query => model is OnnxModel ? query : Guard.Redactor.Apply(query, Audience.Public),
+                };
+            });
         }
 
         services.AddSingleton<ScopedTokens>();
@@ -106,6 +116,7 @@ public static class PeerExtensions
                     .WithScopedTokens()
                     .WithLedger()
                     .WithReputation()
+                    .WithActors((system, _) => StartSearch(system, provider))
                     .WithMatrix()
                     .WithTools()
                     .WithInference()
@@ -116,5 +127,19 @@ public static class PeerExtensions
                     .WithBootstrap()
             )
             .AddPublicExchange(kinds);
+    }
+
+    private static void StartSearch(ActorSystem system, IServiceProvider services)
+    {
+        if (services.GetService<VectorStore>() is not { } vectors)
+        {
+            VectorStore.Delete(services.GetRequiredService<PeerOptions>().DataDirectory);
+            return;
+        }
+
+        vectors.BeginWork = BackgroundWork.For(system, typeof(VectorStore), services.GetRequiredService<TimeProvider>());
+
+        // The search follows the catalog from the start, so that embeddings are computed and erased without a query.
+        services.GetRequiredService<Learning.Retrieval.RecallSearch>();
     }
 }

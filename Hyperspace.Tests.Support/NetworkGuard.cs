@@ -12,6 +12,9 @@ internal static class NetworkGuard
         new Dictionary<string, string>
         {
             ["HYPERSPACE_NETWORK"] = "off",
+
+            // Hundreds of test peers would each load the model, and rank differently until their backlog is embedded.
+            ["HYPERSPACE_EMBEDDER"] = "none",
             [KnownChains.UrlOverrideVariable] = "http://127.0.0.1:1",
             ["HYPERSPACE_PUBLIC_BOOTSTRAP"] = "/ip4/127.0.0.1/tcp/1/p2p/12D3KooWEGiCKVJDBPRtN8PEPQnQ1Nq6GLbxFcaJxZV8KzCeSvHH",
         };

@@ -34,6 +34,9 @@ public sealed record OnnxModel(string Folder) : IEmbeddingModel
     /// <summary>The name of the file that contains the BERT WordPiece vocabulary, one token per line.</summary>
     public const string VocabularyFile = "vocab.txt";
 
+    /// <summary>The model that ships with the peer: all-MiniLM-L6-v2.</summary>
+    public static OnnxModel Default { get; } = new(Path.Combine(AppContext.BaseDirectory, "model"));
+
     /// <summary>Returns the path of a file in the model's folder.</summary>
     public string GetFilePath(string file) => Path.Combine(Folder, file);
 
@@ -41,7 +44,7 @@ public sealed record OnnxModel(string Folder) : IEmbeddingModel
     public string GetVectorSpaceName()
     {
         // The model in the folder may be replaced. Identify it by file size and time, because hashing hundreds of megabytes at every start would be too slow.
-        return $"onnx {Folder} {Stamp(ModelFile)} {Stamp(VocabularyFile)}";
+        return this == Default ? "all-MiniLM-L6-v2" : $"onnx {Folder} {Stamp(ModelFile)} {Stamp(VocabularyFile)}";
 
         string Stamp(string file) =>
             new FileInfo(GetFilePath(file)) is { Exists: true } info ? FormattableString.Invariant($"{info.Length}-{info.LastWriteTimeUtc.Ticks}") : "none";
@@ -106,7 +109,7 @@ public sealed record LearningOptions
     public IChatModel? Planner { get; init; }
 
     /// <summary>
-    /// The model that computes embeddings for searching tools, other capabilities and notes. If null, searches match only words and character n-grams.
+    /// The model that computes embeddings for all searches, or null to match only words. The command line sets <see cref="OnnxModel.Default"/>.
     /// </summary>
     public IEmbeddingModel? Embedder { get; init; }
 

@@ -15,6 +15,7 @@ using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Libp2p;
@@ -61,6 +62,7 @@ public static class LearningExtensions
                     var trajectories = new TrajectoryServices(identity, resolver.GetService<HybridClock>(), time, exchange, store, bodies, access)
                     {
                         SharedList = resolver.GetService<ISharedListEraser>(),
+                        Vectors = resolver.GetService<VectorStore>(),
                     };
                     var (catalog, log) = (resolver.GetService<LessonCatalog>(), resolver.GetService<ILogger<LessonView>>());
                     var lessons = new LessonView(
@@ -75,8 +77,7 @@ public static class LearningExtensions
                     var runEntries = new RunEntries(trajectories, lessons, log);
                     catalog.SetUpdater(() => Task.WhenAll(lessons.WaitAsync(), runEntries.UpdateAsync()));
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
-                    var ranker = new BulletRanker();
-                    system.CloseAfterTermination(ranker.Dispose);
+                    var ranker = new BulletRanker(trajectories.Vectors);
                     services = new LearningServices(
                         trajectories,
                         options.Learning,

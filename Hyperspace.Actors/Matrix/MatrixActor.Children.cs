@@ -1,7 +1,8 @@
 using Akka.Actor;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Matrix.Embedding;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Actors.Matrix;
@@ -21,33 +22,18 @@ internal sealed partial class MatrixActor
                 )
             )
         );
-        Receive<EmbedderActor.GetBatch>(_ => Sender.Tell(new EmbedderActor.Batch(_embeddings!.NextBatch(_services.Embedder!.IsOnMesh), _embeddings.Progress)));
-        Receive<EmbedderActor.BatchEmbedded>(embedded =>
-        {
-            _embeddings!.PutBatch(embedded.Capabilities, embedded.Vectors);
-            _commits.Schedule();
-            Sender.Tell(new EmbedderActor.BatchStored(embedded.Capabilities.Count, embedded.Failure, _embeddings.Backoff));
-        });
-        Receive<EmbedderActor.QueryEmbedded>(embedded =>
-        {
-            if (embedded.Vector is { } vector)
-            {
-                _embeddings!.PutQuery(embedded.Query, vector);
-            }
-
-            ReplyToSearch(embedded.Request, embedded.ReplyTo);
-        });
+        Receive<QueryEmbedded>(embedded => ReplyToSearch(embedded.Request, Sender));
     }
 
     private void NotifyOutcomesChanged() => _comparison.Tell(AuthorComparisonActor.OutcomesChanged.Instance);
 
     // Votes and runs do not wait for the model. They use the cached vector if the query was searched earlier.
-    private IReadOnlyList<Scored> GetEmbeddingHits(string query) => _embeddings?.Rank(query) ?? [];
+    private IReadOnlyList<Scored> GetEmbeddingHits(string query) => _state.Index.SearchEmbedded(query);
 
     // The member entrusted its query to this peer, but not to a model on another machine.
     private void OnSearchForPeer(MatrixMessages.SearchForPeer request)
     {
-        if (_services.Embedder is { IsLocal: true })
+        if (_services.Vectors is { Model.IsLocal: true })
         {
             ReplyWithEmbedding(request.Search.Query, request);
         }
@@ -70,9 +56,10 @@ internal sealed partial class MatrixActor
 
     private void ReplyWithEmbedding(string query, object request)
     {
-        if (_embeddings?.NeedsQueryVector(query) == true)
+        if (_services.Vectors is { } vectors)
         {
-            _embedder.Tell(new EmbedderActor.EmbedQuery(query, request, Sender));
+            var scope = (request as ScopedCommand)?.Scope ?? ProjectScope.Unrestricted;
+            vectors.PrepareAsync(query, scope, VectorKind.Capability).PipeTo(Self, Sender, () => new QueryEmbedded(request));
         }
         else
         {
@@ -102,4 +89,6 @@ internal sealed partial class MatrixActor
                 throw new ArgumentOutOfRangeException(nameof(request), request, "This request type does not use embeddings.");
         }
     }
+
+    private sealed record QueryEmbedded(object Request);
 }

@@ -6,7 +6,6 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Matrix.Embedding;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
@@ -20,7 +19,7 @@ namespace Hyperspace.Actors.Matrix;
 /// <summary>
 /// Searches all capabilities (such as tools) known to this peer, and improves their ranking based on which uses succeeded. Changes are persisted to
 /// <c>matrix.db</c> before the actor replies or publishes. Changes that arrive while a commit is pending are included in that commit. This actor supplies data
-/// to its child <see cref="AuthorComparisonActor"/>. If an embedding model is configured, it also has an <see cref="EmbedderActor"/> as a child.
+/// to its child <see cref="AuthorComparisonActor"/>.
 /// </summary>
 internal sealed partial class MatrixActor : HandlerActor, IWithTimers
 {
@@ -31,9 +30,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     private readonly string _localPeerId;
     private readonly MatrixState _state;
     private readonly GroupCommit _commits;
-    private readonly CapabilityEmbeddings? _embeddings;
     private readonly IActorRef _comparison;
-    private readonly IActorRef _embedder = ActorRefs.Nobody;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Action _onDirectoryChanged;
     private IDisposable[] _subscriptions = [];
@@ -44,7 +41,7 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
     {
         _services = services;
         _localPeerId = services.Identity.PeerId.ToString();
-        var store = new MatrixStore(services.DataDirectory, services.RowWriterFactory);
+        var store = new MatrixStore(services.DataDirectory, services.RowWriterFactory) { Vectors = services.Vectors };
         try
         {
             _state = new MatrixState(store, _localPeerId, services.Trust, directory: services.Directory) { CanWrite = services.Exchange.Records.CanWrite };
@@ -59,19 +56,6 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         var self = Self;
         _onDirectoryChanged = () => self.Tell(Tick.DirectoryChanged);
         _commits = new GroupCommit(store, () => self.Tell(Tick.Commit), WriteFailedRefusal);
-        if (services.Embedder is { } model)
-        {
-            if (model.UnavailableReason.Length == 0)
-            {
-                _embeddings = new CapabilityEmbeddings(store, _state.Index, model.VectorSpaceName);
-                var begin = BackgroundWork.For(Context.System, typeof(MatrixActor), services.Time);
-                _embedder = Context.ActorOf(ActorProps.Create(() => new EmbedderActor(self, model, begin)), "embedder");
-            }
-            else
-            {
-                _log.Warning("The embedding model is unavailable, so search runs without it: {0}", model.UnavailableReason);
-            }
-        }
 
         _comparison = Context.ActorOf(ActorProps.Create(() => new AuthorComparisonActor(self, registry, services)), "author-comparison");
 
@@ -271,7 +255,6 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         }
 
         _commits.Schedule();
-        _embedder.Tell(EmbedderActor.CapabilitiesChanged.Instance);
     }
 
     private void OnTick(Tick tick)

@@ -5,9 +5,9 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Remote;
-using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Matrix;
 
@@ -17,7 +17,7 @@ public static class MatrixExtensions
     /// <summary>
     /// Registers the actor that searches and ranks tools, under <see cref="ActorKeys.Matrix"/>. Requires the <see cref="PeerOptions"/>,
     /// <see cref="PeerIdentity"/>, <see cref="TimeProvider"/>, <see cref="IPeerDirectory"/> and <see cref="PublicExchange"/> services.
-    /// <c>ITrust</c>, <c>TextEmbedder</c> and <c>PeerSearch</c> are optional.
+    /// <c>ITrust</c>, <c>VectorStore</c> and <c>PeerSearch</c> are optional.
     /// </summary>
     public static AkkaConfigurationBuilder WithMatrix(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -30,7 +30,7 @@ public static class MatrixExtensions
                     resolver.GetService<PublicExchange>(),
                     Random.Shared,
                     resolver.GetService<ITrust>(),
-                    resolver.GetService<TextEmbedder>()
+                    resolver.GetService<VectorStore>()
                 )
                 {
                     Directory = resolver.GetService<IPeerDirectory>(),

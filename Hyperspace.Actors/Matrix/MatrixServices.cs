@@ -1,9 +1,9 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Matrix;
 
@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Matrix;
 /// <param name="Exchange">The exchange that carries sums.</param>
 /// <param name="Random">The random source for comparing authors.</param>
 /// <param name="Trust">The source of author weights, or null to weight all authors equally.</param>
-/// <param name="Embedder">The model that embeds queries and capabilities, or null if no model is configured.</param>
+/// <param name="Vectors">The embeddings of queries and capabilities, or null if no model is configured.</param>
 internal sealed record MatrixServices(
     string DataDirectory,
     PeerIdentity Identity,
@@ -22,7 +22,7 @@ internal sealed record MatrixServices(
     PublicExchange Exchange,
     Random Random,
     ITrust? Trust,
-    TextEmbedder? Embedder
+    VectorStore? Vectors
 )
 {
     /// <summary>The user's trust decisions.</summary>

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Reputation;
@@ -274,7 +275,7 @@ internal sealed class MatrixState : IDisposable
         }
     }
 
-    private static uint[] GetTerms(string query) => MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query));
+    private static uint[] GetTerms(string query) => SearchTokenizer.GetTermSet(query);
 
     // Evaluated before the outcome is recorded and published, so an author that predicted it cannot have copied it.
     private void RecordPredictions(LocalOutcome outcome)

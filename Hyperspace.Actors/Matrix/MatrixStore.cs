@@ -4,12 +4,13 @@ using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Search;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix;
 
 /// <summary>
-/// The SQLite store for searching and ranking capabilities, such as tools. It contains the known capabilities and their full-text index. It also contains every
+/// The SQLite store for searching and ranking capabilities, such as tools. It contains the known capabilities. It also contains every
 /// author's success and failure counts, and the latest results that this peer observed. All writes are part of one transaction until <see cref="Commit"/> is
 /// called. Committed data survives a process crash. This type is not thread-safe.
 /// </summary>
@@ -24,19 +25,14 @@ internal sealed partial class MatrixStore : IDisposable
     // Strangers can cause writes, so the write-ahead log counts toward their quota.
     private const long MaxLogBytes = StrangerLimits.MaxMatrixBytes * 14 / 100;
 
-    // The full-text index is contentless and holds normalized words, because it is only searched and never displayed.
     private const string Schema = """
         BEGIN;
         CREATE TABLE IF NOT EXISTS capabilities (
-          number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE, type TEXT NOT NULL, name TEXT NOT NULL, description TEXT NOT NULL, tags TEXT NOT NULL,
-          peer TEXT NOT NULL, expires_ms INTEGER NOT NULL, vector BLOB NOT NULL);
-        CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5 (name, body, content='', contentless_delete=1, tokenize='unicode61 remove_diacritics 0');
-        CREATE VIRTUAL TABLE IF NOT EXISTS vocabulary USING fts5vocab (words, row);
+          id TEXT NOT NULL PRIMARY KEY, type TEXT NOT NULL, name TEXT NOT NULL, description TEXT NOT NULL, tags TEXT NOT NULL,
+          peer TEXT NOT NULL, audience TEXT NOT NULL, expires_ms INTEGER NOT NULL);
         CREATE TABLE IF NOT EXISTS sums (author TEXT NOT NULL, capability TEXT NOT NULL, sums BLOB NOT NULL, PRIMARY KEY (author, capability)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS outcomes (number INTEGER PRIMARY KEY, capability TEXT NOT NULL, terms BLOB NOT NULL, good INTEGER NOT NULL);
-        CREATE TABLE IF NOT EXISTS embeddings (id TEXT PRIMARY KEY, model TEXT NOT NULL, vector BLOB NOT NULL) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS runs (number INTEGER PRIMARY KEY, id TEXT NOT NULL UNIQUE);
-        CREATE TABLE IF NOT EXISTS audiences (id TEXT PRIMARY KEY, audience TEXT NOT NULL) WITHOUT ROWID;
         COMMIT;
         """;
 
@@ -49,12 +45,11 @@ internal sealed partial class MatrixStore : IDisposable
     public MatrixStore(string? directory, Func<StoreOutboxWriter>? createMirror = null) =>
         _database = new(directory is null ? SqliteFile.InMemory : Path.Combine(directory, FileName), Schema) { CreateMirror = createMirror };
 
-    /// <summary>The tables that are mirrored to the peer's database, if it has one. All tables except the full-text index are mirrored.</summary>
-    public static SharedStore Shared { get; } =
-        new(FileName, path => SqliteFile.Open(path, Schema), ["capabilities", "sums", "outcomes", "embeddings", "runs", "audiences"])
-        {
-            MaintainIndexes = CapabilityIndex.RegisterFullTextTriggers,
-        };
+    /// <summary>The tables that are mirrored to the peer's database, if it has one.</summary>
+    public static SharedStore Shared { get; } = new(FileName, path => SqliteFile.Open(path, Schema), ["capabilities", "sums", "outcomes", "runs"]);
+
+    /// <summary>The embeddings of the capabilities, or null if the peer runs without a model.</summary>
+    public VectorStore? Vectors { get; init; }
 
     /// <summary>Whether there are uncommitted changes.</summary>
     public bool IsDirty => _transaction is not null;

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Matrix;
 
@@ -48,5 +49,5 @@ internal static class MatrixValidation
     /// limit and contain a searchable word.
     /// </summary>
     public static bool CanLearn(string capability, string query) =>
-        MatrixRecords.IsCapabilityId(capability) && query.Length <= MatrixRecords.MaxQueryLength && MatrixTerms.Tokenize(query).Any();
+        MatrixRecords.IsCapabilityId(capability) && query.Length <= MatrixRecords.MaxQueryLength && SearchTokenizer.GetStems(query).Any();
 }

@@ -3,6 +3,7 @@ using Akka.Event;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
@@ -13,12 +14,14 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>Searches, lists and reads notes.</summary>
 internal sealed partial class MemoryActor
 {
+    private const int MaxEmbeddedResults = 1024;
     private static readonly Dictionary<string, ItemRecord> NoRecords = [];
+    private readonly Queue<string> _embeddedResults = [];
 
     private void RegisterQueryHandlers()
     {
         Receive<MemoryCommands.Recall>(OnRecall);
-        Receive<MemoryCommands.FindCandidates>(OnFindCandidates);
+        Receive<QueryEmbedded>(OnQueryEmbedded);
         Receive<RecallFailed>(OnRecallFailed);
         Receive<MemoryCommands.List>(list =>
         {
@@ -77,13 +80,14 @@ internal sealed partial class MemoryActor
 
         var query = new RecallQuery(
             recall.Query,
-            _services.Tokenizer.GetQueryTerms(recall.Query),
+            SearchTokenizer.GetQueryTerms(recall.Query),
             NoteFilter.Create(recall.SessionId, recall.Tags, recall.Since, recall.Until) with
             {
                 Scope = recall.Scope,
             },
             Math.Clamp(recall.Limit, 1, MemoryLimits.MaxResults),
-            recall.Source == MemoryScopes.Network || _reranker is { CanEmbedPrivateNotes: true } ? _reranker : null
+            recall.Source is MemoryScopes.Circles or MemoryScopes.Network,
+            recall.Source == MemoryScopes.Network || _services.Vectors is { Model.IsLocal: true } ? _services.Vectors : null
         );
 
         // Request extra candidates, because some may prove invalid when they are read.
@@ -102,63 +106,45 @@ internal sealed partial class MemoryActor
             .PipeTo(_self, Sender, success: result => new Recalled(query, result), failure: e => new RecallFailed(e));
 
         (RecallResult Private, RecallResult Shared) SearchLocal() =>
-            _notes.Search(query.Terms, query.Filter, _services.Time.GetUtcNow(), limit, recall.Source is MemoryScopes.Circles or MemoryScopes.Network);
-    }
-
-    private void OnFindCandidates(MemoryCommands.FindCandidates find)
-    {
-        var (now, count, filter) = (_services.Time.GetUtcNow(), 0L, NoteFilter.All with { Scope = find.Scope });
-        var (scores, frequencies) = (new Dictionary<string, double>(StringComparer.Ordinal), new Dictionary<uint, long>());
-        foreach (var terms in find.Windows.Select(window => window.Terms))
-        {
-            var own = _notes.Search(terms, filter, now, find.Limit, includesMembers: true);
-            var merged = RecallResult.Merge([own.Private, own.Shared], terms.Length);
-            count = merged.Items.Count;
-            foreach (var (term, frequency) in terms.Zip(merged.Items.DocumentFrequencies))
-            {
-                frequencies[term] = frequency;
-            }
-
-            foreach (var (candidate, score) in merged.Rank(find.Limit))
-            {
-                scores[candidate.Id] = Math.Max(score, scores.GetValueOrDefault(candidate.Id));
-            }
-        }
-
-        var notes = scores.OrderByDescending(note => note.Value).Take(find.Limit).Select(note => ReadLocal(note.Key));
-        var ordered = NoteOrder.PutReplacementsFirst([.. notes.OfType<MemoryNote>()], id => ReadMatching(id, filter));
-        Sender.Tell(new NoteCandidates(ordered, count, [.. frequencies.Select(pair => new TermCount(pair.Key, pair.Value))]));
+            _notes.Search(query.Terms, query.Filter, _services.Time.GetUtcNow(), limit, query.IncludesMembers);
     }
 
     private void ReplyToRecall(RecallQuery query, NetworkRecall.Result result)
     {
         var notes = NoteOrder.PutReplacementsFirst(LoadRankedNotes(result, query.CandidateCount), id => ReadMatching(id, query.Filter));
-        if (query.Reranker is not { } reranker)
+        if (query.Vectors is not { } vectors)
         {
             Sender.Tell(new MemoriesFound([.. notes.Take(query.Limit)]));
             return;
         }
 
-        if (notes.Count < NoteReranker.CandidateCount)
+        // Notes from the ring are not in the view, so only the latest results keep their embeddings.
+        foreach (var note in notes.Where(note => _notes.Find(NoteId.GetEnvelopeId(note.Id)) is null && !_embeddedResults.Contains(note.Id)))
         {
-            // Fill up with the newest notes, which may match in meaning without sharing any keywords.
-            var found = notes.Select(note => note.Id).ToHashSet(StringComparer.Ordinal);
-            notes.AddRange(
-                _notes
-                    .GetNewest(query.Filter, _services.Time.GetUtcNow())
-                    .Take(NoteReranker.CandidateCount)
-                    .Where(note => !found.Contains(GetNoteId(note)))
-                    .Take(NoteReranker.CandidateCount - notes.Count)
-                    .Select(note => ReadLocal(note.Id))
-                    .OfType<MemoryNote>()
-                    .Where(note => note.Audience.IsPublic || reranker.CanEmbedPrivateNotes)
-                    .ToList()
-            );
+            vectors.Put(VectorKind.Note, note.Id, NoteSimilarity.SplitIntoChunks(note.Content), note.Audience, isFromStranger: true);
+            _embeddedResults.Enqueue(note.Id);
+            if (_embeddedResults.Count > MaxEmbeddedResults)
+            {
+                vectors.Remove(VectorKind.Note, _embeddedResults.Dequeue());
+            }
         }
 
-        reranker
-            .RerankAsync(NoteSimilarity.RemoveCommonNames(query.Query, _services.Tokenizer, query.Terms, result.Items), notes, query.Filter.Scope)
-            .PipeTo(Sender, _self, success: ordered => new MemoriesFound([.. NoteOrder.PutReplacementsFirst(ordered, _ => null).Take(query.Limit)]));
+        var text = NoteSimilarity.RemoveCommonNames(query.Query, query.Terms, result.Items);
+        vectors.PrepareAsync(text, query.Filter.Scope, VectorKind.Note).PipeTo(_self, Sender, () => new QueryEmbedded(query with { Query = text }, notes));
+    }
+
+    private void OnQueryEmbedded(QueryEmbedded embedded)
+    {
+        var (query, found) = embedded;
+        var cosines = query.Vectors!.Compare(VectorKind.Note, query.Query);
+        var nearest = cosines
+            .Where(note => note.Value >= NoteSimilarity.MinCosine)
+            .OrderByDescending(note => note.Value)
+            .Where(note => _notes.Find(NoteId.GetEnvelopeId(note.Key)) is { } known && (query.IncludesMembers || _notes.IsMine(known)))
+            .Select(note => ReadMatching(note.Key, query.Filter));
+        List<MemoryNote> notes = [.. found.UnionBy(nearest.OfType<MemoryNote>().Take(query.Limit), note => note.Id)];
+        var ordered = NoteSimilarity.Rerank(notes, notes.ConvertAll(note => cosines.TryGetValue(note.Id, out var cosine) ? cosine : (double?)null));
+        Sender.Tell(new MemoriesFound([.. NoteOrder.PutReplacementsFirst(ordered, id => ReadMatching(id, query.Filter)).Take(query.Limit)]));
     }
 
     private List<MemoryNote> LoadRankedNotes(NetworkRecall.Result result, int limit)
@@ -287,17 +273,20 @@ internal sealed partial class MemoryActor
     /// <param name="Terms">The query's terms.</param>
     /// <param name="Filter">The filter that notes must match.</param>
     /// <param name="Limit">The maximum number of notes to return.</param>
-    /// <param name="Reranker">The semantic reranker, or null to rank by keywords only.</param>
-    private sealed record RecallQuery(string Query, IReadOnlyList<uint> Terms, NoteFilter Filter, int Limit, NoteReranker? Reranker)
+    /// <param name="IncludesMembers">Whether the notes of circle members are searched.</param>
+    /// <param name="Vectors">The embeddings, or null to rank by keywords only.</param>
+    private sealed record RecallQuery(string Query, IReadOnlyList<uint> Terms, NoteFilter Filter, int Limit, bool IncludesMembers, VectorStore? Vectors)
     {
         /// <summary>
         /// The number of notes to retrieve with the keyword search. If the results will be reranked, this can be more than the number of notes that the caller
         /// requested.
         /// </summary>
-        public int CandidateCount => Reranker is null ? Limit : Math.Max(Limit, NoteReranker.CandidateCount);
+        public int CandidateCount => Vectors is null ? Limit : Math.Max(Limit, NoteSimilarity.CandidateCount);
     }
 
     private sealed record Recalled(RecallQuery RecallQuery, NetworkRecall.Result Result);
+
+    private sealed record QueryEmbedded(RecallQuery RecallQuery, List<MemoryNote> Notes);
 
     private sealed record FetchCompleted(ItemRecord? Record);
 

@@ -29,7 +29,6 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     private readonly NetworkRecall _network;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly NoteReranker? _reranker;
     private readonly NoteView _notes;
     private readonly NoteWriter _writer;
     private RecordFeed _feed = null!;
@@ -40,15 +39,10 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         (_services, _replicaHost, _self) = (services, replicaHost, Self);
         (_replicator, _network, _repair) = (new RecordReplicator(services), new NetworkRecall(services), new ReplicaRepair(services));
-        _publisher = new RingPublisher(services.Identity, services.Clock, services.Exchange, services.Tokenizer);
-        _notes = new NoteView(services.LocalPeerId.ToString(), services.Encryption, services.Tokenizer, services.Directory);
+        _publisher = new RingPublisher(services.Identity, services.Clock, services.Exchange);
+        _notes = new NoteView(services.LocalPeerId.ToString(), services.Encryption, services.Directory, services.Vectors);
         _writer = new NoteWriter(services.Identity.Keys, services.Clock, services.Encryption, _notes);
         _repairs = new ReplicaRepairScheduler(services.Options);
-        _reranker = services.Embedder is { } model
-            ? new NoteReranker(model, services.Time, reason =>
-                _log.Info("The embedding model returned no vector, so notes were ranked by keywords only: {0}", reason)
-            )
-            : null;
         Receive<RecordChanges>(OnChanges);
         Receive<Loaded>(loaded =>
         {

@@ -11,7 +11,6 @@ using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
-using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Actors.Reputation;
@@ -32,7 +31,7 @@ public static class MemoryExtensions
     /// Registers the actor that stores and searches notes, under <see cref="ActorKeys.Memory"/>, and serves the <c>memory.*</c> RPC methods.
     /// Requires the <see cref="PublicExchange"/>, <see cref="PeerOptions"/>, <see cref="PeerIdentity"/>, <see cref="HybridClock"/>,
     /// <see cref="TimeProvider"/>, <see cref="ITrust"/>, <see cref="IPeerDirectory"/>, <see cref="RecordExchange"/>, <see cref="IRpc"/>,
-    /// <see cref="ISwitch"/>, <see cref="ITrafficBudget"/> and <c>IIndex</c> services. <c>TextEmbedder</c> is optional.
+    /// <see cref="ISwitch"/>, <see cref="ITrafficBudget"/> and <c>IIndex</c> services. <c>VectorStore</c> is optional.
     /// </summary>
     public static AkkaConfigurationBuilder WithMemory(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
@@ -40,7 +39,7 @@ public static class MemoryExtensions
             {
                 var (options, identity) = (resolver.GetService<PeerOptions>(), resolver.GetService<PeerIdentity>());
                 var (rpc, network) = (resolver.GetService<IRpc>(), resolver.GetService<ISwitch>());
-                var (secret, stemmer) = (NoteEncryption.LoadOrCreate(options.DataDirectory), new Stemmer());
+                var secret = NoteEncryption.LoadOrCreate(options.DataDirectory);
                 var store = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(NoteStore))));
                 var (time, index, directory) = (resolver.GetService<TimeProvider>(), resolver.GetService<IIndex>(), resolver.GetService<IPeerDirectory>());
                 var hostsReplicas = options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full;
@@ -53,8 +52,7 @@ public static class MemoryExtensions
                     store,
                     new LocalReplicas(store, time),
                     secret,
-                    new SearchTokenizer(stemmer),
-                    resolver.GetService<TextEmbedder>() is { UnavailableReason.Length: 0 } embedder ? embedder : null,
+                    resolver.GetService<VectorStore>(),
                     new ReplicaClient(rpc),
                     network,
                     index,
@@ -72,7 +70,6 @@ public static class MemoryExtensions
                 system.CloseAfterTermination(() =>
                 {
                     store.Dispose();
-                    stemmer.Dispose();
                     secret.Dispose();
                 });
                 var replicaHost = system.ActorOf(ActorProps.Create(() => new ReplicaHostActor(services)), "memory-holder");

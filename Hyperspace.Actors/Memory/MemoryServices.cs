@@ -6,7 +6,6 @@ using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
-using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Search;
 using Hyperspace.Libp2p;
@@ -22,8 +21,7 @@ namespace Hyperspace.Actors.Memory;
 /// <param name="Store">Stores the replicas that this peer hosts.</param>
 /// <param name="LocalReplicas">The records and search index of the vnodes that this peer hosts.</param>
 /// <param name="Encryption">Encrypts and decrypts private notes.</param>
-/// <param name="Tokenizer">Splits texts into search terms.</param>
-/// <param name="Embedder">The embedding model, or null if no model is available.</param>
+/// <param name="Vectors">The embeddings, or null if no model is available.</param>
 /// <param name="Replicas">The client for calling replica peers.</param>
 /// <param name="Network">The switch, which provides the connected peers and their addresses.</param>
 /// <param name="Index">The index, which stores ring records and term lists.</param>
@@ -43,8 +41,7 @@ internal sealed record MemoryServices(
     NoteStore Store,
     LocalReplicas LocalReplicas,
     NoteEncryption Encryption,
-    SearchTokenizer Tokenizer,
-    TextEmbedder? Embedder,
+    VectorStore? Vectors,
     ReplicaClient Replicas,
     ISwitch Network,
     IIndex Index,

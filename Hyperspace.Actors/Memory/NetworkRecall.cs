@@ -342,6 +342,6 @@ internal sealed class NetworkRecall(MemoryServices services)
 
     private async Task<MemoryRecallReply?> QueryStrangerAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
         await services.Replicas.RecallAsync(peer, PrefixSearch.CreateRequest(request), cancellationToken).ConfigureAwait(false) is { } reply
-            ? PrefixSearch.Search(request, reply, services.Tokenizer, services.Time.GetUtcNow())
+            ? PrefixSearch.Search(request, reply, services.Time.GetUtcNow())
             : null;
 }

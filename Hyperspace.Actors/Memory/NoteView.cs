@@ -5,6 +5,7 @@ using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Memory;
@@ -12,9 +13,9 @@ namespace Hyperspace.Actors.Memory;
 /// <summary>The view of the record store that indexes this peer's notes and those of its circles. This type is not thread-safe and does no I/O.</summary>
 /// <param name="self">This peer's ID.</param>
 /// <param name="encryption">Decrypts the private notes.</param>
-/// <param name="words">Splits notes into search terms.</param>
 /// <param name="directory">Identifies the linked devices of a person.</param>
-internal sealed class NoteView(string self, NoteEncryption encryption, SearchTokenizer words, IPeerDirectory directory)
+/// <param name="vectors">The embeddings to keep current, or null.</param>
+internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDirectory directory, VectorStore? vectors = null)
 {
     /// <summary>The envelope types of the view.</summary>
     public static readonly string[] Types = [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace];
@@ -141,7 +142,13 @@ internal sealed class NoteView(string self, NoteEncryption encryption, SearchTok
             var note = _notes[item.Id] = NoteInfo.From(item, content);
             if (content is not null)
             {
-                (note.Route == RecordRoute.Ring ? _published : _unpublished).Add(note, words.CountWords(content.Text));
+                (note.Route == RecordRoute.Ring ? _published : _unpublished).Add(note, SearchTokenizer.CountWords(content.Text));
+                vectors?.Put(
+                    VectorKind.Note,
+                    item.NoteId,
+                    NoteSimilarity.SplitIntoChunks(content.Text),
+                    note.Route == RecordRoute.Ring ? Audience.Public : Audience.Private
+                );
             }
 
             return;
@@ -160,6 +167,7 @@ internal sealed class NoteView(string self, NoteEncryption encryption, SearchTok
         if (_notes.Remove(id, out var note))
         {
             (note.Route == RecordRoute.Ring ? _published : _unpublished).Remove(id);
+            vectors?.Remove(VectorKind.Note, NoteId.Format(note.Route, note.Scope, id));
             _removed.Enqueue(note);
             if (_removed.Count > MemoryLimits.MaxRemovedCursors)
             {

@@ -1,5 +1,7 @@
 using System.Collections.Frozen;
 using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Search;
@@ -21,11 +23,10 @@ internal readonly record struct SearchToken(uint Term, string Word, uint Parent 
 internal sealed record WordCounts(IReadOnlyDictionary<uint, int> Terms, int Length, bool IsQuestion);
 
 /// <summary>
-/// Splits lessons, runs, notes and queries into search terms. Terms are sent to other peers, so the term for an ordinary word must stay the same across
+/// Splits all texts and queries into search terms. Terms are sent to other peers, so the term for an ordinary word must stay the same across
 /// versions. This type is thread-safe.
 /// </summary>
-/// <param name="stemmer">The stemmer that reduces words to their stems.</param>
-internal sealed class SearchTokenizer(Stemmer stemmer)
+internal static partial class SearchTokenizer
 {
     /// <summary>The maximum number of terms in one query to an index.</summary>
     public const int MaxTerms = 64;
@@ -76,7 +77,7 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
     public static bool IsQuestion(string text) => text.AsSpan().TrimEnd() is [.., '?' or '？' or '؟'];
 
     /// <summary>Counts the terms of a text.</summary>
-    public WordCounts CountWords(string text)
+    public static WordCounts CountWords(string text)
     {
         var (terms, length) = (new Dictionary<uint, int>(), 0);
         foreach (var token in Tokenize(text))
@@ -89,11 +90,21 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
     }
 
     /// <summary>Returns the distinct terms of a query in order of first occurrence, with whole words before parts of words.</summary>
-    public IReadOnlyList<uint> GetQueryTerms(string text) =>
-        [.. Tokenize(text).OrderBy(token => token.IsPart).Select(token => token.Term).Distinct().Take(MaxTerms)];
+    public static IReadOnlyList<uint> GetQueryTerms(string text, int limit = MaxTerms) =>
+        [.. Tokenize(text).OrderBy(token => token.IsPart).Select(token => token.Term).Distinct().Take(limit)];
+
+    /// <summary>Returns the first <see cref="MaxTerms"/> distinct terms of a text, in ascending order.</summary>
+    public static uint[] GetTermSet(string? text) => [.. GetQueryTerms(text ?? "").Order()];
+
+    /// <summary>Returns the stems of a text in order, with each identifier replaced by its parts.</summary>
+    public static IEnumerable<string> GetStems(string text) =>
+        Tokenize(SplitIdentifiers(text).ToLowerInvariant()).Where(token => !token.IsPart).Select(token => GetStem(token.Word));
+
+    /// <summary>Splits the camelCase and snake_case identifiers in a text into separate words.</summary>
+    public static string SplitIdentifiers(string text) => IdentifierBoundary().Replace(text, " ");
 
     /// <summary>Returns the tokens of a text in order, without stop words.</summary>
-    public List<SearchToken> Tokenize(string text)
+    public static List<SearchToken> Tokenize(string text)
     {
         text = UnicodeFolding.Fold(text);
         var (tokens, isAllCaps) = (new List<SearchToken>(), !text.Any(char.IsLower) && text.Count(char.IsUpper) > MaxAcronymLetters);
@@ -123,9 +134,13 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
     }
 
     /// <summary>Returns the term of a lowercase word.</summary>
-    public uint GetTerm(string word) => word.All(IsLatinOrDigit) ? stemmer.Hash(word) : Fnv1a.Hash(word.Replace('ς', 'σ'));
+    public static uint GetTerm(string word) => Fnv1a.Hash(GetStem(word));
 
-    private void AddWord(List<SearchToken> tokens, string text, int start, int end, bool isAllCaps)
+    // Numbers and most IDs have no suffix to remove, and would flood the stemmer's cache.
+    private static string GetStem(string word) =>
+        word.All(IsLatinOrDigit) && !(char.IsAsciiDigit(word[^1]) && Ascii.IsValid(word)) ? Stemmer.Stem(word) : word.Replace('ς', 'σ');
+
+    private static void AddWord(List<SearchToken> tokens, string text, int start, int end, bool isAllCaps)
     {
         var word = text[start..Math.Min(end, start + MaxWordLength)].ToLowerInvariant() + GetLanguageSuffix(text, start, end);
         if (!Stopwords.Contains(word))
@@ -140,7 +155,7 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
         }
     }
 
-    private void AddCamelCaseParts(List<SearchToken> tokens, ReadOnlySpan<char> name)
+    private static void AddCamelCaseParts(List<SearchToken> tokens, ReadOnlySpan<char> name)
     {
         var (parent, start) = (tokens[^1].Term, 0);
         for (var i = 1; i <= name.Length; i++)
@@ -248,4 +263,7 @@ internal sealed class SearchTokenizer(Stemmer stemmer)
 
     // The stemmer would split a word at any other character, such as a vowel sign.
     private static bool IsLatinOrDigit(char c) => c is (< '\u0250' or (>= '\u1E00' and <= '\u1EFF')) and not ('+' or '#');
+
+    [GeneratedRegex("_|(?<=[a-z])(?=[A-Z])")]
+    private static partial Regex IdentifierBoundary();
 }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
 
@@ -132,7 +133,7 @@ internal sealed class Learner
     private IReadOnlyList<RankerScores> GetCandidates(string query)
     {
         var matches = _descriptions.Search(query);
-        var joined = SearchResultRanker.Join(matches.Lexical, matches.Similar, [], _ranker.Rank(matches.Terms));
+        var joined = SearchResultRanker.Join(matches.Lexical, [], _ranker.Rank(matches.Terms));
         return [.. joined.Select(scores => scores with { Balance = _ranker.GetBalance(scores.Capability) })];
     }
 
@@ -144,7 +145,7 @@ internal sealed class Learner
         var opinions = new List<KeyValuePair<ulong, int>>();
         foreach (var (tool, sums) in Model.GetSums(author))
         {
-            var key = (ulong)MatrixTerms.Hash(tool) << 32;
+            var key = (ulong)Actors.Common.Fnv1a.Hash(tool) << 32;
             for (var i = 0; i < sums.Terms.Length; i++)
             {
                 opinions.Add(new KeyValuePair<ulong, int>(key | sums.Terms[i], (int)sums.GoodCounts[i] - (int)sums.BadCounts[i]));

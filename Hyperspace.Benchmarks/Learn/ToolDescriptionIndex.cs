@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Matrix;
 
 namespace Hyperspace.Benchmarks.Learn;
@@ -27,14 +28,7 @@ internal sealed class ToolDescriptionIndex : IDisposable
     {
         if (!_queries.TryGetValue(query, out var found))
         {
-            _queries.Add(
-                query,
-                found = new DescriptionMatches(
-                    _index.SearchLexical(query),
-                    _index.SearchNGrams(query),
-                    MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))
-                )
-            );
+            _queries.Add(query, found = new DescriptionMatches(_index.SearchLexical(query), SearchTokenizer.GetTermSet(query)));
         }
 
         return found;
@@ -43,5 +37,5 @@ internal sealed class ToolDescriptionIndex : IDisposable
     public void Dispose() => _store.Dispose();
 }
 
-/// <summary>The word matches, n-gram matches and terms of a query.</summary>
-internal sealed record DescriptionMatches(IReadOnlyList<Scored> Lexical, IReadOnlyList<Scored> Similar, uint[] Terms);
+/// <summary>The word matches and terms of a query.</summary>
+internal sealed record DescriptionMatches(IReadOnlyList<Scored> Lexical, uint[] Terms);

@@ -17,7 +17,18 @@ internal static class LessonsCommand
             Description = $"The parts to run: {string.Join(", ", Parts)}. Can be repeated (default: all).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong(Parts);
-        var set = new Option<string?>("--set") { Description = "The queries for the quality part (default: both sets)." }.AcceptOnlyFromAmong(Sets);
+        var set = new Option<string[]>("--set")
+        {
+            Description = "The data for the quality part: development, held-out, or a folder with lessons or ToolE. Can be repeated.",
+            DefaultValueFactory = _ => Sets,
+        };
+        set.Validators.Add(result =>
+            result
+                .Tokens.Where(token => !Sets.Contains(token.Value) && !Directory.Exists(token.Value))
+                .ToList()
+                .ForEach(token => result.AddError($"No set or folder is named {token.Value}."))
+        );
+        var embedder = new Option<string>("--embedder") { Description = "This build's model for the quality part.", DefaultValueFactory = _ => "builtin" };
         var baseline = new Option<DirectoryInfo?>("--baseline")
         {
             Description = "The baseline build for the quality part: a checkout built with -c Release, or a folder that contains its hyperspace.dll.",
@@ -28,6 +39,7 @@ internal static class LessonsCommand
         {
             only,
             set,
+            embedder,
             baseline,
             lessons,
             data,
@@ -48,9 +60,14 @@ internal static class LessonsCommand
                 Action<string> progress = parsed.GetValue(json) ? _ => { } : Console.Error.WriteLine;
                 var parts = parsed.GetValue(only) is { Length: > 0 } selected ? selected : Parts;
                 var figures = new List<Figure>();
-                if (parts.Contains("quality"))
+                foreach (var name in parts.Contains("quality") ? parsed.GetValue(set)! : [])
                 {
-                    figures.AddRange(await RecallQualityPart.RunAsync(parsed.GetValue(set) is { } name ? [name] : Sets, program, progress, cancellationToken));
+                    progress($"measuring {name}");
+                    var current = await RecallQualityPart.MeasureAsync(name, null, ["--embedder", parsed.GetValue(embedder)!], cancellationToken);
+                    var old = program is null ? null : await RecallQualityPart.MeasureAsync(name, program, [], cancellationToken);
+                    figures.AddRange(
+                        old is null ? current : current.Zip(old, (figure, other) => figure with { Peer = other.Value, PeerName = "baseline build" })
+                    );
                 }
 
                 if (parts.Contains("latency"))

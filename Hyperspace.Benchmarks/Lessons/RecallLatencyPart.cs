@@ -40,8 +40,7 @@ internal static partial class RecallLatencyPart
             using var database = SqliteFile.Open(SqliteFile.InMemory, "CREATE VIRTUAL TABLE lessons USING fts5 (text, tokenize='porter unicode61');");
             using var insert = database.Command("INSERT INTO lessons SELECT value FROM json_each($texts)", ("$texts", ToJson(lessons)));
             insert.ExecuteNonQuery();
-            using var stemmer = new Stemmer();
-            var (tokenizer, queries) = (new SearchTokenizer(stemmer), LessonData.GetQueries(LessonData.Development));
+            var queries = LessonData.GetQueries(LessonData.Development);
             var (ours, theirs, answered) = (new Latencies(), new Latencies(), 0);
 
             // Round 0 warms up both sides.
@@ -60,7 +59,7 @@ internal static partial class RecallLatencyPart
                         .Matches(query)
                         .Select(word => word.Value.ToLowerInvariant())
                         .Distinct()
-                        .Where(word => tokenizer.Tokenize(word).Count > 0);
+                        .Where(word => SearchTokenizer.Tokenize(word).Count > 0);
                     var match = string.Join(" OR ", words.Select(word => $"\"{word}\""));
                     start = Stopwatch.GetTimestamp();
                     using var select = database.Command("SELECT text FROM lessons WHERE lessons MATCH $match ORDER BY rank LIMIT 10", ("$match", match));

@@ -1,86 +1,44 @@
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Learning.Contexts;
+using System.Text.RegularExpressions;
+using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Loop;
+using Hyperspace.Client;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Endpoints.Hooks;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 
 namespace Hyperspace.Benchmarks.Lessons;
 
 /// <summary>
-/// Measures which lessons the MCP tool <c>recall</c> of a peer process returns. Each lesson is recorded with its subject as the task type, and each query is
-/// sent without a task type. Only the text of the answer is examined, so any build can be measured.
+/// Measures what the hooks and the MCP tools of a peer process show. Only the text of the answers is examined, so any build can be measured. Each query has
+/// a new session outside any project, so there are no opening lessons. Tokens are bytes divided by 4.
 /// </summary>
-internal static class RecallQualityPart
+internal sealed partial class RecallQualityPart(ChildPeer peer, HttpClient hooks, CancellationToken cancellationToken)
 {
-    private const double TargetPercent = 90;
+    private const int ToolQueryCount = 400;
 
-    /// <summary>Measures this build, and a baseline build if its program is given.</summary>
-    public static async Task<IReadOnlyList<Figure>> RunAsync(
-        IReadOnlyList<string> sets,
-        string? baseline,
-        Action<string> progress,
-        CancellationToken cancellationToken
-    )
-    {
-        progress($"recording {LessonData.Lessons.Count} lessons and sending the queries");
-        var figures = await MeasureAsync(sets, null, cancellationToken);
-        if (baseline is null)
-        {
-            return figures;
-        }
+    private readonly Dictionary<string, string> _shortIds = [];
 
-        progress("measuring the baseline");
-        var old = await MeasureAsync(sets, baseline, cancellationToken);
-        return [.. figures.Zip(old, (figure, other) => figure with { Peer = other.Value, PeerName = "baseline build" })];
-    }
-
-    private static async Task<List<Figure>> MeasureAsync(IReadOnlyList<string> sets, string? program, CancellationToken cancellationToken)
+    /// <summary>Measures one build on one set: a built-in set of queries, or a folder with lessons or with ToolE.</summary>
+    public static async Task<List<Figure>> MeasureAsync(string set, string? program, string[] arguments, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-bench-lessons-");
         try
         {
-            await using var peer = await ChildPeer.StartAsync(
-                new ChildPeerOptions("lessons", Path.Combine(directory.FullName, "peer")) { Program = program },
-                cancellationToken
-            );
-            var texts = new Dictionary<string, string>(StringComparer.Ordinal);
-            foreach (var lesson in LessonData.Lessons)
+            var data = Path.Combine(directory.FullName, "peer");
+            var options = new ChildPeerOptions("lessons", data, Arguments: arguments)
             {
-                var request = new JsonObject
-                {
-                    ["taskType"] = lesson.Subject,
-                    ["outcome"] = "success",
-                    ["insights"] = new JsonArray(lesson.Text),
-                };
-
-                // Redaction may change the text, so look for the stored text.
-                texts[lesson.Id] = (await peer.Api.CallAsync("learning.reflect", request, cancellationToken))!["bullets"]![0]!["text"]!.GetValue<string>();
-            }
-
-            // An older build finds only the task types whose context has been requested.
-            foreach (var subject in LessonData.Lessons.Select(lesson => lesson.Subject).Distinct())
-            {
-                await peer.Api.CallAsync("learning.context", new JsonObject { ["taskType"] = subject }, cancellationToken);
-            }
-
-            var figures = new List<Figure>();
-            foreach (var set in sets)
-            {
-                var answers = new List<Answer>();
-                foreach (var query in LessonData.GetQueries(set))
-                {
-                    var text = await RecallAsync(peer, query.Query, cancellationToken);
-                    var found = texts
-                        .Select(lesson => (Id: lesson.Key, At: text.IndexOf(lesson.Value, StringComparison.Ordinal)))
-                        .Where(lesson => lesson.At >= 0);
-                    answers.Add(new Answer(query, [.. found.OrderBy(lesson => lesson.At).Select(lesson => lesson.Id)], TokenCounter.Count(text)));
-                }
-
-                figures.AddRange(answers.Count == 0 ? [] : Summarize(set, answers));
-            }
-
-            return figures;
+                Program = program,
+                Environment = new Dictionary<string, string> { ["HYPERSPACE_EMBEDDER"] = "" },
+            };
+            await using var peer = await ChildPeer.StartAsync(options, cancellationToken);
+            using var hooks = new HttpClient(new SocketsHttpHandler { UseProxy = false, ConnectCallback = (_, token) => ConnectAsync(data, token) });
+            var part = new RecallQualityPart(peer, hooks, cancellationToken);
+            return await (File.Exists(Path.Combine(set, "plugin_des.json")) ? part.MeasureToolsAsync(set) : part.MeasureLessonsAsync(set));
         }
         finally
         {
@@ -88,8 +46,137 @@ internal static class RecallQualityPart
         }
     }
 
-    // Each query uses a new MCP session, so that earlier answers cannot affect it.
-    private static async Task<string> RecallAsync(ChildPeer peer, string query, CancellationToken cancellationToken)
+    private static async ValueTask<Stream> ConnectAsync(string data, CancellationToken token)
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(LocalConnection.GetSocketPath(data)), token);
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    private static List<T> Read<T>(string folder, string name) =>
+        [.. File.ReadLines(Path.Combine(folder, $"{name}.jsonl")).Select(line => JsonSerializer.Deserialize<T>(line, JsonSerializerOptions.Web)!)];
+
+    private async Task<List<Figure>> MeasureLessonsAsync(string set)
+    {
+        var isFolder = Directory.Exists(set);
+        var lessons = isFolder ? Read<Lesson>(set, "lessons") : [.. LessonData.Lessons.Select(lesson => new Lesson(lesson.Id, lesson.Subject, lesson.Text))];
+        var queries = isFolder
+            ? Read<Query>(set, "queries")
+            :
+            [
+                .. LessonData
+                    .GetQueries(set)
+                    .Select(q => q.Kind == "error" ? new Query("failure", null, "run", q.Query, q.Relevant) : new(q.Kind, q.Query, null, null, q.Relevant)),
+            ];
+        List<string[]> stores = [.. isFolder ? Read<string[]>(set, "stores") : [], [.. lessons.Select(lesson => lesson.Id)]];
+        var answers = new List<(string Name, bool IsHit, double Tokens)>();
+        foreach (var store in stores)
+        {
+            await StoreAsync(lessons.FindAll(lesson => store.Contains(lesson.Id)));
+            foreach (var query in queries.Where(query => query.Relevant.Count == 0 || query.Relevant.Any(store.Contains)))
+            {
+                var relevant = query.Relevant.Select(_shortIds.GetValueOrDefault).ToHashSet();
+                Add(relevant.Count == 0 ? "unrelated, hook answers" : "hook hit@3", await CallHookAsync(query), 3);
+                if (relevant.Count > 0)
+                {
+                    Add("recall hit@5", await CallToolAsync("recall", "query", query.Prompt ?? query.Error!), 5);
+                }
+
+                void Add(string name, string text, int places)
+                {
+                    var isHit = LessonId().Matches(text).Take(places).Any(id => relevant.Count == 0 || relevant.Contains(id.Value));
+                    answers.Add(($"{Path.GetFileName(set)}, {store.Length} lessons: {query.Kind}, {name}", isHit, Encoding.UTF8.GetByteCount(text) / 4.0));
+                }
+            }
+        }
+
+        return
+        [
+            .. answers
+                .GroupBy(answer => answer.Name)
+                .SelectMany(group =>
+                    (Figure[])
+                        [
+                            new($"{group.Key} ({group.Count()} queries)", group.Average(answer => answer.IsHit ? 100.0 : 0), "%"),
+                            new($"{group.Key}, mean tokens", group.Average(answer => answer.Tokens), ""),
+                        ]
+                ),
+        ];
+    }
+
+    private async Task<List<Figure>> MeasureToolsAsync(string folder)
+    {
+        var (data, ids, hits) = (ToolQueries.Load(new DirectoryInfo(folder)), new Dictionary<string, string>(), 0);
+        foreach (var (name, description) in data.Tools)
+        {
+            var provider = new { type = "http", url = "http://127.0.0.1:1/" };
+            ids[name] = LearnPeer.GetToolName(name);
+            await CallAsync(
+                "tool.register",
+                new
+                {
+                    name = ids[name],
+                    description,
+                    inputSchema = new { type = "object" },
+                    provider,
+                }
+            );
+        }
+
+        await WaitForEmbeddingsAsync();
+        foreach (var (text, tool) in data.Split(seed: 1, ToolQueryCount).HeldOut)
+        {
+            hits += ToolName().Matches(await CallToolAsync("find_tools", "task", text)).Take(3).Any(name => name.Value == ids[tool]) ? 1 : 0;
+        }
+
+        return [new($"ToolE: find_tools hit@3 ({ToolQueryCount} queries)", 100.0 * hits / ToolQueryCount, "%", AtLeast: 60)];
+    }
+
+    private async Task StoreAsync(List<Lesson> lessons)
+    {
+        foreach (var id in _shortIds.Keys.Except(lessons.Select(lesson => lesson.Id)).ToList())
+        {
+            await CallAsync("lessons.delete", new { id = _shortIds[id] });
+            _shortIds.Remove(id);
+        }
+
+        foreach (var lesson in lessons.Where(lesson => !_shortIds.ContainsKey(lesson.Id)))
+        {
+            _shortIds[lesson.Id] = ((string)(await CallAsync("lessons.add", new { text = lesson.Text, taskType = lesson.Tag }))!["id"]!)[..8];
+        }
+
+        await WaitForEmbeddingsAsync();
+    }
+
+    // A peer lists its background work after two seconds.
+    private async Task WaitForEmbeddingsAsync()
+    {
+        do
+        {
+            await Task.Delay(TimeSpan.FromSeconds(2.1), cancellationToken);
+        } while ((await CallAsync("node.info", new { }))!["underway"]!.AsArray().Count > 0);
+    }
+
+    private Task<JsonNode?> CallAsync(string method, object request) =>
+        peer.Api.CallAsync(method, JsonSerializer.SerializeToNode(request)!.AsObject(), cancellationToken);
+
+    private async Task<string> CallHookAsync(Query query)
+    {
+        var input = new
+        {
+            session_id = Guid.NewGuid(),
+            hook_event_name = query.Prompt is null ? "PostToolUseFailure" : "UserPromptSubmit",
+            prompt = query.Prompt,
+            tool_name = "Bash",
+            tool_input = new { command = query.Command },
+            error = query.Error,
+        };
+        using var response = await hooks.PostAsync(HookCommand.Marker + "claude", new StringContent(JsonSerializer.Serialize(input)), cancellationToken);
+        var body = await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellationToken);
+        return body.Length == 0 ? "" : (string)JsonNode.Parse(body)!["hookSpecificOutput"]!["additionalContext"]!;
+    }
+
+    private async Task<string> CallToolAsync(string tool, string argument, string value)
     {
         var options = new HttpClientTransportOptions
         {
@@ -97,37 +184,18 @@ internal static class RecallQualityPart
             AdditionalHeaders = new Dictionary<string, string> { ["Authorization"] = $"Bearer {peer.Token}" },
         };
         await using var client = await McpClient.CreateAsync(new HttpClientTransport(options), cancellationToken: cancellationToken);
-        var result = await client.CallToolAsync("recall", new Dictionary<string, object?> { ["query"] = query }, cancellationToken: cancellationToken);
+        var result = await client.CallToolAsync(tool, new Dictionary<string, object?> { [argument] = value }, cancellationToken: cancellationToken);
         var text = string.Join('\n', result.Content.OfType<TextContentBlock>().Select(block => block.Text));
-        return result.IsError == true ? throw new InvalidOperationException($"The recall tool failed: {text}") : text;
+        return result.IsError == true ? throw new InvalidOperationException($"The {tool} tool failed: {text}") : text;
     }
 
-    private static IEnumerable<Figure> Summarize(string set, List<Answer> answers)
-    {
-        var related = answers.FindAll(answer => answer.Query.Relevant.Count > 0);
-        var unrelated = answers.FindAll(answer => answer.Query.Relevant.Count == 0);
-        var nonEmpty = answers.Where(answer => answer.Lessons.Count > 0).DefaultIfEmpty(answers[0]).ToList();
-        return
-        [
-            new($"{set}: a relevant lesson is in the answer ({related.Count} queries)", Percent(related, a => a.HasRelevant), "%", AtLeast: TargetPercent),
-            new($"{set}: the same, error messages only", Percent(related.Where(a => a.Query.Kind == "error"), a => a.HasRelevant), "%"),
-            new($"{set}: the same, task descriptions only", Percent(related.Where(a => a.Query.Kind == "task"), a => a.HasRelevant), "%"),
-            new($"{set}: a relevant lesson is first", Percent(related, a => a.Lessons.Take(1).Any(a.Query.Relevant.Contains)), "%"),
-            new(
-                $"{set}: an unrelated query gets no lesson ({unrelated.Count} queries)",
-                Percent(unrelated, a => a.Lessons.Count == 0),
-                "%",
-                AtLeast: TargetPercent
-            ),
-            new($"{set}: mean lessons per non-empty answer", nonEmpty.Average(answer => answer.Lessons.Count), ""),
-            new($"{set}: mean tokens per non-empty answer", nonEmpty.Average(answer => answer.Tokens), ""),
-        ];
+    [GeneratedRegex("(?m)(?<=^- lesson )[0-9a-f]{8}")]
+    private static partial Regex LessonId();
 
-        static double Percent(IEnumerable<Answer> items, Func<Answer, bool> isMet) => items.Average(answer => isMet(answer) ? 100.0 : 0);
-    }
+    [GeneratedRegex(@"(?m)(?<=^tool: \w+/)\S+")]
+    private static partial Regex ToolName();
 
-    private sealed record Answer(SampleQuery Query, IReadOnlyList<string> Lessons, int Tokens)
-    {
-        public bool HasRelevant => Lessons.Any(Query.Relevant.Contains);
-    }
+    private sealed record Lesson(string Id, string Tag, string Text);
+
+    private sealed record Query(string Kind, string? Prompt, string? Command, string? Error, IReadOnlyList<string> Relevant);
 }

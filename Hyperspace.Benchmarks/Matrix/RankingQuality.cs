@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts.Matrix;
@@ -21,9 +22,8 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
     private static readonly (string Name, Func<RankerScores, double> Score)[] RankerScores =
     [
         ("words (BM25)", scores => scores.Lexical),
-        ("character n-grams", scores => scores.Similar),
         ("learned", scores => scores.Learned),
-        ("equal-weight RRF of the three", _ => 0),
+        ("equal-weight RRF of the two", _ => 0),
         ("fusion", scores => scores.Total),
     ];
 
@@ -45,7 +45,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
             for (; voted < count; voted++)
             {
                 var (text, tool) = _split.Train[voted];
-                model.Record(Self, $"{Provider}/{tool}", MatrixTerms.FromText(text), good: true);
+                model.Record(Self, $"{Provider}/{tool}", SearchTokenizer.GetTermSet(text), good: true);
             }
 
             figures.AddRange(Evaluate(ranker, count));
@@ -95,7 +95,7 @@ internal sealed class RankingQuality(ToolQueries data, int seed) : IDisposable
     private static List<Scored> FuseReciprocalRanks(IReadOnlyList<RankerScores> candidates)
     {
         var sums = candidates.ToDictionary(c => c.Capability, _ => 0.0, StringComparer.Ordinal);
-        foreach (var ranker in RankerScores.Take(3))
+        foreach (var ranker in RankerScores.Take(2))
         {
             var rank = 0;
             foreach (

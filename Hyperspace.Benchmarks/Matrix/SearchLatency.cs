@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts.Matrix;
@@ -50,7 +51,7 @@ internal static class SearchLatency
             {
                 var hits = i % 4 == 0 ? state.Index.SearchLexical(queries[i].Text) : [];
                 var capability = hits.Count > 0 ? hits[random.Next(hits.Count)].Capability : $"peer0/{tools[0].Key}-0";
-                state.Model.Record($"author{i % Authors}", capability, MatrixTerms.FromText(queries[i].Text), random.Next(2) == 0);
+                state.Model.Record($"author{i % Authors}", capability, SearchTokenizer.GetTermSet(queries[i].Text), random.Next(2) == 0);
             }
 
             store.Commit();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Memory.Records;
@@ -18,11 +17,7 @@ namespace Hyperspace.Benchmarks.Memory;
 internal static partial class LocomoPart
 {
     private const int Peers = 6;
-    private const int MaxTries = 10;
     private static readonly int[] Cutoffs = [1, 5, 10, 25];
-
-    // A response that took this long has timed out waiting for the embedding model.
-    private static readonly TimeSpan EmbedderTimeoutThreshold = NoteReranker.RerankTimeout * 0.9;
 
     /// <summary>Runs the benchmark on every conversation in the folder.</summary>
     /// <param name="data">The folder that contains the conversations.</param>
@@ -31,14 +26,12 @@ internal static partial class LocomoPart
     /// <param name="cancellationToken">Cancels the benchmark.</param>
     public static async Task<IReadOnlyList<Figure>> RunAsync(DirectoryInfo data, string? embedder, Action<string> progress, CancellationToken cancellationToken)
     {
-        var (network, single, questions, late) = (new double[Cutoffs.Length], new double[Cutoffs.Length], 0, 0);
-        using var stemmer = new Stemmer();
-        var words = new SearchTokenizer(stemmer);
+        var (network, single, questions) = (new double[Cutoffs.Length], new double[Cutoffs.Length], 0);
         foreach (var file in data.GetFiles("*.json", SearchOption.AllDirectories).OrderBy(file => file.Name, StringComparer.Ordinal))
         {
             var conversation = Conversation.Read(StrictJson.ParseNode(await File.ReadAllTextAsync(file.FullName, cancellationToken))!);
             progress($"{file.Name}: {conversation.Turns.Count} turns, {conversation.Questions.Count} questions");
-            await using var peers = await MemoryPeers.StartAsync(Peers, cancellationToken, embedder is null ? [] : ["--embedder", embedder]);
+            await using var peers = await MemoryPeers.StartAsync(Peers, cancellationToken, ["--embedder", embedder ?? "none"]);
             var (turnIds, index) = (new Dictionary<string, string>(StringComparer.Ordinal), new MemoryIndex());
             var sessions = conversation.Turns.GroupBy(turn => turn.Session, StringComparer.Ordinal).ToList();
             await Parallel.ForEachAsync(
@@ -65,23 +58,21 @@ internal static partial class LocomoPart
                     Scope = MemoryScope.ForSharedNotes("", new(turn.Session), Audience.Public),
                     Seq = ++seq,
                 };
-                index.Add(note, words.CountWords(turn.Text));
+                index.Add(note, SearchTokenizer.CountWords(turn.Text));
+            }
+
+            // A search does not wait for the embeddings of other peers' notes, so a first round makes the peers compute them.
+            foreach (var (i, question) in embedder is null ? [] : conversation.Questions.Index())
+            {
+                await MemoryPeers.RecallAsync(peers[(questions + i) % Peers], question.Text, Cutoffs[^1], cancellationToken);
             }
 
             foreach (var question in conversation.Questions)
             {
                 var peer = peers[questions++ % Peers];
-                IReadOnlyList<string> found;
-                var (stopwatch, tries) = (Stopwatch.StartNew(), 0);
-                do
-                {
-                    stopwatch.Restart();
-                    found = await MemoryPeers.RecallAsync(peer, question.Text, Cutoffs[^1], cancellationToken);
-                } while (embedder is not null && stopwatch.Elapsed > EmbedderTimeoutThreshold && ++tries < MaxTries);
-
-                late += tries == MaxTries ? 1 : 0;
+                var found = await MemoryPeers.RecallAsync(peer, question.Text, Cutoffs[^1], cancellationToken);
                 Add(network, [.. found.Select(id => turnIds[id])], question);
-                var terms = words.GetQueryTerms(question.Text);
+                var terms = SearchTokenizer.GetQueryTerms(question.Text);
                 Add(single, [.. index.Search(terms, _ => true, Cutoffs[^1]).Rank(Cutoffs[^1]).Select(ranked => ranked.Candidate.Id)], question);
             }
 
@@ -106,16 +97,18 @@ internal static partial class LocomoPart
                     )
             ),
         ];
-        figures.Add(
-            embedder is null
-                ? new Figure(
+        if (embedder is null)
+        {
+            figures.Add(
+                new Figure(
                     "LoCoMo, maximum difference from a single index",
                     Math.Round(Cutoffs.Select((_, i) => Math.Abs(network[i] - single[i]) / questions).Max(), 4),
                     "",
                     AtMost: 0.01
                 )
-                : new Figure("questions answered before the model had processed all notes", late, "")
-        );
+            );
+        }
+
         return figures;
     }
 

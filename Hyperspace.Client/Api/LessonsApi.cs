@@ -13,6 +13,11 @@ namespace Hyperspace.Client.Api;
 /// <param name="TokenBudget">The maximum size of the returned text, in tokens.</param>
 /// <param name="Kinds">The kinds of items to return: "lesson", "run" or "note". The default is all kinds.</param>
 /// <param name="Tools">Tool IDs. Lessons about these tools are returned even if they do not match the query.</param>
+/// <param name="Mode">
+/// "recall" returns up to 5 lessons, 5 notes and 3 runs. "prompt" and "failure" are for hooks: they return up to 3 lessons that clearly apply to a user's
+/// prompt or to a failed call's output, and usually nothing.
+/// </param>
+/// <param name="Command">The failed command or tool, for the mode "failure".</param>
 [Method("learning.recall"), Repeatable]
 public sealed record LearningRecall(
     [MaxLength(16_384)] string Query,
@@ -20,8 +25,23 @@ public sealed record LearningRecall(
     [MaxLength(4096)] string? Folder = null,
     [Range(1, 100_000)] int TokenBudget = 4000,
     [MaxLength(3), MaxItemLength(16)] IReadOnlyList<string>? Kinds = null,
-    [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null
+    [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
+    [AllowedValues(RecallModes.Recall, RecallModes.Prompt, RecallModes.Failure)] string Mode = RecallModes.Recall,
+    [MaxLength(16_384)] string? Command = null
 ) : IRequest<IReadOnlyList<RecalledItem>>;
+
+/// <summary>The values of <see cref="LearningRecall.Mode"/>.</summary>
+public static class RecallModes
+{
+    /// <summary>An explicit search.</summary>
+    public const string Recall = "recall";
+
+    /// <summary>A search for a user's prompt.</summary>
+    public const string Prompt = "prompt";
+
+    /// <summary>A search for a failed call's output.</summary>
+    public const string Failure = "failure";
+}
 
 /// <summary>Lists the lessons of this peer, its circles and its trusted peers, newest first.</summary>
 /// <param name="TaskType">Selects the lessons with this tag.</param>
@@ -57,6 +77,10 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 /// The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson. A new lesson from a private or circle run stays
 /// within that run's audience.
 /// </param>
+/// <param name="AppliesWhen">
+/// Short phrases that name the task or symptom as someone who does not know the cause would, such as "streaming responses through nginx". They are shared
+/// with the lesson and searched, but not shown to agents. Each is truncated to 256 bytes.
+/// </param>
 [Method("lessons.add"), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(2048)] string Text,
@@ -65,7 +89,8 @@ public sealed record LessonsAdd(
     [MaxLength(32), MaxItemLength(256)] IReadOnlyList<string>? Tools = null,
     [MaxLength(64)] string? Audience = null,
     [MaxLength(4096)] string? Folder = null,
-    [MaxLength(64), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null
+    [MaxLength(64), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null,
+    [MaxLength(8), MaxItemLength(16_384)] IReadOnlyList<string>? AppliesWhen = null
 ) : IRequest<Lesson>;
 
 /// <summary>Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author.</summary>
@@ -111,6 +136,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// "delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online. Present only in the result of
 /// a call that sends lessons to a circle.
 /// </param>
+/// <param name="AppliesWhen">The lesson's search phrases. Absent if it has none.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -128,7 +154,8 @@ public sealed record Lesson(
     IReadOnlyList<PeerRating> Ratings,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
     bool Disputed = false,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Delivery = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Delivery = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? AppliesWhen = null
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>

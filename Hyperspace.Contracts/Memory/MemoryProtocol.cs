@@ -52,14 +52,6 @@ public static class MemoryCommands
         int Limit = 10
     ) : ScopedCommand;
 
-    /// <summary>
-    /// Finds candidate matches for a query among the notes of this peer and its circles. The caller ranks the candidates. Replies with
-    /// <see cref="NoteCandidates"/>.
-    /// </summary>
-    /// <param name="Windows">The distinct search terms of each section of the query.</param>
-    /// <param name="Limit">The maximum number of matching notes. Newer notes that replace a match do not count toward this limit.</param>
-    public sealed record FindCandidates(IReadOnlyList<QueryWindow> Windows, int Limit) : ScopedCommand;
-
     /// <summary>Gets a note by ID. Replies with <see cref="MemoryNote"/>.</summary>
     public sealed record Get(string Id) : ScopedCommand;
 
@@ -181,22 +173,6 @@ public sealed record MemoryNote(
 
 /// <summary>The notes returned by a search (best first) or by a listing (newest first).</summary>
 public sealed record MemoriesFound(IReadOnlyList<MemoryNote> Notes);
-
-/// <summary>The notes that may match a query, with statistics over all searched notes.</summary>
-/// <param name="Notes">The notes. Each replacement note is listed before the note that it replaces.</param>
-/// <param name="Count">The number of searched notes.</param>
-/// <param name="DocumentFrequencies">For each query term, the number of notes that contain the term or are adjacent to a note that contains it.</param>
-public sealed record NoteCandidates(IReadOnlyList<MemoryNote> Notes, long Count, IReadOnlyList<TermCount> DocumentFrequencies)
-{
-    /// <summary>The result for a peer without notes.</summary>
-    public static NoteCandidates None { get; } = new([], 0, []);
-}
-
-/// <summary>The term hashes of one section of a query.</summary>
-public sealed record QueryWindow(uint[] Terms);
-
-/// <summary>The number of notes that contain a term.</summary>
-public sealed record TermCount(uint Term, long Count);
 
 /// <summary>Confirms that notes were deleted.</summary>
 /// <param name="Count">The number of notes deleted.</param>

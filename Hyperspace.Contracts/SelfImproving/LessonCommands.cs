@@ -18,6 +18,9 @@ public static class LessonCommands
         /// <summary>The ID of the lesson that this lesson corrects, or null if there is none.</summary>
         public string? Replaces { get; init; }
 
+        /// <summary>Phrases that name the task or symptom to which the lesson applies.</summary>
+        public IReadOnlyList<string> AppliesWhen { get; init; } = [];
+
         /// <summary>The network tools that the lesson is about.</summary>
         public IReadOnlyList<LessonTool> Tools { get; init; } = [];
 

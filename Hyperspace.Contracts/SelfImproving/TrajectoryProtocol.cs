@@ -282,6 +282,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The network tools that the lesson is about.</summary>
     public IReadOnlyList<LessonTool> Tools { get; init; } = [];
 
+    /// <summary>Phrases that name the task or symptom to which the lesson applies. They are searched, but not shown to agents.</summary>
+    public IReadOnlyList<string> AppliesWhen { get; init; } = [];
+
     /// <summary>Whether the lesson was derived from runs instead of being reported by an agent or a person.</summary>
     public bool IsGenerated { get; init; }
 
@@ -312,6 +315,7 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
                 Project = project,
                 Origins = [],
                 Tools = [],
+                AppliesWhen = [],
                 Sources = [],
                 Ratings = [],
                 Confirmations = 0,

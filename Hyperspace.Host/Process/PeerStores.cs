@@ -10,6 +10,7 @@ using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Retention;
+using Hyperspace.Actors.Search;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
@@ -49,6 +50,7 @@ internal static class PeerStores
             ReputationStores.Manifest,
             ToolsStores.Manifest,
             MatrixStores.Manifest,
+            VectorStore.Manifest,
             LearningStores.Manifest,
             MemoryStores.Manifest,
             TasksStores.Manifest,

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Replication;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -111,7 +112,7 @@ public class MatrixActorTests : VirtualTimeTest
         Offer(alice);
         await alice.AskMatrixAsync<MatrixVoteRecorded>(PublicVote(Sky.Id, $"send the weather to {Secret}", 1));
         var published = await WaitForSumsAsync();
-        Assert.Equal(MatrixTerms.FromText("send the weather to [redacted:email]"), published.Sums.Terms.ToArray());
+        Assert.Equal(SearchTokenizer.GetTermSet("send the weather to [redacted:email]"), published.Sums.Terms.ToArray());
 
         // A query that exceeds the limit after redaction is rejected instead of truncated.
         var many = string.Concat(Enumerable.Repeat("a@b.co ", MatrixRecords.MaxQueryLength / 7));
@@ -229,7 +230,7 @@ public class MatrixActorTests : VirtualTimeTest
 
     private void PublishSums(string capability, bool good)
     {
-        var sums = Enumerable.Range(0, 4).Aggregate(OutcomeSums.Empty, (sum, _) => sum.With(MatrixTerms.FromText(BothQuery), good));
+        var sums = Enumerable.Range(0, 4).Aggregate(OutcomeSums.Empty, (sum, _) => sum.With(SearchTokenizer.GetTermSet(BothQuery), good));
         var author = GoldenKeys.CreateIdentity(0);
         var delta = new Contracts.Wire.MatrixDelta { Sums = { sums.ToWire(capability) } };
         Index.Publish(SignedEnvelope.Seal(author.Keys, EnvelopeTypes.MatrixDelta, delta.ToByteArray(), new HybridClock(Network.Time).Next()));

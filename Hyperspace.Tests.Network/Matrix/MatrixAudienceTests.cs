@@ -4,6 +4,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Host.Api.Methods;
@@ -142,6 +143,6 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
         (await peer.CallAsync("matrix.search", new JsonObject { ["query"] = query, ["types"] = new JsonArray("skill") })).AsArray();
 
     private static bool HasReceivedTerm(TestPeer peer, string word) =>
-        Encoding.Latin1.GetString(BitConverter.GetBytes(MatrixTerms.FromText(word).Single())) is var term
+        Encoding.Latin1.GetString(BitConverter.GetBytes(SearchTokenizer.GetTermSet(word).Single())) is var term
         && peer.Wiretap.Read().Any(stream => stream.Content.Contains(term, StringComparison.Ordinal));
 }

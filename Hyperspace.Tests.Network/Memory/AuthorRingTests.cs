@@ -6,6 +6,7 @@ using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
@@ -90,7 +91,7 @@ public class AuthorRingTests : VirtualTimeTest
     {
         var peers = await Network.StartStrangersAsync(1, configureServices: UseIndex);
         await peers[0].RecallAllAsync("ferry harbour timetable");
-        var toReplicas = PrefixSearch.CreateRequest(new MemoryRecallRequest { Terms = { MemoryPeer.Words.GetQueryTerms("ferry harbour timetable") } });
+        var toReplicas = PrefixSearch.CreateRequest(new MemoryRecallRequest { Terms = { SearchTokenizer.GetQueryTerms("ferry harbour timetable") } });
         var toIndex = Assert.Single(Index.Searches).Select(term => term.Prefix.Value >> (32 - MemoryLimits.PrefixBits));
         Assert.Equal(toReplicas.Prefixes, toIndex.Distinct().Order());
     }
@@ -101,7 +102,7 @@ public class AuthorRingTests : VirtualTimeTest
         var peers = await Network.StartStrangersAsync(2);
         await peers[0].StoreAsync(Note, "public");
         var index = peers[1].Get<IIndex>();
-        IndexKey[] terms = [RingRecords.GetTermKey(MemoryPeer.Words.GetQueryTerms("ferry")[0])];
+        IndexKey[] terms = [RingRecords.GetTermKey(SearchTokenizer.GetQueryTerms("ferry")[0])];
         var postings = await Network.PollAsync(() => index.SearchAsync(terms, null, CancellationToken.None), found => found.Items.Count > 0);
         var query = new IndexQuery([postings.Items[0].Key], 4096);
         var rings = await Network.PollAsync(() => index.GetAsync(query, CancellationToken.None), found => found.Items.Count > 0);

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Rpc;
@@ -28,7 +29,7 @@ public class RecallDeduplicationTests : VirtualTimeTest
         {
             var request = new MemoryRecallRequest
             {
-                Terms = { MemoryPeer.Words.GetQueryTerms("ferry") },
+                Terms = { SearchTokenizer.GetQueryTerms("ferry") },
                 Uncounted = { (uint)vnode },
                 Searched = { searched },
                 Limit = 10,

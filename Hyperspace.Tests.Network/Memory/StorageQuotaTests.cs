@@ -6,6 +6,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Shards;
+using Hyperspace.Actors.Search;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -54,7 +55,7 @@ public class StorageQuotaTests : VirtualTimeTest
     {
         var (notes, writer) = MemoryPeer.Notes();
         notes.Add(writer.Decide(new MemoryCommands.Store("", "Tool X is broken.", ExpiresAt: MemoryPeer.Now.AddDays(1)), MemoryPeer.Now).Records);
-        var question = MemoryPeer.Words.GetQueryTerms("broken tools");
+        var question = SearchTokenizer.GetQueryTerms("broken tools");
         Assert.Single(notes.Search(question, NoteFilter.All, MemoryPeer.Now, 10, false).Private.Candidates);
         Assert.Empty(notes.Search(question, NoteFilter.All, MemoryPeer.Now.AddDays(1), 10, false).Private.Candidates);
         Assert.NotNull(writer.Decide(new MemoryCommands.Store("", "x", ExpiresAt: MemoryPeer.Now), MemoryPeer.Now).Refusal);

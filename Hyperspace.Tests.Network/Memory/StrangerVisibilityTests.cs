@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Memory.Placement;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
@@ -26,7 +27,7 @@ public class StrangerVisibilityTests : VirtualTimeTest
 
         var request = Assert.Single(requests);
         Assert.Equal(
-            new MemoryRecallRequest { Prefixes = { MemoryPeer.Words.GetQueryTerms(recall.Query).Select(term => term >> 22).Order() }, Limit = 200 },
+            new MemoryRecallRequest { Prefixes = { SearchTokenizer.GetQueryTerms(recall.Query).Select(term => term >> 22).Order() }, Limit = 200 },
             request
         );
 
@@ -42,11 +43,11 @@ public class StrangerVisibilityTests : VirtualTimeTest
     public async Task Public_notes_on_strangers_are_found_by_prefix_and_filtered_locally()
     {
         var peers = await Network.StartStrangersAsync(5);
-        var prefix = PrefixSearch.GetTermRange(MemoryPeer.Words.GetQueryTerms("ferry")[0] >> 22);
+        var prefix = PrefixSearch.GetTermRange(SearchTokenizer.GetQueryTerms("ferry")[0] >> 22);
         var collision = Enumerable
             .Range(0, 100_000)
             .Select(i => $"w{i}")
-            .First(word => MemoryPeer.Words.GetQueryTerms(word)[0] is var term && term >= prefix.First && term <= prefix.Last);
+            .First(word => SearchTokenizer.GetQueryTerms(word)[0] is var term && term >= prefix.First && term <= prefix.Last);
         await peers[0].AskMemoryAsync<MemoryStored>(new MemoryCommands.Store("other", collision, Audience.Public));
         await peers[0].AskMemoryAsync<MemoryStored>(new MemoryCommands.Store("", "The ferry\u200b is late.", Audience.Public, ["delay"]));
         await peers[0].AskMemoryAsync<MemoryStored>(new MemoryCommands.Store("", "The ferry is blue.", Audience.Public));

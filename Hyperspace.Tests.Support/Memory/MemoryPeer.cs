@@ -3,7 +3,6 @@ using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Records;
-using Hyperspace.Actors.Search;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Identity;
 using Microsoft.Extensions.Time.Testing;
@@ -15,14 +14,11 @@ internal static class MemoryPeer
 {
     public static readonly DateTimeOffset Now = new(2026, 12, 1, 12, 0, 0, TimeSpan.Zero);
 
-    /// <summary>The tokenizer. All tests share one instance, because stemming is deterministic.</summary>
-    public static SearchTokenizer Words { get; } = new(new Stemmer());
-
     /// <summary>Creates an empty view of a peer's notes, and its writer.</summary>
     public static (NoteView View, NoteWriter Writer) Notes(PeerIdentity? author = null, byte key = 7)
     {
         var keys = (author ?? GoldenKeys.CreateIdentity(1)).Keys;
-        var view = new NoteView(keys.PeerId.ToString(), Key(key), Words, new FakePeerDirectory(keys.PeerId.ToString()));
+        var view = new NoteView(keys.PeerId.ToString(), Key(key), new FakePeerDirectory(keys.PeerId.ToString()));
         return (view, new NoteWriter(keys, new HybridClock(new FakeTimeProvider(Now)), Key(key), view));
     }
 
@@ -30,7 +26,7 @@ internal static class MemoryPeer
         view.Apply(new RecordChanges([], [.. records.Select(record => record.ToStored())]));
 
     /// <summary>Creates an empty set of shared records.</summary>
-    public static MemorySet Set(MemoryIndex? index = null) => new(Words, index ?? new MemoryIndex());
+    public static MemorySet Set(MemoryIndex? index = null) => new(index ?? new MemoryIndex());
 
     /// <summary>Creates an encryption key for private notes.</summary>
     public static NoteEncryption Key(byte key = 7) => new([.. Enumerable.Repeat(key, 32)]);

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Common;
@@ -52,7 +51,7 @@ public sealed class LessonSkillTests : IDisposable
         var lessons = Enumerable.Range(0, LessonSkill.MaxLessons).Select(i => CreateLesson($"L{i}") with { TaskType = $"{i}{new string('x', 70)}" }).ToList();
         var files = LessonSkill.Write(Folder, lessons, force: false);
         var skill = Read("SKILL.md");
-        Assert.InRange(TokenCounter.Count(skill), 3500, 5000);
+        Assert.InRange(Search.RealTokens.Count(skill), 3500, 5000);
         Assert.InRange(skill.Split('\n').Length, 1, 500);
         Assert.InRange(skill.Split('\n')[2].Length, 1, 1024);
         Assert.Equal(files.Skip(1), Regex.Matches(skill, @"\]\((.+)\)").Select(link => link.Groups[1].Value));

@@ -6,12 +6,12 @@ using Hyperspace.Contracts.Matrix;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Matrix;
 using Hyperspace.Tests.Network;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Embedding;
 
 /// <summary>
-/// Tests that a local ONNX model produces embeddings like a remote endpoint. The test project includes the native ONNX Runtime library, which users must
-/// install themselves.
+/// Tests that a local ONNX model produces embeddings like a remote endpoint.
 /// </summary>
 public class OnnxEmbedderTests : RealTimeTest
 {
@@ -35,7 +35,7 @@ public class OnnxEmbedderTests : RealTimeTest
     public async Task Embedding_is_the_mean_of_the_token_vectors_regardless_of_other_texts_in_the_batch()
     {
         using var tiny = new TinyOnnxModel(Table);
-        using var embedder = new OnnxEmbedder(tiny.Model);
+        using var embedder = new OnnxEmbedder(tiny.Model, TimeProvider.System);
         List<string> texts = ["WET", "soup", "Soups, soup wet", .. Enumerable.Repeat("wet umbrella", 20)];
         var vectors = await VectorsAsync(embedder, [.. texts]);
         Assert.Equal([0f, 1f], vectors[0]);
@@ -46,20 +46,40 @@ public class OnnxEmbedderTests : RealTimeTest
     }
 
     [Fact]
+    public async Task Model_is_loaded_on_demand_and_released_when_idle()
+    {
+        using var tiny = new TinyOnnxModel(Table);
+        var time = new FakeTimeProvider();
+        using var embedder = new OnnxEmbedder(tiny.Model, time);
+        Assert.False(embedder.IsLoaded);
+
+        await VectorsAsync(embedder, "wet");
+        time.Advance(OnnxEmbedder.IdleTimeout / 2);
+        await VectorsAsync(embedder, "wet");
+        time.Advance(OnnxEmbedder.IdleTimeout / 2);
+        Assert.True(embedder.IsLoaded);
+        time.Advance(OnnxEmbedder.IdleTimeout / 2);
+
+        Assert.False(embedder.IsLoaded);
+        var vectors = await VectorsAsync(embedder, "wet\numbrella");
+        Assert.Equal([0f, 9f / 4], vectors[0]);
+    }
+
+    [Fact]
     public async Task Tokens_beyond_the_maximum_are_ignored()
     {
         using var tiny = new TinyOnnxModel(Table);
-        using var embedder = new OnnxEmbedder(tiny.Model);
-        var words = Enumerable.Repeat("wet", OnnxTextModel.MaxTokens - 2);
+        using var embedder = new OnnxEmbedder(tiny.Model, TimeProvider.System);
+        var words = Enumerable.Repeat("wet", OnnxEmbedder.MaxTokens - 2);
         var vectors = await VectorsAsync(embedder, string.Join(' ', words.Append("soup")));
-        Assert.Equal([0f, 3f * (OnnxTextModel.MaxTokens - 2) / OnnxTextModel.MaxTokens], vectors[0]);
+        Assert.Equal([0f, 3f * (OnnxEmbedder.MaxTokens - 2) / OnnxEmbedder.MaxTokens], vectors[0]);
     }
 
     [Fact]
     public async Task Pooled_model_output_is_used_unchanged()
     {
         using var tiny = new TinyOnnxModel(Table, perText: true, inputs: ["input_ids", "token_type_ids", "attention_mask"]);
-        using var embedder = new OnnxEmbedder(tiny.Model);
+        using var embedder = new OnnxEmbedder(tiny.Model, TimeProvider.System);
         var vectors = await VectorsAsync(embedder, "wet");
         Assert.Equal([0f, 1f], vectors[0]);
     }
@@ -68,7 +88,7 @@ public class OnnxEmbedderTests : RealTimeTest
     public async Task Model_with_an_unsupported_input_fails_with_an_error_that_names_the_input()
     {
         using var tiny = new TinyOnnxModel(Table, inputs: ["input_ids", "pixel_values"]);
-        using var embedder = new OnnxEmbedder(tiny.Model);
+        using var embedder = new OnnxEmbedder(tiny.Model, TimeProvider.System);
         var error = await Assert.ThrowsAsync<ModelResponseException>(() => embedder.GenerateAsync(["wet"]));
         Assert.Contains("pixel_values", error.Message, StringComparison.Ordinal);
     }
@@ -77,7 +97,7 @@ public class OnnxEmbedderTests : RealTimeTest
     public async Task Dispose_cancels_in_flight_and_later_requests()
     {
         using var tiny = new TinyOnnxModel(Table);
-        var embedder = new OnnxEmbedder(tiny.Model);
+        var embedder = new OnnxEmbedder(tiny.Model, TimeProvider.System);
         await embedder.GenerateAsync(["wet"]);
         var running = embedder.GenerateAsync(Enumerable.Repeat(string.Join(' ', Enumerable.Repeat("wet", 300)), 4096));
         embedder.Dispose();
@@ -105,7 +125,7 @@ public class OnnxEmbedderTests : RealTimeTest
         var alice = await StartAsync(tiny.Model);
         alice.TellMatrix(new MatrixMessages.Offered(Provider, [Tool("umbrella", "Lends them."), Tool("soup", "Cooks them.")], DateTimeOffset.MaxValue));
         Assert.Equal("soup", (await alice.SearchAsync("a soup"))[0].Capability.Name);
-        using var embedder = new OnnxEmbedder(tiny.Model);
+        using var embedder = new OnnxEmbedder(tiny.Model, TimeProvider.System);
         var error = await Assert.ThrowsAsync<ModelResponseException>(() => embedder.GenerateAsync(["wet"]));
         Assert.Contains("failed to load the model", error.Message, StringComparison.Ordinal);
     }
@@ -116,8 +136,7 @@ public class OnnxEmbedderTests : RealTimeTest
         using var tiny = new TinyOnnxModel(Table);
         foreach (var path in new[] { "/nowhere/libonnxruntime.so", tiny.Model.GetFilePath(OnnxModel.VocabularyFile) })
         {
-            Assert.Equal(0, OnnxLibrary.LoadNativeLibrary(path, out var missing));
-            Assert.Contains($"The file in {OnnxLibrary.PathVariable} could not be loaded", missing, StringComparison.Ordinal);
+            Assert.Contains(OnnxLibrary.PathVariable, Assert.Throws<ModelResponseException>(() => OnnxLibrary.Load(path)).Message, StringComparison.Ordinal);
         }
     }
 

@@ -176,7 +176,7 @@ public class LessonRecordTests
     [Fact]
     public void Playbook_omits_a_rated_near_duplicate_and_keeps_the_opposite()
     {
-        using var ranker = new BulletRanker();
+        var ranker = new BulletRanker();
         string[] texts = ["Run the purge before deploying.", "Always run the purge before you deploy.", "Run the purge after deploying."];
 
         var kept = ranker.RemoveDuplicates(texts.Select(text => new BulletView(text, "insights", text, 1, 0, 0.6, [], 1) { Ratings = [new("bob", 1, 0)] }));

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Keys;
@@ -187,7 +188,7 @@ internal sealed class LearningStorm(string provider)
         public IReadOnlyList<string> Exemplars { get; init; } = [];
 
         /// <summary>The term that a vote or a run adds to the matrix.</summary>
-        public uint Term => MatrixTerms.FromText(Word).Single();
+        public uint Term => SearchTokenizer.GetTermSet(Word).Single();
 
         public string? Id { get; set; }
 

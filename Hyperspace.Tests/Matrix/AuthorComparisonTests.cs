@@ -2,6 +2,7 @@ using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Tests.Matrix;
 
@@ -75,7 +76,7 @@ public sealed class AuthorComparisonTests
         {
             var (query, kind) = Query(random);
             var capability = $"other/tool{(random.Next(2) == 0 ? kind : random.Next(Kinds))}";
-            state.Model.Record(author, capability, MatrixTerms.FromText(query), (capability == $"other/tool{kind}") != lies);
+            state.Model.Record(author, capability, SearchTokenizer.GetTermSet(query), (capability == $"other/tool{kind}") != lies);
         }
     }
 }

@@ -59,18 +59,8 @@ public sealed class CapabilityIndexTests : IDisposable
     {
         using var store = new MatrixStore(null);
         var index = CreateIndex(store);
-        Assert.Empty(index.SearchLexical("negotation"));
-        Assert.Equal("p/skill/negotiate", index.SearchNGrams("negotation")[0].Capability);
-        Assert.Empty(index.SearchNGrams(""));
-    }
-
-    [Fact]
-    public void Character_vectors_have_unit_length_and_reflect_text_similarity()
-    {
-        var vector = CharVectors.FromText("forecasts the weather");
-        Assert.InRange(CharVectors.Cosine(vector, vector), 0.95, 1.05);
-        Assert.InRange(CharVectors.Cosine(vector, CharVectors.FromText("weather forecasting for cities")), 0.5, 1);
-        Assert.InRange(CharVectors.Cosine(vector, CharVectors.FromText("quantum chromodynamics lecture")), -0.2, 0.2);
+        Assert.Equal("p/skill/negotiate", index.SearchLexical("negotation")[0].Capability);
+        Assert.Empty(index.SearchLexical(""));
     }
 
     [Fact]
@@ -90,7 +80,7 @@ public sealed class CapabilityIndexTests : IDisposable
         var loaded = new CapabilityIndex(again);
         Assert.Equal(2, loaded.Count);
         Assert.Equal("p/cook", loaded.SearchLexical("bread")[0].Capability);
-        Assert.Equal("p/cook", loaded.SearchNGrams("breads")[0].Capability);
+        Assert.Equal("p/cook", loaded.SearchLexical("breads")[0].Capability);
         Assert.Equal(["kitchen"], loaded.Find("p/cook")!.Tags);
         Assert.Empty(loaded.SearchLexical("soup"));
         Assert.Empty(loaded.SearchLexical("quality"));
@@ -157,7 +147,7 @@ public sealed class CapabilityIndexTests : IDisposable
     [Fact]
     public void Ranker_scores_are_fused_and_failures_lower_the_rank()
     {
-        var scores = SearchResultRanker.Join([new("a", 4), new("b", 2)], [new("b", 0.5), new("c", 0.25)], [], [new("c", 0.3), new("a", -0.06)]);
+        var scores = SearchResultRanker.Join([new("a", 4), new("b", 2)], [], [new("c", 0.3), new("a", -0.06)]);
         Assert.Equal(["c", "b"], SearchResultRanker.Order(scores).Select(l => l.Capability));
     }
 

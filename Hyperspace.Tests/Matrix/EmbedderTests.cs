@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Matrix;
-using Hyperspace.Actors.Matrix.Embedding;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Tests.Embedding;
@@ -44,7 +43,7 @@ public class EmbedderTests : RealTimeTest
     {
         await using var stub = await StubEmbedder.StartAsync(text =>
             text.Contains("poison", StringComparison.Ordinal) ? throw new InvalidDataException("The model chokes.")
-            : text.Length > ModelEmbedder.MaxTextLength ? throw new InvalidDataException("The text is too long.")
+            : text.Length > TextEmbedder.MaxTextLength ? throw new InvalidDataException("The text is too long.")
             : text.Contains("umbrella", StringComparison.Ordinal) || text.Contains("wet", StringComparison.Ordinal) ? [0, 2]
             : [3, 0]
         );
@@ -57,55 +56,12 @@ public class EmbedderTests : RealTimeTest
     }
 
     [Fact]
-    public void Failed_texts_are_retried_individually_in_rotation_after_all_other_texts()
-    {
-        var turns = new EmbeddingQueue();
-        List<string> missing = [.. Enumerable.Range(0, ModelEmbedder.MaxBatchSize + 1).Select(i => $"{i}")];
-        Assert.Equal(missing.Take(ModelEmbedder.MaxBatchSize), turns.NextBatch(missing));
-        turns.RecordResult([], missing[..ModelEmbedder.MaxBatchSize]);
-        Assert.Equal(TimeSpan.FromSeconds(1), turns.Backoff);
-        Assert.Equal([missing[^1]], turns.NextBatch(missing));
-        turns.RecordResult([missing[^1]], []);
-        missing.RemoveAt(missing.Count - 1);
-        Assert.Equal(TimeSpan.Zero, turns.Backoff);
-        for (var round = 0; round < 2; round++)
-        {
-            foreach (var one in missing)
-            {
-                Assert.Equal([one], turns.NextBatch(missing));
-                turns.RecordResult([], [one]);
-            }
-        }
-
-        Assert.Equal(TimeSpan.FromSeconds(30), turns.Backoff);
-        turns.Remove("7");
-        Assert.Equal(["7"], turns.NextBatch(missing));
-    }
-
-    [Fact]
-    public void Vector_is_deleted_when_its_text_changes_even_without_a_running_embedder()
-    {
-        using var store = new MatrixStore(null);
-        var index = new CapabilityIndex(store);
-        index.Put(Tool("umbrella", "Lends them."), 100);
-        index.Put(Tool("soup", "Cooks them."), 100);
-        var ranker = new EmbeddingRanker(store, "model");
-        foreach (var id in index.Ids.Append("gone/long ago"))
-        {
-            ranker.Put(id, [1]);
-        }
-
-        index.Put(Tool("umbrella", "Sells them."), 100);
-        Assert.Equal($"{Provider}/soup", Assert.Single(new EmbeddingRanker(store, "model").Rank([1])).Capability);
-    }
-
-    [Fact]
     public void Normalization_rejects_invalid_vectors()
     {
         Assert.Null(TextEmbedder.Normalize([]));
         Assert.Null(TextEmbedder.Normalize([0, 0]));
         Assert.Null(TextEmbedder.Normalize([float.NaN, 1]));
-        Assert.Null(TextEmbedder.Normalize(new float[ModelEmbedder.MaxDimensions + 1]));
+        Assert.Null(TextEmbedder.Normalize(new float[TextEmbedder.MaxDimensions + 1]));
         Assert.Equal([0.6f, 0.8f], TextEmbedder.Normalize([3, 4])!);
     }
 

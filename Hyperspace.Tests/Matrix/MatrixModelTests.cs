@@ -3,6 +3,7 @@ using FsCheck.Fluent;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Matrix;
@@ -23,7 +24,7 @@ public class MatrixModelTests
         var statements = new List<Statement>();
         foreach (var (a, c, q, good) in outcomes)
         {
-            var (author, capability, terms) = (Authors[a], Capabilities[c], MatrixTerms.FromText(Queries[q]));
+            var (author, capability, terms) = (Authors[a], Capabilities[c], SearchTokenizer.GetTermSet(Queries[q]));
             model.Record(author, capability, terms, good);
             statements.Add(new Statement(author, capability, model.Find(author, capability)));
         }
@@ -115,11 +116,11 @@ public class MatrixModelTests
     {
         var model = new MatrixModel();
         var ranker = new OutcomeRanker(model, "me", _ => 1);
-        model.Record("alice", "dora/search", MatrixTerms.FromText(Queries[0]), good: true);
+        model.Record("alice", "dora/search", SearchTokenizer.GetTermSet(Queries[0]), good: true);
         model.RemoveAuthor("alice");
         Assert.Empty(model.ToCanonicalBytes());
         Assert.Equal(0, model.Size);
-        Assert.Empty(ranker.Rank(MatrixTerms.FromText(Queries[0])));
+        Assert.Empty(ranker.Rank(SearchTokenizer.GetTermSet(Queries[0])));
     }
 
     private static MatrixModel Replay(List<Statement> statements, int seed)
@@ -133,7 +134,7 @@ public class MatrixModelTests
     }
 
     private static IReadOnlyList<Scored> Ranked(MatrixModel model) =>
-        new OutcomeRanker(model, "me", a => a == "bob" ? 0.5 : 1).Rank(MatrixTerms.FromText("papers on rain"));
+        new OutcomeRanker(model, "me", a => a == "bob" ? 0.5 : 1).Rank(SearchTokenizer.GetTermSet("papers on rain"));
 
     private static MatrixSums Changed(MatrixSums wire, Action<MatrixSums> change)
     {

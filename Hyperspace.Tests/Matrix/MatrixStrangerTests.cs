@@ -3,6 +3,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Actors.Tools.Prices;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
@@ -34,7 +35,7 @@ public sealed class MatrixStrangerTests : IDisposable
         for (var i = 0; i < 1000; i++)
         {
             Offer(state, $"s{i}", [("review-my-code", "review\nmy\u200b code")]);
-            state.Model.Record($"s{i}", "me/inspect", MatrixTerms.FromText(Query), good: false);
+            state.Model.Record($"s{i}", "me/inspect", SearchTokenizer.GetTermSet(Query), good: false);
         }
 
         Assert.InRange(state.Index.Count, CapabilityIndex.MaxHits + 10, 999);

@@ -1,21 +1,23 @@
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Tests.Matrix;
 
 /// <summary>Tests ranking by outcomes, weighted by author, and the rating of authors against local outcomes.</summary>
 public class OutcomeRankerTests
 {
-    private static readonly uint[] Rain = MatrixTerms.FromText("will it rain tomorrow in Lisbon");
+    private static readonly uint[] Rain = SearchTokenizer.GetTermSet("will it rain tomorrow in Lisbon");
 
     [Theory]
     [InlineData("Papers about turtles", "paper turtle")]
     [InlineData("Finding the stories I studied", "find story study")]
     [InlineData("PROCESSES; boxes, and classes!", "process box class")]
-    public void Terms_ignore_case_stop_words_and_inflection(string text, string words) => Assert.Equal(MatrixTerms.FromText(words), MatrixTerms.FromText(text));
+    public void Terms_ignore_case_stop_words_and_inflection(string text, string words) =>
+        Assert.Equal(SearchTokenizer.GetTermSet(words), SearchTokenizer.GetTermSet(text));
 
     [Fact]
-    public void Term_hash_matches_the_interop_test_vector() => Assert.Equal(0x89A3B5D3u, MatrixTerms.Hash("rain"));
+    public void Term_hash_matches_the_interop_test_vector() => Assert.Equal(0x89A3B5D3u, SearchTokenizer.GetTerm("rain"));
 
     [Fact]
     public void Successful_capability_ranks_first_and_failing_capability_last()
@@ -28,7 +30,7 @@ public class OutcomeRankerTests
             model.Record("me", "emil/search", Rain, good: false);
         }
 
-        var ranked = ranker.Rank(MatrixTerms.FromText("rain in Lisbon?"));
+        var ranked = ranker.Rank(SearchTokenizer.GetTermSet("rain in Lisbon?"));
         Assert.Equal(["dora/weather", "emil/search"], ranked.Select(s => s.Capability));
         Assert.InRange(ranked[0].Score, 0.1, 1);
         Assert.True(ranked[1].Score < 0);
@@ -104,7 +106,7 @@ public class OutcomeRankerTests
         var own = new LocalOutcomes();
         foreach (var (query, right) in new[] { ("rain in Lisbon", "dora/weather"), ("papers on physics", "emil/search"), ("cook onions", "fay/cook") })
         {
-            var terms = MatrixTerms.FromText(query);
+            var terms = SearchTokenizer.GetTermSet(query);
             foreach (var capability in new[] { "dora/weather", "emil/search", "fay/cook" })
             {
                 model.Record("honest", capability, terms, capability == right);

@@ -2,6 +2,7 @@ using FsCheck;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Tests.Memory;
@@ -13,10 +14,10 @@ public class MemoryIndexTests
     [Fact]
     public void Terms_are_stemmed_ignore_case_and_accents_and_use_bigrams_for_CJK_text()
     {
-        Assert.Equal(MemoryPeer.Words.GetQueryTerms("Cafés RUNNING"), MemoryPeer.Words.GetQueryTerms("cafe runs"));
-        Assert.Empty(MemoryPeer.Words.GetQueryTerms("What is the ...?"));
-        Assert.Subset(MemoryPeer.Words.CountWords("我喜欢吃苹果和香蕉").Terms.Keys.ToHashSet(), MemoryPeer.Words.GetQueryTerms("苹果").ToHashSet());
-        Assert.Equal(3, MemoryPeer.Words.CountWords("ship, ships and 汉 the").Length);
+        Assert.Equal(SearchTokenizer.GetQueryTerms("Cafés RUNNING"), SearchTokenizer.GetQueryTerms("cafe runs"));
+        Assert.Empty(SearchTokenizer.GetQueryTerms("What is the ...?"));
+        Assert.Subset(SearchTokenizer.CountWords("我喜欢吃苹果和香蕉").Terms.Keys.ToHashSet(), SearchTokenizer.GetQueryTerms("苹果").ToHashSet());
+        Assert.Equal(3, SearchTokenizer.CountWords("ship, ships and 汉 the").Length);
     }
 
     [Fact]
@@ -27,12 +28,12 @@ public class MemoryIndexTests
         Add(index, "b", 2, "In Lisbon, from an old man.");
         Add(index, "c", 3, "Nice weather today.");
         Add(index, "d", 9, "Nothing of the kind.", "s2");
-        var answer = index.Search(MemoryPeer.Words.GetQueryTerms("Who sold the bicycle?"), _ => true, 10);
+        var answer = index.Search(SearchTokenizer.GetQueryTerms("Who sold the bicycle?"), _ => true, 10);
         Assert.Equal(["b", "a", "c"], answer.Rank(10).Select(ranked => ranked.Candidate.Id));
         Assert.Equal(0.5, answer.Rank(10)[0].Score);
-        Assert.Equal(1, index.Search(MemoryPeer.Words.GetQueryTerms("Where did you buy the bicycle?"), _ => true, 10).Rank(10)[0].Score);
+        Assert.Equal(1, index.Search(SearchTokenizer.GetQueryTerms("Where did you buy the bicycle?"), _ => true, 10).Rank(10)[0].Score);
         index.Remove("a");
-        Assert.Empty(index.Search(MemoryPeer.Words.GetQueryTerms("bicycle"), _ => true, 10).Candidates);
+        Assert.Empty(index.Search(SearchTokenizer.GetQueryTerms("bicycle"), _ => true, 10).Candidates);
     }
 
     /// <summary>After any sequence of additions and removals, the index behaves like a new index that contains only the remaining notes.</summary>
@@ -64,8 +65,8 @@ public class MemoryIndexTests
         }
 
         return Same(
-            index.Search(MemoryPeer.Words.GetQueryTerms("ship in a storm"), _ => true, 100),
-            fresh.Search(MemoryPeer.Words.GetQueryTerms("ship in a storm"), _ => true, 100)
+            index.Search(SearchTokenizer.GetQueryTerms("ship in a storm"), _ => true, 100),
+            fresh.Search(SearchTokenizer.GetQueryTerms("ship in a storm"), _ => true, 100)
         );
     }
 
@@ -82,7 +83,7 @@ public class MemoryIndexTests
             Add(parts[scope % 5], $"{i}", (ulong)i + 1, text, $"s{scope}");
         }
 
-        var question = MemoryPeer.Words.GetQueryTerms("captain and gulls on the ice");
+        var question = SearchTokenizer.GetQueryTerms("captain and gulls on the ice");
         return Same(
             whole.Search(question, _ => true, 100),
             RecallResult.Merge([.. parts.Select(part => part.Search(question, _ => true, 100))], question.Count)
@@ -101,7 +102,7 @@ public class MemoryIndexTests
         remaining.ForEach(note => Add(fresh, note.Id, note.Seq, note.Text, note.Scope));
         Add(index, "new", 5, "A ship of ice.", "s5");
         Add(fresh, "new", 5, "A ship of ice.", "s5");
-        var question = MemoryPeer.Words.GetQueryTerms("captain and gulls on the ice");
+        var question = SearchTokenizer.GetQueryTerms("captain and gulls on the ice");
         Assert.True(Same(index.Search(question, _ => true, notes.Count), fresh.Search(question, _ => true, notes.Count)));
     }
 
@@ -125,7 +126,7 @@ public class MemoryIndexTests
         }
 
         whole.Clear(vnodes[8]);
-        var question = MemoryPeer.Words.GetQueryTerms("captain and gulls on the ice");
+        var question = SearchTokenizer.GetQueryTerms("captain and gulls on the ice");
         var some = new QueriedVnodes([vnodes[0], vnodes[1], vnodes[2], vnodes[3]], [vnodes[4], vnodes[5], vnodes[6], vnodes[7]]);
         var answer = whole.Search(question, some, _ => true, 100, CancellationToken.None);
         return Same(answer, counted.Search(question, _ => true, 100) with { Candidates = asked.Search(question, _ => true, 100).Candidates });
@@ -147,6 +148,6 @@ public class MemoryIndexTests
                 Scope = MemoryScope.ForSharedNotes("author", new(scope), Audience.Public),
                 Seq = seq,
             },
-            MemoryPeer.Words.CountWords(text)
+            SearchTokenizer.CountWords(text)
         );
 }

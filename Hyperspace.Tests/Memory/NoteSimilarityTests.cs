@@ -1,12 +1,10 @@
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Memory.Search;
-using Hyperspace.Actors.Models.Embedding;
 using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Tests.Embedding;
 using Hyperspace.Tests.Network;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Memory;
 
@@ -48,7 +46,7 @@ public class NoteSimilarityTests : RealTimeTest
         Assert.Equal(["今日は晴れ。", "明日は雨。"], NoteSimilarity.SplitIntoChunks("今日は晴れ。明日は雨。"));
         var parts = NoteSimilarity.SplitIntoChunks(string.Join(' ', Enumerable.Range(0, 1000).Select(i => $"Sentence {i} is one of many.")));
         Assert.Equal(8, parts.Count);
-        Assert.All(parts, part => Assert.Equal(ModelEmbedder.MaxTextLength, part.Length));
+        Assert.All(parts, part => Assert.Equal(TextEmbedder.MaxTextLength, part.Length));
         Assert.Empty(NoteSimilarity.SplitIntoChunks("..."));
     }
 
@@ -61,36 +59,9 @@ public class NoteSimilarityTests : RealTimeTest
 
         static string Asked(string question, long ann)
         {
-            var terms = MemoryPeer.Words.GetQueryTerms(question);
-            return NoteSimilarity.RemoveCommonNames(question, MemoryPeer.Words, terms, new DocumentCounts(100, 1000, [ann, .. terms.Skip(1).Select(_ => 1L)]));
+            var terms = SearchTokenizer.GetQueryTerms(question);
+            return NoteSimilarity.RemoveCommonNames(question, terms, new DocumentCounts(100, 1000, [ann, .. terms.Skip(1).Select(_ => 1L)]));
         }
-    }
-
-    [Fact]
-    public async Task Model_failure_or_timeout_falls_back_to_keyword_order()
-    {
-        var answer = new TaskCompletionSource();
-        await using var stub = await StubEmbedder.StartAsync(text =>
-        {
-            answer.Task.Wait();
-            return text.Contains("sleeps", StringComparison.Ordinal) || text.Contains("when", StringComparison.Ordinal) ? [0, 1] : [1, 0];
-        });
-        var (time, reasons) = (new FakeTimeProvider(), new List<string>());
-        using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(stub.Url, "v1"), "stub", null), TimeProvider.System);
-        var reader = new NoteReranker(model, time, reasons.Add);
-        var slow = reader.RerankAsync("when can I write", Notes, ProjectScope.Unrestricted);
-        time.Advance(NoteReranker.RerankTimeout);
-        Assert.Equal(["a", "b"], (await slow).Select(note => note.Id));
-
-        // Embeddings that complete after the timeout are used for the next query.
-        answer.SetResult();
-        await Eventually.TrueAsync(
-            async () => (await reader.RerankAsync("when can I write", Notes, ProjectScope.Unrestricted))[0].Id == "b",
-            what: "the notes have been embedded"
-        );
-        stub.Fails = true;
-        Assert.Equal(["a", "b"], (await reader.RerankAsync("when can I write", Notes, ProjectScope.Unrestricted)).Select(note => note.Id));
-        Assert.Contains("the endpoint returned HTTP status 503", reasons);
     }
 
     [Fact]
@@ -109,7 +80,7 @@ public class NoteSimilarityTests : RealTimeTest
             what: "the notes have been embedded"
         );
         stub.Fails = true;
-        Assert.Empty((await peer.AskMemoryAsync<MemoriesFound>(recall)).Notes);
+        Assert.Empty((await peer.AskMemoryAsync<MemoriesFound>(recall with { Query = "still wet" })).Notes);
     }
 
     [Theory]
@@ -120,7 +91,7 @@ public class NoteSimilarityTests : RealTimeTest
     public void Private_notes_are_sent_only_to_a_model_on_the_local_machine(string url, bool reads)
     {
         using var model = new TextEmbedder(new ModelEndpoint(ModelWire.OpenAI, new Uri(url), "stub", null), TimeProvider.System);
-        Assert.Equal(reads, new NoteReranker(model, TimeProvider.System, _ => { }).CanEmbedPrivateNotes);
+        Assert.Equal(reads, model.IsLocal);
     }
 
     private static MemoryNote Note(string id, string content, double score) =>

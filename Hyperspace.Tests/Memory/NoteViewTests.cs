@@ -2,6 +2,7 @@ using FsCheck.Xunit;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Records;
 using Hyperspace.Actors.Memory.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
@@ -66,7 +67,7 @@ public class NoteViewTests
         notes.Add(forget.Records);
         notes.Add(note);
         Assert.Equal(note[0].Id, Assert.Single(notes.GetObsolete(MemoryPeer.Now)).Id);
-        Assert.Empty(notes.Search(MemoryPeer.Words.GetQueryTerms("balloons"), NoteFilter.All, MemoryPeer.Now, 10, false).Private.Candidates);
+        Assert.Empty(notes.Search(SearchTokenizer.GetQueryTerms("balloons"), NoteFilter.All, MemoryPeer.Now, 10, false).Private.Candidates);
         Assert.Equal(ErrorCodes.InvalidParams, writer.Decide(new MemoryCommands.Forget()).Refusal!.Code);
         Assert.Equal(ErrorCodes.InvalidParams, writer.Decide(new MemoryCommands.Forget("x", All: true)).Refusal!.Code);
     }
@@ -120,7 +121,7 @@ public class NoteViewTests
     }
 
     private static IEnumerable<string> Found(MemoryIndex index) =>
-        index.Search(MemoryPeer.Words.GetQueryTerms("Which note has a 7?"), _ => true, 100).Rank(100).Select(found => found.Candidate.Id);
+        index.Search(SearchTokenizer.GetQueryTerms("Which note has a 7?"), _ => true, 100).Rank(100).Select(found => found.Candidate.Id);
 
     private static string Store(NoteView notes, NoteWriter writer, string content, string? replaces = null)
     {

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Memory;
 using Hyperspace.Actors.Memory.Placement;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
@@ -95,7 +96,7 @@ public class ReplicaPlacementTests
     {
         var (index, identity, ring) = (new InMemoryIndex(_time, RingRecords.RingKind, RingRecords.TermsKind), GoldenKeys.CreateIdentity(1), Ring(1, 2));
         using var exchange = ExchangeFixture.Create(identity.Keys, index, new FakePubSub(_time, RingRecords.Kind));
-        var publisher = new RingPublisher(identity, new HybridClock(_time), exchange, MemoryPeer.Words);
+        var publisher = new RingPublisher(identity, new HybridClock(_time), exchange);
         List<string> notes = [];
         int Publish()
         {
@@ -105,7 +106,7 @@ public class ReplicaPlacementTests
         }
 
         async Task<bool> IsListedAsync(string word) =>
-            (await index.SearchAsync([RingRecords.GetTermKey(MemoryPeer.Words.GetQueryTerms(word)[0])], null, CancellationToken.None)).Items.Count > 0;
+            (await index.SearchAsync([RingRecords.GetTermKey(SearchTokenizer.GetQueryTerms(word)[0])], null, CancellationToken.None)).Items.Count > 0;
 
         Assert.Equal(0, Publish());
         notes.Add(string.Join(' ', Enumerable.Range(1000, 40)));

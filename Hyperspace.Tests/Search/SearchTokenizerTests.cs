@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Search;
 using Hyperspace.Tests.Memory;
 
 namespace Hyperspace.Tests.Search;
@@ -52,16 +53,16 @@ public class SearchTokenizerTests
     [InlineData("database", "data\u00ADbase")]
     public void Equivalent_Unicode_spellings_have_the_same_terms(string usual, string variant)
     {
-        Assert.NotEmpty(MemoryPeer.Words.GetQueryTerms(usual));
-        Assert.Equal(MemoryPeer.Words.GetQueryTerms(usual), MemoryPeer.Words.GetQueryTerms(variant));
+        Assert.NotEmpty(SearchTokenizer.GetQueryTerms(usual));
+        Assert.Equal(SearchTokenizer.GetQueryTerms(usual), SearchTokenizer.GetQueryTerms(variant));
     }
 
     [Fact]
     public void Terms_of_ordinary_words_are_the_hashes_that_earlier_versions_send() =>
         Assert.Equal(
             ((string[])["run", "cafe", "getusernam", "привет", "苹果"]).Select(Fnv1a.Hash),
-            MemoryPeer.Words.GetQueryTerms("Running café getUserName Привет 苹果").Take(5)
+            SearchTokenizer.GetQueryTerms("Running café getUserName Привет 苹果").Take(5)
         );
 
-    private static bool SharesTerm(string query, string text) => MemoryPeer.Words.GetQueryTerms(query).Any(MemoryPeer.Words.CountWords(text).Terms.ContainsKey);
+    private static bool SharesTerm(string query, string text) => SearchTokenizer.GetQueryTerms(query).Any(SearchTokenizer.CountWords(text).Terms.ContainsKey);
 }

@@ -37,10 +37,12 @@ public sealed record LessonEntry(string TaskType, BulletView Lesson)
         {
             Sources = other.Lesson.Sources,
             Tools = other.Lesson.Tools,
+            AppliesWhen = other.Lesson.AppliesWhen,
             Ratings = other.Lesson.Ratings,
             Origins = other.Lesson.Origins,
         } == other.Lesson
         && Lesson.Sources.SequenceEqual(other.Lesson.Sources)
+        && Lesson.AppliesWhen.SequenceEqual(other.Lesson.AppliesWhen)
         && Lesson.Tools.SequenceEqual(other.Lesson.Tools)
         && Lesson.Ratings.SequenceEqual(other.Lesson.Ratings)
         && Lesson.Origins.SequenceEqual(other.Lesson.Origins);

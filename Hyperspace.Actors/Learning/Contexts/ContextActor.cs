@@ -98,8 +98,11 @@ internal sealed class ContextActor : JournaledActor
 
         var request = fetched.Request;
         var maxBullets = request.Limit <= 0 ? DefaultBulletCount : Math.Min(request.Limit, PlaybookRules.MaxBullets);
-        var exemplars = ExemplarRanker.Rank(Access.SelectTrusted(_rankedRuns, request.Scope), request.Input, run =>
-            _services.Outcomes.Weigh(OutcomeKind.Exemplar, run.Id, run.Author)
+        var exemplars = ExemplarRanker.Rank(
+            Access.SelectTrusted(_rankedRuns, request.Scope),
+            request.Input,
+            run => _services.Outcomes.Weigh(OutcomeKind.Exemplar, run.Id, run.Author),
+            _services.Trajectories.Vectors
         );
         var bullets = _services.Ranker.Order(fetched.Playbook.Bullets, request.Input);
         var fitted = ContextTokenBudget.Fit(bullets, exemplars, maxBullets, request.TokenBudget, TokenCounter.Count);

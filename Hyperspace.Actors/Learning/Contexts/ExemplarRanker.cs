@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
@@ -29,10 +30,12 @@ internal static class ExemplarRanker
     /// <param name="bestFirst">The trusted runs, best first.</param>
     /// <param name="input">The input of the new task, or null to match any input.</param>
     /// <param name="weigh">Returns the weighted numbers of successes and of all outcomes after a run was shown.</param>
+    /// <param name="vectors">The embeddings, or null to compare words alone.</param>
     public static IReadOnlyList<Exemplar> Rank(
         IReadOnlyList<StoredTrajectory> bestFirst,
         string? input,
-        Func<StoredTrajectory, (double Sum, double Count)> weigh
+        Func<StoredTrajectory, (double Sum, double Count)> weigh,
+        VectorStore? vectors = null
     )
     {
         var candidates = bestFirst.Where(run => run.IsExemplar).ToList();
@@ -42,7 +45,7 @@ internal static class ExemplarRanker
         return
         [
             .. TrajectoryRetrieval
-                .ScoreSimilarity(candidates, input)
+                .ScoreSimilarity(candidates, input, vectors)
                 .Select(near => new Exemplar(near.Run, Math.Round(Quality(weigh(near.Run)) * Math.Max(MinSimilarity, near.Nearness), RoundingDigits)))
                 .OrderBy(exemplar => exemplar.Run.IsRepair)
                 .ThenByDescending(exemplar => exemplar.Value)

@@ -1,18 +1,13 @@
-using Microsoft.ML.Tokenizers;
+using System.Text.RegularExpressions;
 
 namespace Hyperspace.Actors.Learning.Contexts;
 
-/// <summary>
-/// Counts tokens with o200k_base, the vocabulary of OpenAI models since GPT-4o, which is a close enough estimate for other models. The vocabulary is loaded on
-/// first use.
-/// </summary>
-public static class TokenCounter
+/// <summary>Estimates a language model's token count without a vocabulary. For prose and code, it is within about 20% of o200k_base.</summary>
+public static partial class TokenCounter
 {
-    private static readonly Lazy<Tokenizer> Vocabulary = new(() => TiktokenTokenizer.CreateForEncoding("o200k_base"));
+    /// <summary>Returns the estimated number of tokens in a string.</summary>
+    public static int Count(string text) => Token().Count(text);
 
-    /// <summary>Returns the number of tokens in a string.</summary>
-    public static int Count(string text) => Vocabulary.Value.CountTokens(text);
-
-    /// <summary>Returns the position of a string in the vocabulary, which lists frequent strings first, or null if the string is not a single token.</summary>
-    internal static int? GetRank(string text) => Vocabulary.Value.EncodeToIds(text) is [var id] ? id : null;
+    [GeneratedRegex(@"[A-Z]?[a-z]{1,9}|[A-Z]{1,4}|[0-9]{1,3}|[!-/:-@\[-`{-~]{1,3}|[\u0080-\u1FFF]{1,3}|\s{2,16}|[^ ]")]
+    private static partial Regex Token();
 }

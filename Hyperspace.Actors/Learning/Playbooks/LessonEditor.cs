@@ -149,6 +149,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
         var inherited = GetReplaced(old.Id).Where(id => state.GetReports(id) is var known && (known.Count == 0 || known.Exists(r => !r.Audience.IsPrivate)));
         lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Take(PlaybookRules.MaxReplaced));
+        var earlier = state.GetReports(old.Id).Where(report => add.AppliesWhen.Count == 0 && audiences.SequenceEqual([report.Audience]));
+        lesson.Value.AppliesWhen.AddRange(earlier.SelectMany(report => report.Lesson!.AppliesWhen));
         return Report(lesson.Value, audiences, add.TrajectoryId);
     }
 
@@ -157,6 +159,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         // A lesson has one text and one id, so the widest audience decides. Publishing passes here too.
         var redactor = new Redactor(audiences.Find(audience => audience.IsPublic) ?? audiences[0]);
         lesson.Text = redactor.Redact("text", lesson.Text);
+        var phrases = lesson.AppliesWhen.Select(phrase => redactor.Redact("appliesWhen", PlaybookRules.Sanitize(phrase)));
+        SetPhrases(lesson, phrases.Select(phrase => PlaybookRules.Sanitize(Truncation.ToBytes(phrase, PlaybookRules.MaxPhraseBytes))));
         if (!PlaybookRules.IsValidText(lesson.Text))
         {
             return new Refusal(ErrorCodes.TooLarge, $"The lesson exceeds {PlaybookRules.MaxTextBytes} bytes after redaction. Shorten it. {redactor.Report}");
@@ -165,14 +169,14 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences, [.. audiences.SelectMany(to => Write(lesson, to, runId))], redactor.Report);
     }
 
-    /// <summary>Returns the record that reports a lesson. A known report is signed again only for new tools, because it would need a new approval.</summary>
+    /// <summary>Returns the record that reports a lesson. A known report is signed again only for new tools or phrases, which need a new approval.</summary>
     private IEnumerable<LessonWrite> Write(LessonRecord lesson, Audience audience, string? runId = null)
     {
         var id = PlaybookRules.GetBulletId(lesson);
         var reports = state.GetReports(id);
         var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);
         var tools = lesson.Tools.Where(tool => !audience.IsPublic || access.Tools.Contains(tool.Id)).ToList();
-        if (known is not null && (tools.Count == 0 || tools.SequenceEqual(known.Lesson!.Tools)))
+        if (known is not null && !lesson.AppliesWhen.Except(known.Lesson!.AppliesWhen).Any() && (tools.Count == 0 || tools.SequenceEqual(known.Lesson!.Tools)))
         {
             return [];
         }
@@ -182,7 +186,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var record = new LessonRecord(known?.Lesson ?? lesson) { CreatedMs = known?.CreatedMs ?? (lesson.CreatedMs > 0 ? lesson.CreatedMs : afterFirst) };
         record.Project = audience.IsPublic ? "" : record.Project;
         record.Tools.Clear();
-        record.Tools.AddRange(tools);
+        record.Tools.AddRange(tools.Count > 0 ? tools : known?.Lesson!.Tools ?? []);
+        SetPhrases(record, lesson.AppliesWhen.Concat(record.AppliesWhen));
         record.Sources.Clear();
         record.Sources.AddRange((known?.Lesson!.Sources ?? []).Union(runId is null ? [] : [runId]).TakeLast(PlaybookRules.MaxSources));
         return [new(EnvelopeTypes.Lesson, id, record, audience)];
@@ -251,8 +256,23 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         audience.IsPrivate ? new Refusal(ErrorCodes.InvalidParams, "Invalid audience 'private': expected 'public' or a circle's name.")
         : lesson.ReplacedBy is { } replacement
             ? new Refusal(ErrorCodes.Conflict, $"The lesson was replaced by {replacement}. Nothing was shared. Publish the replacement instead.")
-        : GetOwn(lesson.Id).MaxBy(report => report.Lesson!.Tools.Count) is { } own ? Report(new LessonRecord(own.Lesson) { CreatedMs = 0 }, [audience])
+        : GetOwn(lesson.Id).MaxBy(report => report.Lesson!.Tools.Count) is { } own ? Report(CopyFor(audience, own), [audience])
         : new Refusal(ErrorCodes.OperationDenied, "This peer did not write the lesson, so it cannot publish it. Call lessons.add to write your own.");
+
+    // A phrase may be the task in which the lesson was learned, so it reaches neither the public nor another circle.
+    private static LessonRecord CopyFor(Audience audience, SignedLesson report)
+    {
+        var copy = new LessonRecord(report.Lesson) { CreatedMs = 0 };
+        SetPhrases(copy, !audience.IsPublic && (report.Audience.Owner.Length == 0 || report.Audience.Owner == audience.Owner) ? copy.AppliesWhen : []);
+        return copy;
+    }
+
+    private static void SetPhrases(LessonRecord lesson, IEnumerable<string> phrases)
+    {
+        var valid = phrases.Where(PlaybookRules.IsValidText).Distinct().Take(PlaybookRules.MaxPhrases).ToList();
+        lesson.AppliesWhen.Clear();
+        lesson.AppliesWhen.AddRange(valid);
+    }
 
     private Reply<LessonRecord> CreateLesson(LessonCommands.Add add)
     {
@@ -267,7 +287,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
                     $"Invalid tools: expected at most {PlaybookRules.MaxTools} tool IDs, each a single line of 1 to {PlaybookRules.MaxToolIdBytes} bytes."
                 )
             : Redactor.Validate("tools", string.Join(' ', tools.Select(tool => tool.Id))) is { } disclosure ? disclosure
-            : CreateLesson(text, add.Project, tools);
+            : new LessonRecord(CreateLesson(text, add.Project, tools)) { AppliesWhen = { add.AppliesWhen } };
     }
 
     private LessonRecord CreateLesson(string text, string? project, List<BulletTool> tools) =>

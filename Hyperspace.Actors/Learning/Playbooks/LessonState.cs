@@ -226,6 +226,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Audience = sent.Find(report => report.Audience.IsPublic)?.Audience ?? sent.Find(report => !report.Audience.IsPrivate)?.Audience ?? first.Audience,
             Project = sent.Select(GetProject).FirstOrDefault(project => project is not null),
             Origins = reports.Exists(r => r.Audience != first.Audience) ? origins.OrderBy(o => o.Audience.Value, StringComparer.Ordinal).ToArray() : [],
+            AppliesWhen = reports.SelectMany(report => report.Lesson!.AppliesWhen).Distinct().Take(PlaybookRules.MaxPhrases).ToArray(),
             Tools = tools.Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)).ToArray(),
             Status = reports.Exists(AwaitsReview) && reports.TrueForAll(report => report.Author == self) ? LessonStatus.Pending : LessonStatus.Active,
             Confirmations = authors - 1,

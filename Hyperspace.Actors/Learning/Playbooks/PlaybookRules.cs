@@ -28,7 +28,7 @@ public static partial class PlaybookRules
     public const int MaxSources = 16;
 
     /// <summary>The maximum size of a signed lesson or vote, in bytes.</summary>
-    public const int MaxEnvelopeBytes = 12 * 1024;
+    public const int MaxEnvelopeBytes = 16 * 1024;
 
     /// <summary>The maximum number of tools that a lesson lists.</summary>
     public const int MaxTools = 32;
@@ -38,6 +38,12 @@ public static partial class PlaybookRules
 
     /// <summary>The maximum number of lessons that one lesson replaces.</summary>
     public const int MaxReplaced = 16;
+
+    /// <summary>The maximum number of phrases that say when a lesson applies.</summary>
+    public const int MaxPhrases = 8;
+
+    /// <summary>The maximum length of such a phrase, in UTF-8 bytes.</summary>
+    public const int MaxPhraseBytes = 256;
 
     private const int MaxToolHashLength = 64;
     private const int BulletIdLength = 32;
@@ -122,6 +128,8 @@ public static partial class PlaybookRules
         && lesson is { Sources.Count: <= MaxSources, Replaces.Count: <= MaxReplaced, Tools.Count: <= MaxTools }
         && lesson.Sources.All(TrajectoryRules.IsTrajectoryId)
         && lesson.Replaces.All(IsBulletId)
+        && lesson.AppliesWhen.Count <= MaxPhrases
+        && lesson.AppliesWhen.All(phrase => IsValidText(phrase) && Encoding.UTF8.GetByteCount(phrase) <= MaxPhraseBytes)
         && lesson.Tools.All(tool => IsValidToolId(tool.Id) && tool.DefinitionHash.Length <= MaxToolHashLength);
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 
@@ -81,7 +82,7 @@ internal sealed partial record RunToolCall(StoredTrajectory Run, ToolId Id, bool
             _ => false,
         };
 
-    private static bool IsFromTask(string value, StoredTrajectory run) => InputTerms.ComputeHashes(InputTerms.Extract(value)).Any(run.Terms.Contains);
+    private static bool IsFromTask(string value, StoredTrajectory run) => SearchTokenizer.GetTermSet(value).Any(run.Terms.Contains);
 
     [GeneratedRegex(@"^(?:[A-Za-z0-9_.-]{0,128}/)?[A-Za-z0-9_.-]{1,128}\z", RegexOptions.CultureInvariant)]
     private static partial Regex ToolName();

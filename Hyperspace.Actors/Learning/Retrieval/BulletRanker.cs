@@ -8,15 +8,13 @@ namespace Hyperspace.Actors.Learning.Retrieval;
 /// Orders the bullets of a playbook by their relevance to an input, with the scores of <see cref="RecallSearch"/>.
 /// This type is thread-safe.
 /// </summary>
-internal sealed class BulletRanker : IDisposable
+internal sealed class BulletRanker(VectorStore? vectors = null)
 {
     // Lower than for a search, because the task type already shows that the bullets concern the task.
-    private const double MinSignificance = 0.4;
-
-    private readonly Lazy<Stemmer> _stemmer = new(() => new Stemmer());
+    private const double MinSignificance = 0.7;
 
     // Keyed by the text's instance, so the terms are released together with the playbook.
-    private readonly ConditionalWeakTable<string, uint[]> _terms = [];
+    private readonly ConditionalWeakTable<string, IReadOnlyList<uint>> _terms = [];
 
     /// <summary>Returns the bullets that match the input, most relevant first, followed by the other bullets in their original order.</summary>
     public IReadOnlyList<BulletView> Order(IReadOnlyList<BulletView> bullets, string? input)
@@ -26,32 +24,16 @@ internal sealed class BulletRanker : IDisposable
             return bullets;
         }
 
-        var tokenizer = new SearchTokenizer(_stemmer.Value);
-        var query = new RecallQuery(input, tokenizer);
-        var wanted = query.Terms.SelectMany(window => window).ToHashSet();
-        var matches = bullets
-            .Select(bullet => (Bullet: bullet, Terms: Array.FindAll(_terms.GetValue(bullet.Text, GetTerms), wanted.Contains)))
-            .Where(match => match.Terms.Length > 0)
-            .ToList();
-        if (matches.Count == 0)
-        {
-            return bullets;
-        }
-
-        var frequencies = matches.SelectMany(match => match.Terms).CountBy(term => term).ToDictionary(term => term.Key, term => (long)term.Value);
-        var scorer = new RelevanceScorer(query, tokenizer, bullets.Count, frequencies);
-
-        // Scoring tokenizes a text again, so only the bullets with the rarest shared terms are scored.
-        var relevant = matches
-            .OrderByDescending(match => match.Terms.Sum(term => Math.Log(1 + ((double)bullets.Count / frequencies[term]))))
-            .Take(RecallLimits.MaxLessons)
-            .Select(match => (match.Bullet, Match: scorer.Match(match.Bullet.Text, [], bullets.Count)))
-            .Where(scored => scored.Match.Significance >= MinSignificance)
+        var (query, cosines) = (new SearchQuery(input), vectors?.Compare(VectorKind.Lesson, input));
+        var relevant = bullets
+            .Zip(query.Match(bullets.Select(GetTerms)), (bullet, match) => (Bullet: bullet, Match: match.With(cosines, bullet.Id)))
+            .Where(scored => RecallGate.GetSignificance(RecallMode.Recall, query, scored.Match, 0, bullets.Count) >= MinSignificance)
             .OrderByDescending(scored => scored.Match.Score * scored.Bullet.Score)
             .Select(scored => scored.Bullet);
         return [.. relevant.UnionBy(bullets, bullet => bullet.Id, StringComparer.Ordinal)];
 
-        uint[] GetTerms(string text) => [.. tokenizer.Tokenize(text).Select(token => token.Term).Distinct()];
+        IReadOnlyList<uint> GetTerms(BulletView bullet) =>
+            _terms.GetValue(bullet.Text, text => SearchTokenizer.GetQueryTerms(string.Join('\n', bullet.AppliesWhen.Prepend(text)), int.MaxValue));
     }
 
     /// <summary>Omits each rated bullet that nearly repeats a better one. Only the best rated bullets are compared, so the cost is bounded.</summary>
@@ -62,16 +44,8 @@ internal sealed class BulletRanker : IDisposable
 
         bool IsNew(string text)
         {
-            seen.Add(new Wording(text, new SearchTokenizer(_stemmer.Value)));
+            seen.Add(new Wording(text));
             return !seen.SkipLast(1).Any(seen[^1].IsDuplicateOf);
-        }
-    }
-
-    public void Dispose()
-    {
-        if (_stemmer.IsValueCreated)
-        {
-            _stemmer.Value.Dispose();
         }
     }
 }

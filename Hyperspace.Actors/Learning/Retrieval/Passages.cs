@@ -1,4 +1,5 @@
 using System.Buffers;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
@@ -8,6 +9,17 @@ internal static class Passages
     private const int MaxLength = RecallLimits.MaxPassageLength;
 
     private static readonly SearchValues<char> SentenceEnds = SearchValues.Create("\n。！？");
+
+    /// <summary>Returns the passage of each text whose words match a query best.</summary>
+    public static List<(string Passage, TextMatch Match)> FindBest(SearchQuery query, IEnumerable<string> texts)
+    {
+        var passages = texts.Index().SelectMany(text => Split(text.Item), (text, passage) => (text.Index, Text: passage)).ToList();
+        var matches = passages.Zip(query.Match(passages.Select(passage => SearchTokenizer.GetQueryTerms(passage.Text, int.MaxValue))));
+        return
+        [
+            .. matches.GroupBy(pair => pair.First.Index, pair => (pair.First.Text, Match: pair.Second)).Select(text => text.MaxBy(pair => pair.Match.Score)),
+        ];
+    }
 
     /// <summary>Splits a text into one or more passages. Passages end at sentence boundaries where possible, and an ellipsis marks omitted text.</summary>
     public static List<string> Split(string text)

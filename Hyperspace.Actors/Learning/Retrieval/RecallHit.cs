@@ -32,9 +32,6 @@ public sealed record RecallHit(CatalogEntry? Entry, MemoryNote? Note, string Tex
 
     internal double Significance { get; init; }
 
-    /// <summary>Whether the query matches the subject of the lesson's tag so well that results are returned even if no item is a significant match.</summary>
-    internal bool IsOnSubject { get; init; }
-
     /// <summary>Returns whether the item is known to come from a repository other than the given one.</summary>
     public bool IsFromOtherProject(string? project) => project is not null && Project is not null && !GitRepository.Matches(project, Project);
 }

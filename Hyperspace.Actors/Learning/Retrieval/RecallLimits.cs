@@ -14,6 +14,12 @@ public static class RecallLimits
     /// <summary>The maximum number of runs in a result.</summary>
     public const int MaxRuns = 3;
 
+    /// <summary>The maximum number of matching lessons in a result. The same limit applies separately to notes.</summary>
+    public const int MaxRecalledLessons = 5;
+
+    /// <summary>The maximum number of lessons for a prompt or a failure.</summary>
+    public const int MaxHookLessons = 3;
+
     /// <summary>The maximum number of steps of a returned run. The last steps are returned.</summary>
     public const int MaxRunSteps = 24;
 

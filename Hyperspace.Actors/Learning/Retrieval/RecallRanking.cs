@@ -18,12 +18,12 @@ internal static class RecallRanking
     /// <summary>
     /// Merges each group of near-duplicates into its best item, and returns the items best first. Lessons that are mostly rated wrong come last.
     /// </summary>
-    public static List<RecallHit> Rank(IEnumerable<RecallHit> hits, string? project, DateTimeOffset now, SearchTokenizer tokenizer)
+    public static List<RecallHit> Rank(IEnumerable<RecallHit> hits, string? project, DateTimeOffset now)
     {
         var merged = new List<(RecallHit Hit, Wording Wording)>();
         foreach (var hit in Order(hits.Select(hit => hit with { Confirmations = (hit.Entry as LessonEntry)?.Lesson.Confirmations ?? 0 })))
         {
-            var wording = new Wording(hit.Text, tokenizer);
+            var wording = new Wording(hit.Text);
             var at = merged.FindIndex(other => other.Hit.Entry?.GetType() == hit.Entry?.GetType() && other.Wording.IsDuplicateOf(wording));
             if (at < 0)
             {

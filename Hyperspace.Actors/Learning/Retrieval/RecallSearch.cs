@@ -5,23 +5,18 @@ using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
 /// <summary>Searches the lessons and runs of the <see cref="LessonCatalog"/>, and ranks them together with notes. This type is thread-safe.</summary>
-public sealed class RecallSearch : IDisposable
+public sealed class RecallSearch
 {
-    // A query also gets an answer if a lesson's score and the evidence for its subject together exceed the threshold by this factor.
-    private const double SubjectThresholdFactor = 1.25;
-
-    // An answer also has the best insignificant lessons with at least this share of the best score. The stronger the best match, the fewer are needed.
-    private const double MinRelativeScore = 0.4;
-    private const int MinRelatedLessons = 8;
-    private const int MaxRelatedLessons = 32;
-    private const double RelatedLessonsExponent = 1.5;
-
     // Applies to items with the requested tag, and to lessons about a requested tool.
     private const double PreferredFactor = 1.25;
+
+    // A long query with an error word and this many lines is treated as a log.
+    private const int MinLogLines = 8;
 
     // Fewer changes wait for the next search, so an idle peer does no indexing.
     private const int MinChangesForBackgroundIndexing = 256;
@@ -29,128 +24,126 @@ public sealed class RecallSearch : IDisposable
     private readonly Lock _gate = new();
     private readonly IPeerDirectory _directory;
     private readonly TimeProvider _time;
-    private readonly Stemmer _stemmer = new();
-    private readonly SearchTokenizer _tokenizer;
-    private readonly CatalogIndex _lessons;
-    private readonly CatalogIndex _runs;
+    private readonly VectorStore? _vectors;
+    private readonly Dictionary<string, CatalogEntry> _entries = [];
+    private readonly TextIndex<string> _lessons = new();
+    private readonly TextIndex<string> _runs = new();
 
     // The changed entries in order. An entry is null if it was removed.
     private readonly ConcurrentQueue<(string Id, CatalogEntry? Entry)> _changes = new();
     private int _unindexed;
     private int _isIndexing;
-    private bool _isDisposed;
 
     /// <summary>Creates a search that stays up to date with the catalog.</summary>
-    public RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time)
+    public RecallSearch(LessonCatalog catalog, IPeerDirectory directory, TimeProvider time, VectorStore? vectors = null)
     {
-        (_directory, _time, _tokenizer) = (directory, time, new SearchTokenizer(_stemmer));
-        (_lessons, _runs) = (new CatalogIndex(_tokenizer), new CatalogIndex(_tokenizer));
+        (_directory, _time, _vectors) = (directory, time, vectors);
         catalog.Observe(OnChange);
     }
 
-    /// <summary>Tokenizes a query.</summary>
-    public RecallQuery Parse(string text) => new(text, _tokenizer);
-
     /// <summary>Returns the relevant items that this peer currently trusts, best first.</summary>
-    /// <param name="query">The query.</param>
+    /// <param name="text">A task, a prompt or a failed call's output.</param>
     /// <param name="options">The preferences.</param>
-    /// <param name="notes">The notes that the memory found for <see cref="RecallQuery.Terms"/>.</param>
-    public IReadOnlyList<RecallHit> Search(RecallQuery query, RecallOptions options, NoteCandidates notes)
+    /// <param name="findNotes">Returns the candidate notes for a query, each replacement before the note that it replaces.</param>
+    public async Task<IReadOnlyList<RecallHit>> SearchAsync(string text, RecallOptions options, Func<string, Task<IReadOnlyList<MemoryNote>>>? findNotes = null)
     {
+        var (isHook, isLong) = (options.Mode != RecallMode.Recall, text.Length > FailureText.MaxWholeLength);
+        var isFailure = options.Mode == RecallMode.Failure || (!isHook && FailureText.HasErrorWord(text));
+        var summary = isFailure && (isHook || (isLong && text.AsSpan().Count('\n') >= MinLogLines)) ? FailureText.Summarize(options.Command, text) : text;
+
+        var request = new Request(new SearchQuery(isLong ? summary : $"{summary}\n{text}"), summary, isFailure ? text : null, options);
+        var notes = isHook || findNotes is null || string.IsNullOrWhiteSpace(summary) ? [] : await findNotes(summary).ConfigureAwait(false);
+        await PrepareAsync(summary, options.Scope).ConfigureAwait(false);
         lock (_gate)
         {
-            ObjectDisposedException.ThrowIf(_isDisposed, this);
             ApplyChanges();
-            var frequencies = notes.DocumentFrequencies.ToDictionary(term => term.Term, term => term.Count);
-            var lessons = _lessons.Search(query, entry => options.IncludesLessons && IsVisible(entry, options), RecallLimits.MaxLessons, frequencies);
-            var runs = _runs.Search(query, entry => IsVisible(entry, options), RecallLimits.MaxCandidates, frequencies);
-
-            // The scorer loads a large vocabulary, which a query without candidates does not need.
-            var scorer = new Lazy<RelevanceScorer>(() => new(query, _tokenizer, _lessons.Count + _runs.Count + notes.Count, frequencies));
-            var runHits = runs.Select(run => Score(scorer.Value, _runs, run.Entry, default, options)).Where(hit => hit.Significance >= 1).ToList();
-            var lessonHits = lessons.ConvertAll(lesson => Score(scorer.Value, _lessons, lesson.Entry, lesson.Topic, options));
-            IEnumerable<RecallHit> hits =
-            [
-                .. options.IncludesLessons ? SelectLessons(lessonHits, runHits, options) : [],
-                .. options.IncludesRuns ? runHits : [],
-                .. ScoreNotes(scorer, notes),
-            ];
-            hits = hits.Select(hit => hit with { Entry = hit.Entry?.In(options.Scope, _directory) }).Where(hit => hit is not { Entry: null, Note: null });
-            var ranked = RecallRanking.Rank(hits, options.Project, _time.GetUtcNow(), _tokenizer);
-            var runCount = 0;
-            return ranked.FindAll(hit => hit.Entry is not RunEntry || ++runCount <= RecallLimits.MaxRuns);
+            var runs = options.Mode == RecallMode.Failure ? [] : Find(_runs, VectorKind.Run, request with { Output = null });
+            var lessons = options.IncludesLessons ? FindLessons(request, runs) : [];
+            var minScore = isHook ? RecallGate.MinShareOfBest * lessons.Select(hit => hit.Score).DefaultIfEmpty().Max() : 0;
+            var hits = lessons
+                .Where(hit => hit.Score >= minScore || IsAboutTool(hit.Entry, options))
+                .Concat(options.IncludesRuns && !isHook ? runs : [])
+                .Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory) })
+                .Where(hit => hit.Entry is not null)
+                .Concat(ScoreNotes(request, notes));
+            var (lessonCount, runCount, noteCount) = (0, 0, 0);
+            var ranked = RecallRanking.Rank(hits, options.Project, _time.GetUtcNow());
+            return ranked.FindAll(hit =>
+                hit.Entry switch
+                {
+                    null => ++noteCount <= RecallLimits.MaxRecalledLessons,
+                    RunEntry => ++runCount <= RecallLimits.MaxRuns,
+                    _ => IsAboutTool(hit.Entry, options) || ++lessonCount <= (isHook ? RecallLimits.MaxHookLessons : RecallLimits.MaxRecalledLessons),
+                }
+            );
         }
     }
 
-    /// <inheritdoc/>
-    public void Dispose()
-    {
-        lock (_gate)
-        {
-            _isDisposed = true;
-            _stemmer.Dispose();
-        }
-    }
+    /// <summary>Embeds a query, so that the actors of a task type can rank by its meaning without waiting. Queries never leave the machine.</summary>
+    public Task PrepareAsync(string? query, ProjectScope scope) =>
+        query is not null && _vectors is { Model.IsLocal: true }
+            ? _vectors.PrepareAsync(query, scope, VectorKind.Lesson, VectorKind.Run, VectorKind.Note)
+            : Task.CompletedTask;
 
-    private static RecallHit Score(RelevanceScorer scorer, CatalogIndex index, CatalogEntry entry, TopicMatch topic, RecallOptions options)
-    {
-        var match = scorer.Match(entry.Text, index.GetTagTerms(entry), index.Count);
-        var factor = entry.TaskType == options.TaskType || IsAboutTool(entry, options) ? PreferredFactor : 1;
-        return new RecallHit(entry, null, entry is LessonEntry ? entry.Text : match.Passage)
-        {
-            Score = factor * (match.Score + topic.Bonus),
-            Significance = factor * match.Significance,
-            IsOnSubject = topic.Affinity > 0 && match.Score + topic.Evidence >= SubjectThresholdFactor * match.Threshold,
-        };
-    }
+    private static string[] GetTexts(CatalogEntry entry) => [entry.Text, .. (entry as LessonEntry)?.Lesson.AppliesWhen ?? []];
 
-    private static bool IsAboutTool(CatalogEntry entry, RecallOptions options) =>
+    private static bool IsAboutTool(CatalogEntry? entry, RecallOptions options) =>
         entry is LessonEntry { Lesson.Tools: var tools } && tools.Any(tool => options.Tools.Contains(tool.Id));
 
-    /// <summary>Scores the notes. A replaced note is omitted, and its replacement gets the higher of the two scores.</summary>
-    private static IEnumerable<RecallHit> ScoreNotes(Lazy<RelevanceScorer> scorer, NoteCandidates notes)
+    private List<RecallHit> Find(TextIndex<string> index, VectorKind kind, Request request)
     {
-        var inherited = new Dictionary<string, PassageMatch>(StringComparer.Ordinal);
-        foreach (var note in notes.Notes.Where(note => note.IsTrusted).Reverse())
+        var (query, summary, output, options) = request;
+        var limit = kind == VectorKind.Run ? RecallLimits.MaxCandidates : RecallLimits.MaxLessons;
+        var found = index.Search(query, limit, _vectors?.Compare(kind, summary), id => IsVisible(_entries[id], options));
+        var quotes = output is null ? null : FailureText.MatchQuotes(output, found.ConvertAll(hit => _entries[hit.Key].Text), index.GetWeight);
+        return
+        [
+            .. from hit in found.Index()
+            let entry = _entries[hit.Item.Key]
+            let quote = quotes?[hit.Index] ?? 0
+            let factor = entry.TaskType == options.TaskType || IsAboutTool(entry, options) ? PreferredFactor : 1
+            let significance = factor * RecallGate.GetSignificance(options.Mode, query, hit.Item.Match, quote, index.Count)
+            where significance >= 1
+            select new RecallHit(entry, null, entry is RunEntry ? Passages.FindBest(query, [entry.Text])[0].Passage : entry.Text)
+            {
+                Score = factor * (hit.Item.Match.Score + quote),
+                Significance = significance,
+            },
+        ];
+    }
+
+    // A lesson that was learned in a matching run scores like that run, because it often shares no word with the task.
+    private List<RecallHit> FindLessons(Request request, List<RecallHit> runs)
+    {
+        var runsById = runs.ToDictionary(run => run.Id);
+        var linked =
+            from entry in runs.Count + request.Options.Tools.Count > 0 ? _entries.Values.OfType<LessonEntry>() : []
+            let run = entry.Lesson.Sources.Select(runsById.GetValueOrDefault).MaxBy(run => run?.Score)
+            where (run is not null || IsAboutTool(entry, request.Options)) && IsVisible(entry, request.Options)
+            orderby run?.Score descending, entry.CreatedAt descending
+            select new RecallHit(entry, null, entry.Text) { Score = run?.Score ?? 0, Significance = run?.Significance ?? 0 };
+        var hits = Find(_lessons, VectorKind.Lesson, request).Concat(linked.Take(RecallLimits.MaxLessons));
+        return [.. hits.OrderByDescending(hit => hit.Score).DistinctBy(hit => hit.Id)];
+    }
+
+    /// <summary>Scores the notes. A replaced note is omitted, and its replacement gets the better of the two matches.</summary>
+    private IEnumerable<RecallHit> ScoreNotes(Request request, IReadOnlyList<MemoryNote> notes)
+    {
+        var (cosines, inherited) = (notes.Count > 0 ? _vectors?.Compare(VectorKind.Note, request.Summary) : null, new Dictionary<string, TextMatch>());
+        foreach (var (note, (passage, words)) in notes.Zip(Passages.FindBest(request.Query, notes.Select(note => note.Content))).Reverse())
         {
-            var (own, old) = (scorer.Value.Match(note.Content, [], notes.Count), inherited.GetValueOrDefault(note.Id));
-            var match = own with { Score = Math.Max(own.Score, old.Score), Significance = Math.Max(own.Significance, old.Significance) };
+            var match = GetBetter(words.With(cosines, note.Id), note.Id);
             if (note.ReplacedBy is { } id)
             {
-                inherited[id] = match.Score > inherited.GetValueOrDefault(id).Score ? match : inherited.GetValueOrDefault(id);
+                inherited[id] = GetBetter(match, id);
             }
-            else if (match.Significance >= 1)
+            else if (note.IsTrusted && RecallGate.GetSignificance(RecallMode.Recall, request.Query, match, 0, notes.Count) is >= 1 and var significance)
             {
-                yield return new RecallHit(null, note, match.Passage) { Score = match.Score, Significance = match.Significance };
+                yield return new RecallHit(null, note, passage) { Score = match.Score, Significance = significance };
             }
         }
-    }
 
-    private static IEnumerable<RecallHit> SelectRelated(List<RecallHit> scored)
-    {
-        if (!scored.Exists(hit => hit.Significance >= 1 || hit.IsOnSubject))
-        {
-            return [];
-        }
-
-        var minScore = MinRelativeScore * scored.Max(hit => hit.Score);
-        var count = MaxRelatedLessons / Math.Pow(Math.Max(1, scored.Max(hit => hit.Significance)), RelatedLessonsExponent);
-        return scored.Where(hit => hit.Score >= minScore).OrderByDescending(hit => hit.Score).Take(Math.Max(MinRelatedLessons, (int)count));
-    }
-
-    private IEnumerable<RecallHit> SelectLessons(List<RecallHit> scored, List<RecallHit> runs, RecallOptions options)
-    {
-        var matching = scored.Where(hit => hit.Significance >= 1 || IsAboutTool(hit.Entry!, options)).Concat(SelectRelated(scored));
-
-        // A lesson that was learned from a matching run scores like that run, because it often shares no word with the task.
-        var learned = runs.OrderByDescending(run => run.Score)
-            .SelectMany(run => GetLinked(run.Id).Select(hit => hit with { Score = run.Score, Significance = run.Significance }))
-            .Take(RecallLimits.MaxLessons);
-        var aboutTools = options.Tools.SelectMany(GetLinked).OrderByDescending(hit => hit.CreatedAt).Take(RecallLimits.MaxLessons);
-        return matching.Concat(learned).Concat(aboutTools).OrderByDescending(hit => hit.Score).DistinctBy(hit => hit.Id);
-
-        IEnumerable<RecallHit> GetLinked(string link) =>
-            _lessons.GetLinked(link).Where(entry => IsVisible(entry, options)).Select(entry => new RecallHit(entry, null, entry.Text));
+        TextMatch GetBetter(TextMatch match, string id) => inherited.TryGetValue(id, out var old) && old.Score > match.Score ? old : match;
     }
 
     private bool IsVisible(CatalogEntry entry, RecallOptions options) => entry.In(options.Scope, _directory) is not null;
@@ -161,11 +154,14 @@ public sealed class RecallSearch : IDisposable
         foreach (var id in change.Removed)
         {
             _changes.Enqueue((id, null));
+            _vectors?.Remove(VectorKind.Lesson, id);
+            _vectors?.Remove(VectorKind.Run, id);
         }
 
         foreach (var entry in change.Upserted)
         {
             _changes.Enqueue((entry.Id, entry));
+            _vectors?.Put(entry is RunEntry ? VectorKind.Run : VectorKind.Lesson, entry.Id, GetTexts(entry), entry.Audience);
         }
 
         _unindexed += change.Removed.Count + change.Upserted.Count;
@@ -185,17 +181,22 @@ public sealed class RecallSearch : IDisposable
 
     private void ApplyChanges()
     {
-        while (!_isDisposed && _changes.TryDequeue(out var change))
+        while (_changes.TryDequeue(out var change))
         {
             var (id, entry) = change;
             _lessons.Remove(id);
             _runs.Remove(id);
+            _entries.Remove(id);
 
             // Only its author has a pending lesson, and the author's agents need it immediately.
             if (entry is RunEntry or LessonEntry { Lesson.Status: LessonStatus.Active or LessonStatus.Pending })
             {
-                (entry is RunEntry ? _runs : _lessons).Add(entry);
+                var text = string.Join('\n', GetTexts(entry).Append(entry.TaskType == TaskTypes.Default ? "" : entry.TaskType));
+                (entry is RunEntry ? _runs : _lessons).Put(id, SearchTokenizer.CountWords(text));
+                _entries[id] = entry;
             }
         }
     }
+
+    private sealed record Request(SearchQuery Query, string Summary, string? Output, RecallOptions Options);
 }

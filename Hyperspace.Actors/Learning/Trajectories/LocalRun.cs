@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
@@ -78,7 +79,7 @@ internal sealed record LocalRun(SignedEnvelope Envelope, StoredTrajectory Run, T
             return (0, 0);
         }
 
-        var goal = InputTerms.ComputeGoal(InputTerms.Extract(run.Input));
+        var goal = Wording.GetKey(run.Input);
         var before = attempts.Find(goal)
             ?? storedRuns
                 .Where(known => known.Author == author && known.Goal == goal && !known.IsRepair)

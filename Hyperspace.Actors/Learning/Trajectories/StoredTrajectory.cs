@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Wire;
@@ -52,14 +53,13 @@ internal sealed class StoredTrajectory
     private StoredTrajectory(SignedEnvelope envelope, Trajectory run)
     {
         _payload = envelope.Payload;
-        var terms = Trajectories.InputTerms.Extract(run.Input);
-        _terms = Trajectories.InputTerms.ComputeHashes(terms);
+        _terms = SearchTokenizer.GetTermSet(run.Input);
         Id = envelope.Id;
         TaskType = run.TaskType;
         Author = AuthorIdCache.GetString(envelope.Author);
         Time = envelope.Time;
         Size = envelope.Bytes.Length;
-        Goal = Trajectories.InputTerms.ComputeGoal(terms);
+        Goal = Wording.GetKey(run.Input);
         Shape = TrajectoryShape.Compute(run);
         Reward = run.Reward;
         Tries = run.Tries;

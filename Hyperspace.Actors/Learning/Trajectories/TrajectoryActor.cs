@@ -106,7 +106,12 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
             RankNewRuns();
             var limit = Math.Clamp(query.Limit, 1, MaxMatches);
             var matches = TrajectoryRetrieval
-                .Query([.. _state.BestFirst.Where(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience))], query.Input, limit)
+                .Query(
+                    [.. _state.BestFirst.Where(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience))],
+                    query.Input,
+                    limit,
+                    _services.Vectors
+                )
                 .Concat(TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(_state.BestFirst), query.Input, limit));
             Sender.Tell(new TrajectoryMatches(TrajectoryMapper.ToViews(matches.Take(limit))));
         });

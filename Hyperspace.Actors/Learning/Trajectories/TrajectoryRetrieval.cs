@@ -1,44 +1,26 @@
+using Hyperspace.Actors.Search;
+
 namespace Hyperspace.Actors.Learning.Trajectories;
 
-/// <summary>
-/// Finds runs that are similar to an input. Similarity is the cosine of the word vectors, with each word weighted by its rarity among the stored runs.
-/// </summary>
+/// <summary>Ranks the runs of one task type by the similarity of their inputs to a query.</summary>
 internal static class TrajectoryRetrieval
 {
-    /// <summary>
-    /// Returns successful and unsuccessful runs, ordered by similarity to the input and then by reward. Without an input, the runs are ordered by reward only.
-    /// </summary>
-    public static IReadOnlyList<StoredTrajectory> Query(IReadOnlyList<StoredTrajectory> bestFirst, string? input, int limit) =>
-        [.. RankBySimilarity(bestFirst, input).Take(limit)];
+    /// <summary>Returns the most similar runs. Equally similar runs keep their order.</summary>
+    public static IReadOnlyList<StoredTrajectory> Query(IReadOnlyList<StoredTrajectory> bestFirst, string? input, int limit, VectorStore? vectors = null) =>
+        [.. ScoreSimilarity(bestFirst, input, vectors).OrderByDescending(near => near.Nearness).Select(near => near.Run).Take(limit)];
 
-    /// <summary>
-    /// Returns the runs in their original order, each with its similarity to the input, from 0 to 1. Without an input, every run has a similarity of 1.
-    /// </summary>
-    public static IEnumerable<(StoredTrajectory Run, double Nearness)> ScoreSimilarity(IReadOnlyList<StoredTrajectory> runs, string? input)
+    /// <summary>Returns the runs in their original order, each with its score relative to the best one. If none matches, every run scores 1.</summary>
+    public static IEnumerable<(StoredTrajectory Run, double Nearness)> ScoreSimilarity(
+        IReadOnlyList<StoredTrajectory> runs,
+        string? input,
+        VectorStore? vectors = null
+    )
     {
-        var query = InputTerms.ComputeHashes(InputTerms.Extract(input));
-        if (query.Length == 0)
-        {
-            return runs.Select(run => (run, 1.0));
-        }
-
-        var frequency = new Dictionary<uint, int>();
-        foreach (var term in runs.SelectMany(run => run.Terms))
-        {
-            frequency[term] = frequency.GetValueOrDefault(term) + 1;
-        }
-
-        double Weight(uint term) => Math.Pow(Math.Log(1 + ((runs.Count + 1.0) / (frequency.GetValueOrDefault(term) + 0.5))), 2);
-        var queryTerms = query.ToHashSet();
-        var queryNorm = Math.Sqrt(query.Sum(Weight));
-
-        // Round so that floating-point noise does not break ties.
-        return runs.Select(run =>
-            (run, Math.Round(run.Terms.Where(queryTerms.Contains).Sum(Weight) / (queryNorm * Math.Max(1e-9, Math.Sqrt(run.Terms.Sum(Weight)))), 3))
-        );
+        // Only one run of each task is embedded.
+        var byId = vectors?.Compare(VectorKind.Run, input ?? "") ?? [];
+        var cosines = runs.Where(run => byId.ContainsKey(run.Id)).DistinctBy(run => run.Goal).ToDictionary(run => run.Goal, run => byId[run.Id]);
+        var scores = runs.Zip(new SearchQuery(input ?? "").Match(runs.Select(run => run.Terms)), (run, match) => match.With(cosines, run.Goal).Score).ToList();
+        var best = scores.DefaultIfEmpty().Max();
+        return runs.Zip(scores, (run, score) => (run, best > 0 ? score / best : 1));
     }
-
-    // The sort is stable, so equally similar runs stay in best-first order.
-    private static IEnumerable<StoredTrajectory> RankBySimilarity(IReadOnlyList<StoredTrajectory> bestFirst, string? input) =>
-        ScoreSimilarity(bestFirst, input).OrderByDescending(near => near.Nearness).Select(near => near.Run);
 }

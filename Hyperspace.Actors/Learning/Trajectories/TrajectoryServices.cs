@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Learning.Trajectories;
 
@@ -24,6 +25,9 @@ internal sealed record TrajectoryServices(
 {
     /// <summary>Erases retracted text from the list of shared data, or null if the peer has no such list.</summary>
     public ISharedListEraser? SharedList { get; init; }
+
+    /// <summary>The embeddings, or null if the peer runs without a model.</summary>
+    public VectorStore? Vectors { get; init; }
 
     /// <summary>Stores and publishes this peer's records.</summary>
     public RecordExchange Records => Exchange.Records;

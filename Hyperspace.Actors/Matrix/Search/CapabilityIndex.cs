@@ -1,59 +1,48 @@
 using System.Buffers.Binary;
+using System.Collections.Frozen;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Matrix.Model;
 using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Matrix.Search;
 
-/// <summary>
-/// The search index of all capabilities known to this peer. It can rank descriptions by BM25 (SQLite FTS5) or by character n-grams. Only an id and a vector per
-/// capability are held in memory. The texts stay on disk.
-/// </summary>
-internal sealed partial class CapabilityIndex
+/// <summary>The capabilities that this peer knows, with their search index. The texts stay on disk. All strangers share one disk quota.</summary>
+internal sealed class CapabilityIndex
 {
-    /// <summary>
-    /// The maximum number of capabilities in the index. When the index is full, room is made by evicting a capability of the provider with the most
-    /// capabilities.
-    /// </summary>
+    /// <summary>The maximum number of capabilities. A full index evicts a capability of the provider that has the most.</summary>
     public const int MaxCapabilities = 1 << 17;
 
-    /// <summary>The base limit on the hits that one ranker returns. The limit is raised by one for each capability of a stranger.</summary>
+    /// <summary>The base limit on the hits that one ranker returns.</summary>
     public const int MaxHits = 200;
 
-    // Once the query's rarer words match this many capabilities, its more common words are used only for ranking, provided there are enough hits.
-    private const int MaxMatches = 1500;
-
-    // Words that occur in more than a quarter of all capabilities, or in more than 10,000, are ignored if the query has other words. Scoring 1,000 matches
-    // takes about 2 ms.
-    private const int CommonShare = 4;
-    private const int MaxCommon = 10_000;
-
-    // Texts with no words in common have a cosine of about 0 ± 0.05. Cosines below this threshold are treated as noise.
-    private const double MinCosine = 0.15;
+    /// <summary>The part of <see cref="StrangerLimits.MaxMatrixBytes"/> for capabilities, in bytes.</summary>
+    public const long MaxStrangerBytes = StrangerLimits.MaxMatrixBytes * 38 / 100;
 
     // Peers renew their offers every minute, and not every renewal is persisted. After a restart, a capability may expire up to this much too early.
     private const long MaxUnpersistedRenewalMs = 5 * 60 * 1000;
 
+    private const string Select = "SELECT id, type, name, description, tags, peer, audience, expires_ms FROM capabilities";
+
     private readonly MatrixStore _store;
     private readonly int _capacity;
     private readonly CapabilityIndexEviction _shares;
-    private readonly List<string?> _ids = [];
-    private readonly List<long> _expires = [];
-    private readonly List<long> _writtenExpires = [];
-
-    // Hashes of the texts, so that a renewal needs no database read. They are 0 after a restart.
-    private readonly List<UInt128> _digests = [];
-    private readonly Stack<int> _free = new();
-    private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, int> _documentFrequencies = new(StringComparer.Ordinal);
-    private sbyte[] _vectors = [];
+    private readonly IPeerDirectory? _directory;
+    private readonly VectorStore? _vectors;
+    private readonly TextIndex<string> _words = new();
+    private readonly Dictionary<string, Entry> _entries = [];
+    private readonly Dictionary<string, long> _vocabulary = [];
+    private readonly Dictionary<string, long> _strangerBytes = [];
+    private int _strangerCount;
+    private long _directoryVersion = -1;
 
     /// <summary>Loads the index from a store.</summary>
     /// <param name="store">The backing store.</param>
@@ -62,67 +51,44 @@ internal sealed partial class CapabilityIndex
     /// <param name="directory">The user's trust decisions, or null if no provider is a stranger.</param>
     public CapabilityIndex(MatrixStore store, string self = "", int capacity = MaxCapabilities, IPeerDirectory? directory = null)
     {
-        (_store, _capacity, _shares, _directory) = (store, capacity, new CapabilityIndexEviction(self), directory);
-        using (
-            var reader = store.Read(
-                "SELECT number, id, expires_ms, vector, length(CAST(name || description || tags AS BLOB)) FROM capabilities ORDER BY number"
-            )
-        )
+        (_store, _capacity, _shares, _directory, _vectors) = (store, capacity, new CapabilityIndexEviction(self), directory, store.Vectors);
+        using var reader = store.Read(Select);
+        while (reader.Read())
         {
-            while (reader.Read())
-            {
-                var number = reader.GetInt32(0);
-                while (_ids.Count < number)
-                {
-                    _free.Push(_ids.Count);
-                    Grow();
-                }
-
-                Grow();
-                SetEntry(number, reader.GetString(1), reader.GetInt64(2), MemoryMarshal.Cast<byte, sbyte>((byte[])reader[3]));
-                _bytes[number] = EstimateBytes(_ids[number]!, reader.GetInt32(4));
-            }
-        }
-
-        using (var reader = store.Read("SELECT id, audience FROM audiences"))
-        {
-            while (reader.Read())
-            {
-                _audiences[reader.GetString(0)] = Audience.FromWire(reader.GetString(1)) ?? Audience.Private;
-            }
-        }
-
-        using var words = store.Read("SELECT term, doc FROM vocabulary");
-        while (words.Read())
-        {
-            _documentFrequencies[words.GetString(0)] = words.GetInt32(1);
+            Add(Read(reader), reader.GetInt64(7));
         }
     }
 
-    /// <summary>Raised when a capability is removed or is about to be replaced.</summary>
-    public event Action<string>? Removed;
-
     /// <summary>The ids of all capabilities, in no particular order.</summary>
-    public IReadOnlyCollection<string> Ids => _numbers.Keys;
+    public IReadOnlyCollection<string> Ids => _entries.Keys;
 
     /// <summary>The number of known capabilities.</summary>
-    public int Count => _numbers.Count;
+    public int Count => _entries.Count;
 
-    /// <summary>
-    /// Adds SQL triggers that update the full-text index whenever a capability row is inserted or deleted. The triggers are needed when code changes rows
-    /// directly, without calling <see cref="Put"/> or <see cref="Remove"/>.
-    /// </summary>
-    public static void RegisterFullTextTriggers(SqliteConnection file)
+    /// <summary>The number of hits that a ranker must return, so that strangers cannot displace other providers' hits.</summary>
+    public int HitLimit => MaxHits + _strangerCount;
+
+    /// <summary>Returns the audience of a capability. An unknown capability is private, because its ID may be a secret.</summary>
+    public Audience GetAudience(string id) => _entries.GetValueOrDefault(id)?.Audience ?? Audience.Private;
+
+    /// <summary>Returns the relation of a capability's provider to this peer.</summary>
+    public PeerRelation GetRelation(string id, ProjectScope? scope = null) =>
+        _directory?.In(scope ?? ProjectScope.Unrestricted).GetRelation(CapabilityIndexEviction.GetProvider(id)) ?? PeerRelation.Trusted;
+
+    /// <summary>Returns whether a capability's provider is a stranger or is blocked.</summary>
+    public bool IsFromStranger(string id) => GetRelation(id) is PeerRelation.Stranger or PeerRelation.Blocked;
+
+    /// <summary>Returns the ids of one peer's capabilities.</summary>
+    public IReadOnlyCollection<string> GetIdsByPeer(string peerId) => _shares.GetCapabilityIds(peerId);
+
+    /// <summary>Returns whether a capability is in the index.</summary>
+    public bool Contains(string id) => _entries.ContainsKey(id);
+
+    /// <summary>Loads a capability, including its description and tags, or returns null if it is not indexed.</summary>
+    public Capability? Find(string id)
     {
-        file.CreateFunction("words_of", (string text, string tags) => string.Join(' ', MatrixTerms.Tokenize(SplitIdentifiers($"{text} {tags}"))));
-        file.Execute(
-            """
-            CREATE TEMP TRIGGER words_added AFTER INSERT ON main.capabilities BEGIN
-              INSERT INTO words (rowid, name, body) VALUES (new.number, words_of(new.name, ''), words_of(new.description, new.tags));
-            END;
-            CREATE TEMP TRIGGER words_removed AFTER DELETE ON main.capabilities BEGIN DELETE FROM words WHERE rowid = old.number; END;
-            """
-        );
+        using var reader = _store.Read(Select + " WHERE id = $id", ("$id", id));
+        return reader.Read() ? Read(reader) : null;
     }
 
     /// <summary>Adds a capability, or replaces the entry with the same id. Returns false if the index is full.</summary>
@@ -131,291 +97,170 @@ internal sealed partial class CapabilityIndex
     public bool Put(Capability capability, long expiresMs)
     {
         ApplyStrangerQuota();
-        var tags = string.Join(' ', capability.Tags);
-        var digest = ComputeDigest(capability, tags);
-        if (_numbers.TryGetValue(capability.Id, out var number))
+        var id = capability.Id;
+        if (_entries.TryGetValue(id, out var known) && known.Audience == capability.Audience && known.Digest == ComputeDigest(capability))
         {
-            if (_digests[number] == digest || HasSameTexts(Find(capability.Id)!, capability))
+            var isDue = expiresMs - known.WrittenMs is < 0 or > MaxUnpersistedRenewalMs;
+            _entries[id] = known with { ExpiresMs = expiresMs, WrittenMs = isDue ? expiresMs : known.WrittenMs };
+            if (isDue)
             {
-                _digests[number] = digest;
-                _expires[number] = expiresMs;
-                if (expiresMs < _writtenExpires[number] || expiresMs - _writtenExpires[number] > MaxUnpersistedRenewalMs)
-                {
-                    _writtenExpires[number] = expiresMs;
-                    _store.Write("UPDATE capabilities SET expires_ms = $expires WHERE number = $number", ("$expires", expiresMs), ("$number", number));
-                }
-
-                SetAudience(capability.Id, capability.Audience);
-                return true;
+                _store.Write("UPDATE capabilities SET expires_ms = $expires WHERE id = $id", ("$expires", expiresMs), ("$id", id));
             }
 
-            Remove(capability.Id);
+            return true;
         }
 
-        var bytes = EstimateBytes(capability.Id, Encoding.UTF8.GetByteCount(capability.Name + capability.Description + tags));
-        var isStranger = IsFromStranger(capability.Id);
-        if (isStranger && !TryFreeStrangerSpace(capability.Id, bytes))
+        Remove(id);
+        var isStranger = IsFromStranger(id);
+        if (!isStranger && Count >= _capacity && _shares.FindEvictionCandidate(id) is { } evicted)
+        {
+            Remove(evicted);
+        }
+
+        if ((isStranger && !TryFreeStrangerSpace(id, EstimateBytes(capability))) || Count >= _capacity)
         {
             return false;
         }
 
-        if (_numbers.Count >= _capacity)
-        {
-            if (isStranger || _shares.FindEvictionCandidate(capability.Id) is not { } evicted)
-            {
-                return false;
-            }
-
-            Remove(evicted);
-        }
-
-        if (!_free.TryPop(out number))
-        {
-            number = _ids.Count;
-            Grow();
-        }
-
-        var (name, body) = (SplitIdentifiers(capability.Name), SplitIdentifiers($"{capability.Description} {tags}"));
-        var vector = CharVectors.FromText($"{name} {body}");
-        SetEntry(number, capability.Id, expiresMs, vector);
-        (_digests[number], _bytes[number]) = (digest, bytes);
-        SetAudience(capability.Id, capability.Audience);
-        if (isStranger)
-        {
-            CountStranger(capability.Id, 1);
-        }
-
         _store.Write(
-            "INSERT INTO capabilities VALUES ($number, $id, $type, $name, $description, $tags, $peer, $expires, $vector)",
-            ("$number", number),
-            ("$id", capability.Id),
+            "INSERT INTO capabilities VALUES ($id, $type, $name, $description, $tags, $peer, $audience, $expires)",
+            ("$id", id),
             ("$type", capability.Type),
             ("$name", capability.Name),
             ("$description", capability.Description),
-            ("$tags", tags),
+            ("$tags", string.Join(' ', capability.Tags)),
             ("$peer", capability.PeerId),
-            ("$expires", expiresMs),
-            ("$vector", MemoryMarshal.AsBytes(vector.AsSpan()).ToArray())
+            ("$audience", capability.Audience.Value),
+            ("$expires", expiresMs)
         );
-        List<string> names = [.. MatrixTerms.Tokenize(name)],
-            words = [.. MatrixTerms.Tokenize(body)];
-        _store.Write(
-            "INSERT INTO words (rowid, name, body) VALUES ($number, $name, $body)",
-            ("$number", number),
-            ("$name", string.Join(' ', names)),
-            ("$body", string.Join(' ', words))
-        );
-        foreach (var word in names.Concat(words).Distinct(StringComparer.Ordinal))
-        {
-            CollectionsMarshal.GetValueRefOrAddDefault(_documentFrequencies, word, out _)++;
-        }
-
+        Add(capability, expiresMs);
+        CountStranger(id, isStranger ? 1 : 0);
         return true;
     }
 
     /// <summary>Removes a capability if it is present.</summary>
     public void Remove(string id)
     {
-        if (!_numbers.TryGetValue(id, out var number))
+        if (Contains(id))
         {
-            return;
+            CountWords(GetText(Find(id)!), -1);
+            CountStranger(id, _strangerBytes.ContainsKey(CapabilityIndexEviction.GetProvider(id)) ? -1 : 0);
+            _store.Write("DELETE FROM capabilities WHERE id = $id", ("$id", id));
+            _vectors?.Remove(VectorKind.Capability, id);
+            _words.Remove(id);
+            _shares.Remove(id);
+            _entries.Remove(id);
         }
-
-        var removed = Find(id)!;
-        foreach (
-            var word in MatrixTerms
-                .Tokenize(SplitIdentifiers($"{removed.Name} {removed.Description} {string.Join(' ', removed.Tags)}"))
-                .Distinct(StringComparer.Ordinal)
-        )
-        {
-            if (--CollectionsMarshal.GetValueRefOrAddDefault(_documentFrequencies, word, out _) <= 0)
-            {
-                _documentFrequencies.Remove(word);
-            }
-        }
-
-        _store.Write("DELETE FROM words WHERE rowid = $number", ("$number", number));
-        _store.Write("DELETE FROM capabilities WHERE number = $number", ("$number", number));
-
-        // Delete the embedding even if no embedder is running. A later embedder would otherwise reuse it for a different capability with the same id.
-        _store.Write("DELETE FROM embeddings WHERE id = $id", ("$id", id));
-        SetAudience(id, Audience.Public);
-        if (_strangerBytes.ContainsKey(CapabilityIndexEviction.GetProvider(id)))
-        {
-            CountStranger(id, -1);
-        }
-
-        _shares.Remove(id);
-        _numbers.Remove(id);
-        _ids[number] = null;
-        _free.Push(number);
-        GetVector(number).Clear();
-        Removed?.Invoke(id);
     }
 
     /// <summary>Removes all expired capabilities.</summary>
-    public void Expire(long nowMs)
+    public void Expire(long nowMs) => Ids.Where(id => _entries[id].ExpiresMs < nowMs).ToList().ForEach(Remove);
+
+    /// <summary>Recounts the strangers' capabilities if the directory has changed, and evicts those that exceed the quota.</summary>
+    public void ApplyStrangerQuota()
     {
-        foreach (var id in _numbers.Where(n => _expires[n.Value] < nowMs).Select(n => n.Key).ToList())
+        if (_directory is not null && _directory.Version != _directoryVersion)
         {
-            Remove(id);
+            (_directoryVersion, _strangerCount) = (_directory.Version, 0);
+            _strangerBytes.Clear();
+            Ids.Where(IsFromStranger).ToList().ForEach(id => CountStranger(id, 1));
+            TryFreeStrangerSpace("", 0);
         }
     }
 
-    /// <summary>Returns the ids of one peer's capabilities.</summary>
-    public IReadOnlyCollection<string> GetIdsByPeer(string peerId) => _shares.GetCapabilityIds(peerId);
-
-    /// <summary>Returns whether a capability is in the index.</summary>
-    public bool Contains(string id) => _numbers.ContainsKey(id);
-
-    /// <summary>Loads a capability, including its description and tags, or returns null if it is not indexed.</summary>
-    public Capability? Find(string id)
-    {
-        if (!_numbers.TryGetValue(id, out var number))
-        {
-            return null;
-        }
-
-        using var reader = _store.Read("SELECT id, type, name, description, tags, peer FROM capabilities WHERE number = $number", ("$number", number));
-        return reader.Read()
-            ? new Capability(
-                reader.GetString(0),
-                reader.GetString(1),
-                reader.GetString(2),
-                reader.GetString(3),
-                reader.GetString(4).Split(' ', StringSplitOptions.RemoveEmptyEntries),
-                reader.GetString(5)
-            )
-            {
-                Audience = GetAudience(id),
-            }
-            : null;
-    }
-
-    /// <summary>Searches names, descriptions and tags with BM25 and returns the top hits, best first. Scores are positive and not normalized.</summary>
+    /// <summary>Searches names, descriptions and tags with BM25, best first. An unknown word also matches the most frequent similar word.</summary>
     public IReadOnlyList<Scored> SearchLexical(string query)
     {
-        var words = MatrixTerms
-            .Tokenize(SplitIdentifiers(query))
-            .Distinct(StringComparer.Ordinal)
-            .Where(_documentFrequencies.ContainsKey)
-            .OrderBy(w => _documentFrequencies[w])
-            .ThenBy(w => w, StringComparer.Ordinal)
-            .Take(MatrixTerms.MaxTerms)
-            .ToList();
-        if (words.Count == 0)
-        {
-            return [];
-        }
-
-        var common = Math.Max(MaxMatches, Math.Min(MaxCommon, Count / CommonShare));
-        words = words[..Math.Max(1, words.FindIndex(w => _documentFrequencies[w] > common) is >= 0 and var end ? end : words.Count)];
-        var (retrievalWordCount, matches) = (0, 0);
-        while (retrievalWordCount < words.Count && (retrievalWordCount == 0 || matches + _documentFrequencies[words[retrievalWordCount]] <= MaxMatches))
-        {
-            matches += _documentFrequencies[words[retrievalWordCount++]];
-        }
-
-        var hits = Matches(words, retrievalWordCount);
-        while (hits.Count < HitLimit && retrievalWordCount < words.Count)
-        {
-            hits = Matches(words, ++retrievalWordCount);
-        }
-
-        return hits;
+        var corrections = SearchTokenizer
+            .GetStems(query)
+            .Distinct()
+            .Take(SearchTokenizer.MaxTerms)
+            .Where(word => !_vocabulary.ContainsKey(word))
+            .SelectMany(word =>
+                _vocabulary.Where(known => QueryRelevance.AreSimilar(word, known.Key)).OrderByDescending(known => (known.Value, known.Key)).Take(1)
+            );
+        var terms = new SearchQuery(query) { Guesses = [.. corrections.Select(known => Fnv1a.Hash(known.Key))] };
+        return Order(_words.Search(terms, HitLimit).Select(hit => new Scored(hit.Key, hit.Match.Lexical)));
     }
 
-    /// <summary>Returns the capabilities with the most similar character n-grams, best first. Scores are cosine similarities.</summary>
-    public IReadOnlyList<Scored> SearchNGrams(string query)
-    {
-        var queryVector = CharVectors.FromText(SplitIdentifiers(query));
-        var best = new PriorityQueue<int, double>();
-        for (var number = 0; number < _ids.Count; number++)
+    /// <summary>Returns the capabilities nearest in meaning with their cosines, best first, or an empty list if the query has no embedding.</summary>
+    public IReadOnlyList<Scored> SearchEmbedded(string query) =>
+        _vectors?.Compare(VectorKind.Capability, query) is { Count: > 0 } cosines
+            ? Order(_words.Search(new SearchQuery(query), HitLimit, cosines).Select(hit => new Scored(hit.Key, hit.Match.Similarity)))
+            : [];
+
+    private static List<Scored> Order(IEnumerable<Scored> hits) =>
+        [.. hits.OrderByDescending(hit => hit.Score).ThenBy(hit => hit.Capability, StringComparer.Ordinal)];
+
+    private static Capability Read(SqliteDataReader row) =>
+        new(
+            row.GetString(0),
+            row.GetString(1),
+            row.GetString(2),
+            row.GetString(3),
+            row.GetString(4).Split(' ', StringSplitOptions.RemoveEmptyEntries),
+            row.GetString(5)
+        )
         {
-            var cosine = CharVectors.Cosine(queryVector, GetVector(number));
-            if (cosine < MinCosine || _ids[number] is null)
-            {
-                continue;
-            }
+            Audience = Audience.FromWire(row.GetString(6)) ?? Audience.Private,
+        };
 
-            if (best.Count < HitLimit)
-            {
-                best.Enqueue(number, cosine);
-            }
-            else if (best.TryPeek(out _, out var worst) && cosine > worst)
-            {
-                best.DequeueEnqueue(number, cosine);
-            }
-        }
+    private static string GetText(Capability capability) => $"{capability.Name}: {capability.Description} {string.Join(' ', capability.Tags)}";
 
-        return
-        [
-            .. best
-                .UnorderedItems.Select(i => new Scored(_ids[i.Element]!, i.Priority))
-                .OrderByDescending(s => s.Score)
-                .ThenBy(s => s.Capability, StringComparer.Ordinal),
-        ];
-    }
-
-    /// <summary>Splits the camelCase and snake_case identifiers in a string into separate words.</summary>
-    internal static string SplitIdentifiers(string text) => IdentifierBoundary().Replace(text, " ");
-
-    // Retrieves the capabilities that contain any of the leading words, and ranks them by all words.
-    private List<Scored> Matches(List<string> words, int retrievalWordCount)
-    {
-        var (found, ranked) = (AnyOf(words.Take(retrievalWordCount)), AnyOf(words));
-        var hits = new List<Scored>();
-        using var reader = _store.Read(
-            "SELECT rowid, bm25(words) FROM words WHERE words MATCH $match ORDER BY rank LIMIT $limit",
-            ("$limit", HitLimit),
-            ("$match", retrievalWordCount == words.Count ? ranked : $"({found}) AND ({ranked})")
+    // A renewal is compared with this hash, so that it needs no database read.
+    private static UInt128 ComputeDigest(Capability capability) =>
+        BitConverter.ToUInt128(
+            SHA256.HashData(Encoding.UTF8.GetBytes($"{capability.Type} {capability.Name.Length} {capability.Description.Length} {GetText(capability)}"))
         );
-        while (reader.Read())
-        {
-            if (_ids[reader.GetInt32(0)] is { } id)
-            {
-                hits.Add(new Scored(id, -reader.GetDouble(1)));
-            }
-        }
 
-        return hits;
+    // Includes the postings and part of the embedding, so that the quota also bounds memory and the model's work.
+    private static int EstimateBytes(Capability capability) => 900 + (3 * capability.Id.Length) + (6 * Encoding.UTF8.GetByteCount(GetText(capability)));
 
-        static string AnyOf(IEnumerable<string> some) => string.Join(" OR ", some.Select(w => $"\"{w}\""));
-    }
-
-    private static bool HasSameTexts(Capability one, Capability other) =>
-        one.Type == other.Type && one.Name == other.Name && one.Description == other.Description && one.Tags.SequenceEqual(other.Tags);
-
-    private static UInt128 ComputeDigest(Capability capability, string tags)
+    private static void Increase(Dictionary<string, long> counts, string key, long amount)
     {
-        var (type, name, description) = (capability.Type, capability.Name, capability.Description);
-        var text = $"{type.Length} {name.Length} {description.Length} {type}{name}{description}{tags}";
-        return BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(MemoryMarshal.AsBytes(text.AsSpan())));
-    }
-
-    private void Grow()
-    {
-        _ids.Add(null);
-        _expires.Add(0);
-        _writtenExpires.Add(0);
-        _digests.Add(0);
-        _bytes.Add(0);
-        if (_vectors.Length < _ids.Count * CharVectors.Dimensions)
+        if ((CollectionsMarshal.GetValueRefOrAddDefault(counts, key, out _) += amount) <= 0)
         {
-            Array.Resize(ref _vectors, Math.Max(64 * CharVectors.Dimensions, _vectors.Length * 2));
+            counts.Remove(key);
         }
     }
 
-    private void SetEntry(int number, string id, long expiresMs, ReadOnlySpan<sbyte> vector)
+    private void Add(Capability capability, long expiresMs)
     {
-        (_ids[number], _expires[number], _writtenExpires[number]) = (id, expiresMs, expiresMs);
-        _numbers[id] = number;
+        var (id, text) = (capability.Id, GetText(capability));
+        _entries[id] = new Entry(ComputeDigest(capability), capability.Audience, EstimateBytes(capability), expiresMs, expiresMs);
         _shares.Add(id);
-        vector.CopyTo(GetVector(number));
+        _words.Put(id, SearchTokenizer.CountWords(text));
+        _vectors?.Put(VectorKind.Capability, id, [SearchTokenizer.SplitIdentifiers(text)], capability.Audience, IsFromStranger(id));
+        CountWords(text, 1);
     }
 
-    private Span<sbyte> GetVector(int number) => _vectors.AsSpan(number * CharVectors.Dimensions, CharVectors.Dimensions);
+    // Only words can be misspelled, not numbers and IDs.
+    private void CountWords(string text, int sign) =>
+        SearchTokenizer.GetStems(text).Where(word => word.All(char.IsLetter)).ToList().ForEach(word => Increase(_vocabulary, word, sign));
 
-    [GeneratedRegex("_|(?<=[a-z])(?=[A-Z])")]
-    private static partial Regex IdentifierBoundary();
+    private void CountStranger(string id, int sign)
+    {
+        _strangerCount += sign;
+        Increase(_strangerBytes, CapabilityIndexEviction.GetProvider(id), sign * _entries[id].Bytes);
+    }
+
+    // The heaviest stranger loses capabilities, unless it would then be lighter than the newcomer. Otherwise two providers would evict each other forever.
+    private bool TryFreeStrangerSpace(string id, int bytes)
+    {
+        var newcomerBytes = _strangerBytes.GetValueOrDefault(CapabilityIndexEviction.GetProvider(id)) + bytes;
+        while (_strangerBytes.Values.Sum() + bytes > MaxStrangerBytes)
+        {
+            var heaviest = _strangerBytes.DefaultIfEmpty().MaxBy(stranger => stranger.Value);
+            if (heaviest.Value <= newcomerBytes + bytes)
+            {
+                return false;
+            }
+
+            Remove(GetIdsByPeer(heaviest.Key).Last());
+        }
+
+        return true;
+    }
+
+    private sealed record Entry(UInt128 Digest, Audience Audience, int Bytes, long ExpiresMs, long WrittenMs);
 }

@@ -1,3 +1,5 @@
+using Hyperspace.Actors.Search;
+
 namespace Hyperspace.Actors.Matrix.Search;
 
 /// <summary>
@@ -15,10 +17,7 @@ internal sealed class QueryRelevance(string query)
     private const double MinStemFraction = 0.6;
     private const int MinTypoWordLength = 5;
 
-    // Scripts from this code point on are written without spaces, so one token is a whole phrase.
-    private const char FirstUnspaced = '\u2E80';
-
-    private readonly string[] _words = [.. Tokenize(query).Distinct(StringComparer.Ordinal).Take(MatrixTerms.MaxTerms)];
+    private readonly string[] _words = [.. SearchTokenizer.GetStems(query).Distinct(StringComparer.Ordinal).Take(SearchTokenizer.MaxTerms)];
 
     /// <summary>The number of distinct words in the query.</summary>
     public int Count => _words.Length;
@@ -39,11 +38,6 @@ internal sealed class QueryRelevance(string query)
     /// <summary>Returns whether two words share a long prefix or differ by one typo.</summary>
     internal static bool AreSimilar(string a, string b)
     {
-        if (a[0] >= FirstUnspaced && b[0] >= FirstUnspaced)
-        {
-            return Math.Min(a.Length, b.Length) > 1 && (a.Contains(b, StringComparison.Ordinal) || b.Contains(a, StringComparison.Ordinal));
-        }
-
         var (shorter, longer) = a.Length < b.Length ? (a.Length, b.Length) : (b.Length, a.Length);
         var common = a.AsSpan().CommonPrefixLength(b);
         if (common >= MinStemLength && common >= MinStemFraction * longer)
@@ -66,11 +60,9 @@ internal sealed class QueryRelevance(string query)
         return longer - common - end <= 1 || (a.Length == b.Length && longer - common - end == 2 && a[common] == b[common + 1] && a[common + 1] == b[common]);
     }
 
-    private static IEnumerable<string> Tokenize(string text) => MatrixTerms.Tokenize(CapabilityIndex.SplitIdentifiers(text));
-
     private void MatchText(double[] scores, string text, double weight)
     {
-        foreach (var word in Tokenize(text))
+        foreach (var word in SearchTokenizer.GetStems(text))
         {
             for (var i = 0; i < _words.Length; i++)
             {

@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Matrix;
 
@@ -7,14 +8,10 @@ namespace Hyperspace.Actors.Matrix.Search;
 /// <summary>The score from each ranking method for one search result.</summary>
 /// <param name="Capability">The capability id.</param>
 /// <param name="Lexical">The BM25 score, normalized to 1 for the best hit.</param>
-/// <param name="Similar">The character n-gram score, normalized to 1 for the best hit.</param>
 /// <param name="Embedded">The embedding score, normalized to 1 for the best hit, or 0 without an embedder.</param>
 /// <param name="Learned">The score learned from outcomes, at most 1.</param>
-internal readonly record struct RankerScores(string Capability, double Lexical, double Similar, double Embedded, double Learned)
+internal readonly record struct RankerScores(string Capability, double Lexical, double Embedded, double Learned)
 {
-    // N-grams add little when keywords match, but are the only signal when they do not.
-    private const double LexicalWeight = 0.7;
-
     // The balance ignores the query, so it only scales the score of a capability that matches.
     private const double BalanceWeight = 0.5;
     private const double EmbeddedWeight = 3;
@@ -25,11 +22,8 @@ internal readonly record struct RankerScores(string Capability, double Lexical, 
     /// <summary>The capability's <see cref="OutcomeRanker.GetBalance"/>, from −1 to 1.</summary>
     public double Balance { get; init; }
 
-    /// <summary>The combined keyword and n-gram score of the capability's description, from 0 to 1.</summary>
-    public double DescriptionScore => (LexicalWeight * Lexical) + ((1 - LexicalWeight) * Similar);
-
     /// <summary>Returns the weighted sum of all scores. The result is not normalized.</summary>
-    public double Total => ((DescriptionScore + (EmbeddedWeight * Embedded)) * (1 + (BalanceWeight * Balance))) + (LearnedWeight * Learned);
+    public double Total => ((Lexical + (EmbeddedWeight * Embedded)) * (1 + (BalanceWeight * Balance))) + (LearnedWeight * Learned);
 }
 
 /// <summary>
@@ -61,26 +55,15 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     /// <param name="embedded">The embedder's hits with their cosines, best first, or an empty list without an embedder.</param>
     public IReadOnlyList<RankerScores> GetCandidates(string query, IReadOnlyList<Scored> embedded) =>
         [
-            .. Join(
-                    index.SearchLexical(query),
-                    index.SearchNGrams(query),
-                    embedded,
-                    [.. learned.Rank(MatrixTerms.FromText(CapabilityIndex.SplitIdentifiers(query))).Where(s => index.Contains(s.Capability))]
-                )
+            .. Join(index.SearchLexical(query), embedded, [.. learned.Rank(SearchTokenizer.GetTermSet(query)).Where(s => index.Contains(s.Capability))])
                 .Select(scores => scores with { Balance = learned.GetBalance(scores.Capability) }),
         ];
 
     /// <summary>Merges the results of the different ranking methods into one set of scores per capability.</summary>
-    public static IReadOnlyList<RankerScores> Join(
-        IReadOnlyList<Scored> lexical,
-        IReadOnlyList<Scored> similar,
-        IReadOnlyList<Scored> embedded,
-        IReadOnlyList<Scored> learned
-    )
+    public static IReadOnlyList<RankerScores> Join(IReadOnlyList<Scored> lexical, IReadOnlyList<Scored> embedded, IReadOnlyList<Scored> learned)
     {
         var found = new Dictionary<string, RankerScores>(StringComparer.Ordinal);
         Add(lexical, 1 / TopScore(lexical), (scores, score) => scores with { Lexical = score });
-        Add(similar, 1 / TopScore(similar), (scores, score) => scores with { Similar = score });
         Add(embedded, 1 / TopScore(embedded), (scores, score) => scores with { Embedded = score });
         Add(learned, 1, (scores, score) => scores with { Learned = score });
         return [.. found.Values];
@@ -91,7 +74,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         {
             foreach (var (capability, score) in scored)
             {
-                found[capability] = with(found.GetValueOrDefault(capability, new RankerScores(capability, 0, 0, 0, 0)), score * factor);
+                found[capability] = with(found.GetValueOrDefault(capability, new RankerScores(capability, 0, 0, 0)), score * factor);
             }
         }
     }
@@ -121,7 +104,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     public IReadOnlyList<MatrixHit> SearchForPeer(MatrixCommands.Search search, Func<Audience, bool> isVisible, IReadOnlyList<Scored> embedded)
     {
         embedded = Filter(embedded);
-        var candidates = Join(Filter(index.SearchLexical(search.Query)), Filter(index.SearchNGrams(search.Query)), embedded, []);
+        var candidates = Join(Filter(index.SearchLexical(search.Query)), embedded, []);
         return [.. ToHits(candidates, search.Query, search.Types, search.Limit, embedded).Where(hit => hit.Fits)];
 
         IReadOnlyList<Scored> Filter(IReadOnlyList<Scored> scored) => [.. scored.Where(hit => isVisible(index.GetAudience(hit.Capability)))];
@@ -215,7 +198,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     private static string Explain(RankerScores scores)
     {
         List<string> reasons = [];
-        if (RankerScores.LearnedWeight * scores.Learned > scores.DescriptionScore)
+        if (RankerScores.LearnedWeight * scores.Learned > scores.Lexical)
         {
             reasons.Add($"performed well on similar queries ({FormatPercent(scores.Learned)} of the maximum score)");
         }
@@ -227,11 +210,6 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         if (scores.Lexical > 0)
         {
             reasons.Add($"keywords match ({FormatPercent(scores.Lexical)} of the best hit)");
-        }
-
-        if (scores.Similar > 0 && scores.Lexical == 0)
-        {
-            reasons.Add("has similarly spelled words");
         }
 
         if (scores.Embedded > 0)

@@ -9,8 +9,7 @@ namespace Hyperspace.Actors.Memory.Placement;
 /// <param name="identity">This peer's identity.</param>
 /// <param name="clock">The clock for envelope timestamps.</param>
 /// <param name="exchange">The exchange that announces the records.</param>
-/// <param name="tokenizer">Splits notes into search terms.</param>
-internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, PublicExchange exchange, SearchTokenizer tokenizer)
+internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, PublicExchange exchange)
 {
     private static readonly TimeSpan RenewalInterval = TimeSpan.FromDays(1);
 
@@ -39,7 +38,7 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, Pu
                 exchange.Announce(RingRecords.SealRing(identity, ring.Members, clock.Next()));
             }
 
-            var ranked = notes.SelectMany(note => tokenizer.CountWords(note).Terms.Keys).CountBy(term => term).OrderByDescending(term => term.Value);
+            var ranked = notes.SelectMany(note => SearchTokenizer.CountWords(note).Terms.Keys).CountBy(term => term).OrderByDescending(term => term.Value);
             var terms = SelectTerms(isRenewal ? [] : _terms, [.. ranked.Select(term => term.Key)]);
             for (var slot = 0; slot * RingRecords.TermsPerList < Math.Max(terms.Count, _terms.Count); slot++)
             {

@@ -14,9 +14,8 @@ namespace Hyperspace.Actors.Memory.Records;
 /// arrive. Notes that this peer can read are added to a full-text index. One thread may change the set while others search it or read
 /// record metadata.
 /// </summary>
-/// <param name="words">Splits notes into search terms.</param>
 /// <param name="index">The full-text index, which may be shared with other sets.</param>
-internal sealed class MemorySet(SearchTokenizer words, MemoryIndex index)
+internal sealed class MemorySet(MemoryIndex index)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, StoredRecord> _records = new(StringComparer.Ordinal);
@@ -157,7 +156,7 @@ internal sealed class MemorySet(SearchTokenizer words, MemoryIndex index)
                 Store(item, note);
                 if (content is not null)
                 {
-                    addToIndex(note, words.CountWords(content.Text));
+                    addToIndex(note, SearchTokenizer.CountWords(content.Text));
                 }
 
                 return true;

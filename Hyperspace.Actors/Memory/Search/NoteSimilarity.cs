@@ -1,6 +1,5 @@
-using System.Numerics.Tensors;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Models.Embedding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Search;
 using Hyperspace.Contracts.Memory;
 
@@ -9,6 +8,12 @@ namespace Hyperspace.Actors.Memory.Search;
 /// <summary>Computes the embedding similarity between notes and a query, and combines it with keyword scores.</summary>
 internal static partial class NoteSimilarity
 {
+    /// <summary>The number of keyword matches that are reranked per query.</summary>
+    public const int CandidateCount = 50;
+
+    /// <summary>The similarity that a note without any query word needs.</summary>
+    public const double MinCosine = 0.35;
+
     // The maximum number of vectors per note.
     private const int MaxChunks = 8;
 
@@ -28,7 +33,7 @@ internal static partial class NoteSimilarity
     {
         var sentences = SentenceEnd().Split(text).Where(sentence => sentence.Any(char.IsLetterOrDigit)).ToList();
         var sentencesPerChunk = Math.Max(1, (sentences.Count + MaxChunks - 1) / MaxChunks);
-        return [.. sentences.Chunk(sentencesPerChunk).Select(chunk => ModelEmbedder.Truncate(string.Join(' ', chunk)))];
+        return [.. sentences.Chunk(sentencesPerChunk).Select(chunk => Truncation.ToBytes(string.Join(' ', chunk), TextEmbedder.MaxTextLength))];
     }
 
     /// <summary>
@@ -36,19 +41,14 @@ internal static partial class NoteSimilarity
     /// that contains it.
     /// </summary>
     /// <param name="query">The query text.</param>
-    /// <param name="words">Splits the query into terms.</param>
     /// <param name="terms">The query's terms.</param>
     /// <param name="items">The number of notes that contain each term.</param>
-    public static string RemoveCommonNames(string query, SearchTokenizer words, IReadOnlyList<uint> terms, DocumentCounts items)
+    public static string RemoveCommonNames(string query, IReadOnlyList<uint> terms, DocumentCounts items)
     {
         var frequent = terms.Where((_, i) => items.DocumentFrequencies[i] > CommonNameThreshold * items.Count).ToHashSet();
-        var rest = Capitalized().Replace(query, word => words.GetQueryTerms(word.Value) is [var term] && frequent.Contains(term) ? "" : word.Value);
-        return words.GetQueryTerms(rest).Count == 0 ? query : rest;
+        var rest = Capitalized().Replace(query, word => SearchTokenizer.GetQueryTerms(word.Value) is [var term] && frequent.Contains(term) ? "" : word.Value);
+        return SearchTokenizer.GetQueryTerms(rest).Count == 0 ? query : rest;
     }
-
-    /// <summary>Returns the highest cosine similarity between a query and a note's chunks, or null if the note has no comparable vectors.</summary>
-    public static double? GetSimilarity(float[] query, IEnumerable<float[]> chunks) =>
-        chunks.Where(part => part.Length == query.Length).Select(part => (double?)TensorPrimitives.Dot<float>(query, part)).Max();
 
     /// <summary>
     /// Reranks notes by keyword score and semantic similarity. Scores are scaled so that the highest one equals the best keyword score. A note that contains no
@@ -76,7 +76,15 @@ internal static partial class NoteSimilarity
             .Select(one => (one.Note, Score: (one.Note.Score / Math.Max(best, double.Epsilon)) + (GetWeight(one.Note) * GetSemanticScore(one.Note, one.Near))))
             .OrderByDescending(one => one.Score)
             .ToList();
-        return [.. scored.Select(one => one.Note with { Score = Math.Round(best * one.Score / Math.Max(scored[0].Score, double.Epsilon), 4) })];
+        return
+        [
+            .. scored.Select(one =>
+                one.Note with
+                {
+                    Score = Math.Round((best > 0 ? best : nearest) * one.Score / Math.Max(scored[0].Score, double.Epsilon), 4),
+                }
+            ),
+        ];
 
         double GetSemanticScore(MemoryNote note, double own) => (NoteWeight * own) + (SessionWeight * sessions[(note.Author, note.SessionId)]);
 

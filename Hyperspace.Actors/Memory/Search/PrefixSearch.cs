@@ -30,7 +30,7 @@ internal static class PrefixSearch
         };
 
     /// <summary>Runs the real request on the notes that a stranger returned. The signatures of the notes are not verified yet.</summary>
-    public static MemoryRecallReply Search(MemoryRecallRequest request, MemoryRecallReply received, SearchTokenizer tokenizer, DateTimeOffset now)
+    public static MemoryRecallReply Search(MemoryRecallRequest request, MemoryRecallReply received, DateTimeOffset now)
     {
         var (filter, nowMs) = (new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs), (ulong)now.ToUnixTimeMilliseconds());
         var (index, notes, bytes) = (new MemoryIndex(), new Dictionary<string, (SignedEnvelope Envelope, string ReplacedBy)>(StringComparer.Ordinal), 0);
@@ -39,7 +39,7 @@ internal static class PrefixSearch
             if (
                 SignedEnvelope.OpenStored(candidate.Envelope.Memory, Convert.ToHexStringLower(candidate.Id.Span)) is { } envelope
                 && MemoryRecord.Read(envelope, out _) is ItemRecord { Item.Open: { } content } item
-                && tokenizer.CountWords(content.Text) is var words
+                && SearchTokenizer.CountWords(content.Text) is var words
                 && request.Terms.Any(words.Terms.ContainsKey)
                 && notes.TryAdd(item.Id, (envelope, candidate.ReplacedBy))
             )

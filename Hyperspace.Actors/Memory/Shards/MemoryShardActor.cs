@@ -30,7 +30,7 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 
         // Replicas never decrypt private notes, even this peer's own, which are searched in its local notes instead.
         services.LocalReplicas.Index.Clear(vnode);
-        _records = new MemorySet(services.Tokenizer, services.LocalReplicas.Index);
+        _records = new MemorySet(services.LocalReplicas.Index);
         Receive<ShardMessages.Put>(OnPut);
         Receive<ShardMessages.Drop>(drop => Remove(drop.Ids));
         Receive<ExpiryDue>(_ => Expire());

@@ -1,41 +1,57 @@
+using System.Numerics.Tensors;
+using System.Text.RegularExpressions;
 using Hyperspace.Actors.Configuration;
 using Microsoft.Extensions.AI;
+using Microsoft.ML.OnnxRuntime;
+using Microsoft.ML.OnnxRuntime.Tensors;
+using Microsoft.ML.Tokenizers;
 
 namespace Hyperspace.Actors.Models.Embedding;
 
 /// <summary>
-/// Generates embeddings with a local ONNX model. The model is loaded on first use, on a thread pool thread. Texts are embedded in small batches. A search query
-/// therefore waits for at most one batch, even while many texts are being indexed. Requires the native library that <see cref="OnnxLibrary"/> loads.
+/// Runs a BERT-style sentence encoder. The model is loaded on first use and released when idle. Texts take turns, so a query waits for at most one text of
+/// a backlog. This type is thread-safe.
 /// </summary>
-internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string, Embedding<float>>
+internal sealed partial class OnnxEmbedder(OnnxModel model, TimeProvider time) : IEmbeddingGenerator<string, Embedding<float>>
 {
-    // The maximum number of texts in one inference run.
-    private const int InferenceBatchSize = 8;
+    /// <summary>The maximum number of tokens per text, including the two special tokens. Longer texts are truncated.</summary>
+    public const int MaxTokens = 128;
 
-    // These two are never disposed. They hold no OS resources, and an inference run may outlive this object.
-    private readonly SemaphoreSlim _inferenceLock = new(1);
-    private readonly CancellationTokenSource _disposing = new();
-    private OnnxTextModel? _loaded;
+    /// <summary>The time without a request after which the model is released.</summary>
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(10);
+
+    private readonly SemaphoreSlim _turn = new(1);
+    private (BertTokenizer Tokenizer, InferenceSession Session, ITimer Idle)? _loaded;
+    private volatile bool _isDisposed;
+
+    /// <summary>Whether the model is in memory.</summary>
+    public bool IsLoaded => _loaded is not null;
 
     /// <summary>Returns the embedding of each text, in input order. The vectors are not normalized.</summary>
     /// <exception cref="ModelResponseException">The model cannot be loaded or does not produce text embeddings.</exception>
-    /// <exception cref="OperationCanceledException">The operation timed out or the embedder was disposed.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled or the embedder was disposed.</exception>
     public async Task<GeneratedEmbeddings<Embedding<float>>> GenerateAsync(
         IEnumerable<string> values,
         EmbeddingGenerationOptions? options = null,
         CancellationToken cancellationToken = default
     )
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _disposing.Token);
-        var token = stop.Token;
         var embeddings = new GeneratedEmbeddings<Embedding<float>>();
-        foreach (var texts in values.Chunk(InferenceBatchSize))
+        foreach (var text in values)
         {
-            await _inferenceLock.WaitAsync(token).ConfigureAwait(false);
-
-            // Loading cannot be interrupted. After a timeout it continues, and the next call uses the loaded model.
-            var vectors = await Task.Run(() => EmbedAndReleaseLock(texts, token), CancellationToken.None).WaitAsync(token).ConfigureAwait(false);
-            embeddings.AddRange(vectors.Select(v => new Embedding<float>(v)));
+            await _turn.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            try
+            {
+                embeddings.Add(new(_isDisposed ? throw new OperationCanceledException() : Embed(text)));
+            }
+            catch (Exception e) when (e is OnnxRuntimeException or IOException or UnauthorizedAccessException or ArgumentException or InvalidOperationException)
+            {
+                throw new ModelResponseException($"failed to {(IsLoaded ? "run" : "load")} the model in {model.Folder}: {e.Message.ReplaceLineEndings(" ")}");
+            }
+            finally
+            {
+                _turn.Release();
+            }
         }
 
         return embeddings;
@@ -44,30 +60,74 @@ internal sealed class OnnxEmbedder(OnnxModel model) : IEmbeddingGenerator<string
     /// <inheritdoc/>
     public object? GetService(Type serviceType, object? serviceKey = null) => serviceKey is null && serviceType.IsInstanceOfType(this) ? this : null;
 
-    /// <summary>Cancels any running inference and unloads the model once that inference has stopped.</summary>
+    /// <summary>Waits for the current text, because native code must not run while the process exits, and releases the model.</summary>
     public void Dispose()
     {
-        _disposing.Cancel();
-        _ = UnloadAsync();
+        _isDisposed = true;
+        Unload();
     }
 
-    private IReadOnlyList<float[]> EmbedAndReleaseLock(string[] texts, CancellationToken cancellationToken)
+    private float[] Embed(string text)
     {
-        try
+        var (tokenizer, session, idle) = _loaded ??= Load();
+        idle.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
+
+        // The tokenizer would delete line breaks and tabs, and so join words.
+        var ids = tokenizer.EncodeToIds(text.ReplaceLineEndings(" ").Replace('\t', ' '), MaxTokens, addSpecialTokens: true, out _, out _);
+        using var outputs = session.Run([.. session.InputNames.Select(CreateInput)], [session.OutputNames[0]]);
+
+        // The output has one vector for the text, or one per token.
+        if (outputs[0].Value is not DenseTensor<float> { Dimensions: [1, > 0] or [1, > 0, > 0] } output)
         {
-            return (_loaded ??= OnnxTextModel.Load(model)).Embed(texts, cancellationToken);
+            throw new InvalidOperationException("its first output must be one float vector per text or per token");
         }
-        finally
+
+        var mean = new float[output.Dimensions[^1]];
+        for (var start = 0; start < output.Length; start += mean.Length)
         {
-            _inferenceLock.Release();
+            TensorPrimitives.Add(mean, output.Buffer.Span.Slice(start, mean.Length), mean);
+        }
+
+        TensorPrimitives.Divide(mean, (float)output.Length / mean.Length, mean);
+        return mean;
+
+        NamedOnnxValue CreateInput(string name)
+        {
+            long[] values = name switch
+            {
+                "input_ids" => [.. ids],
+                "attention_mask" => [.. ids.Select(_ => 1)],
+                "token_type_ids" => new long[ids.Count],
+                _ => throw new InvalidOperationException($"it requires the input {name}, but only input_ids, attention_mask and token_type_ids are supported"),
+            };
+            return NamedOnnxValue.CreateFromTensor(name, new DenseTensor<long>(values, [1, ids.Count]));
         }
     }
 
-    private async Task UnloadAsync()
+    private (BertTokenizer, InferenceSession, ITimer) Load()
     {
-        await _inferenceLock.WaitAsync(CancellationToken.None).ConfigureAwait(false);
-        _loaded?.Dispose();
+        OnnxLibrary.EnsureLoaded();
+        var words = new BertOptions { RemoveNonSpacingMarks = true, PreTokenizer = new RegexPreTokenizer(WordOrSymbol(), null) };
+        var tokenizer = BertTokenizer.Create(model.GetFilePath(OnnxModel.VocabularyFile), words);
+
+        // Use at most half of the cores, so that the rest of the machine stays responsive.
+        using var options = new SessionOptions { IntraOpNumThreads = Math.Clamp(Environment.ProcessorCount / 2, 1, 4) };
+        options.LogSeverityLevel = OrtLoggingLevel.ORT_LOGGING_LEVEL_ERROR;
+        options.AddSessionConfigEntry("session.intra_op.allow_spinning", "0");
+        var session = new InferenceSession(model.GetFilePath(OnnxModel.ModelFile), options);
+        return (tokenizer, session, time.CreateTimer(_ => Unload(), null, IdleTimeout, Timeout.InfiniteTimeSpan));
+    }
+
+    private void Unload()
+    {
+        _turn.Wait();
+        _loaded?.Session.Dispose();
+        _loaded?.Idle.Dispose();
         _loaded = null;
-        _inferenceLock.Release();
+        _turn.Release();
     }
+
+    // As in BERT's training. The library's default drops symbols such as = and does not split at underscores.
+    [GeneratedRegex(@"[\p{L}\p{M}\p{N}]+|\S")]
+    private static partial Regex WordOrSymbol();
 }

@@ -13,12 +13,6 @@ namespace Hyperspace.Actors.Persistence.SharedTables;
 /// <param name="Tables">The names of the tables whose rows are stored in the database.</param>
 internal sealed record SharedStore(string FileName, Func<string, SqliteConnection> Open, IReadOnlyList<string> Tables)
 {
-    /// <summary>
-    /// A function that sets up a SQLite connection to keep derived data, such as a full-text index, up to date. It is called before the connection writes rows
-    /// copied from PostgreSQL.
-    /// </summary>
-    public Action<SqliteConnection> MaintainIndexes { get; init; } = _ => { };
-
     /// <summary>Returns a factory for the writer that copies this store's changes to PostgreSQL. Returns null if the peer does not use PostgreSQL.</summary>
     /// <param name="options">The peer's options, including this process's term.</param>
     /// <param name="log">The logger for write failures.</param>

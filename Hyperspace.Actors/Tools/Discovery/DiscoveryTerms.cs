@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using Hyperspace.Actors.Indexing;
 using Hyperspace.Actors.Matrix.Search;
+using Hyperspace.Actors.Search;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Tools;
@@ -14,7 +15,8 @@ internal static class DiscoveryTerms
     private const double AssumedProviders = 1024;
 
     // Words that occur in the descriptions of many unrelated tools.
-    private static readonly FrozenSet<string> GenericWords = GetWords(
+    private static readonly FrozenSet<string> GenericWords = SearchTokenizer
+        .GetStems(
             "agent all allowed also available based call complete content create current data detailed each existing find following given information input "
                 + "into list make multiple must new not one only optional other output parameter perform provide provided request response result return "
                 + "returns service single something specific specified support than then tool use used user using value via within without"
@@ -82,14 +84,13 @@ internal static class DiscoveryTerms
     // No word or tag contains an equals sign.
     private static string GetModelTerm(string name) => $"model={name}";
 
-    private static IEnumerable<string> GetWords(string text) => MatrixTerms.Tokenize(CapabilityIndex.SplitIdentifiers(text));
-
     // A name of one word has the same term as that word.
-    private static string GetPhrase(string name) => string.Join(' ', GetWords(name)) is { Length: > 0 } phrase ? phrase : name.ToLowerInvariant();
+    private static string GetPhrase(string name) =>
+        string.Join(' ', SearchTokenizer.GetStems(name)) is { Length: > 0 } phrase ? phrase : name.ToLowerInvariant();
 
     // No peer knows the frequency of a word in the network. Longer words are rarer, and providers and callers both use this order.
     private static IEnumerable<string> ByDistinctiveness(string text) =>
-        GetWords(text).Distinct(StringComparer.Ordinal).OrderBy(GenericWords.Contains).ThenByDescending(word => word.Length);
+        SearchTokenizer.GetStems(text).Distinct(StringComparer.Ordinal).OrderBy(GenericWords.Contains).ThenByDescending(word => word.Length);
 
     private static IEnumerable<string> Interleave(IEnumerable<IEnumerable<string>> lists) =>
         lists.SelectMany(list => list.Index()).OrderBy(term => term.Index).Select(term => term.Item);

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -13,7 +14,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>selfImproving.*</c> and <c>learning.*</c> API methods.</summary>
-internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonCatalog catalog)
+internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDirectory directory, LessonCatalog catalog, RecallSearch search)
 {
     // Allows five seconds each for the author and three neighbors, plus overhead.
     private static readonly TimeSpan GetTimeout = TimeSpan.FromSeconds(25);
@@ -51,6 +52,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
                 async (Dto.SelfImprovingQuery request, CancellationToken ct) =>
                 {
                     var query = new TrajectoryCommands.Query(request.TaskType, request.Input.ToText(), request.Limit);
+                    await search.PrepareAsync(query.Input, actors.Scope);
                     return ApiResults.MapAll((await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: ct)).Trajectories, ToApi);
                 }
             ),
@@ -97,6 +99,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
                         IncludesPublic = request.IncludePublic,
                         IsTaskTypePublic = request.IncludePublic && !request.PrivateTaskType,
                     };
+                    await search.PrepareAsync(command.Input, actors.Scope);
                     var context = await actors.AskAsync<ActorKeys.Learning, LearningContext>(command, cancellationToken: ct);
                     return new Dto.RunContext(
                         ApiResults.MapAll(context.Bullets, ToApi),

@@ -49,6 +49,7 @@ internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IP
         var add = new LessonCommands.Add(old?.TaskType ?? request.TaskType ?? TaskTypes.Default, request.Text)
         {
             Replaces = old?.Id,
+            AppliesWhen = request.AppliesWhen ?? [],
             Tools = [.. toolIds.Select(id => new LessonTool(id, tools.GetCurrent(id)))],
             Audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience),
             TrajectoryId = request.TrajectoryId,

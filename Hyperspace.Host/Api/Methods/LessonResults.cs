@@ -68,7 +68,8 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             ApiResults.MapAll(entry.Lesson.Ratings, r => new Dto.PeerRating(r.PeerId, directory.GetDisplayName(r.PeerId), r.Helpful, r.Wrong)),
             entry.Lesson.Redacted,
             entry.Lesson.IsDisputed,
-            ToDelivery(entry.Lesson.IsWaiting)
+            ToDelivery(entry.Lesson.IsWaiting),
+            AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null
         );
 
     /// <summary>Converts <see cref="BulletView.IsWaiting"/> to its API value.</summary>

@@ -41,20 +41,18 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         var options = new RecallOptions(request.TaskType is { } tag ? TaskTypes.Normalize(tag) : null, actors.Scope.Project)
         {
             Scope = actors.Scope,
+            Mode = Enum.Parse<RecallMode>(request.Mode, ignoreCase: true),
+            Command = request.Command,
             Tools = request.Tools ?? [],
             IncludesLessons = kinds.Contains(LessonKind),
             IncludesRuns = kinds.Contains(RunKind),
         };
         await catalog.WaitUntilCurrentAsync(cancellationToken);
-        var query = search.Parse(request.Query);
-        var find = new MemoryCommands.FindCandidates([.. query.Terms.Select(terms => new QueryWindow(terms))], RecallLimits.MaxCandidates);
-        var notes = kinds.Contains(NoteKind)
-            ? await actors.AskAsync<ActorKeys.Memory, NoteCandidates>(find, cancellationToken: cancellationToken)
-            : NoteCandidates.None;
+        var hits = await search.SearchAsync(request.Query, options, kinds.Contains(NoteKind) ? FindNotesAsync : null);
 
         var (items, remaining) = (new List<Dto.RecalledItem>(), request.TokenBudget);
         var all = new Lazy<List<BulletView>>(() => [.. catalog.GetAll().OfType<LessonEntry>().Select(entry => entry.Lesson)]);
-        foreach (var hit in search.Search(query, options, notes).TakeWhile(_ => remaining > HeaderTokens))
+        foreach (var hit in hits.TakeWhile(_ => remaining > HeaderTokens))
         {
             if (hit.Entry is LessonEntry { Lesson: { IsGenerated: true } generated } && GeneratedLessons.IsOverruled(generated, all.Value))
             {
@@ -71,6 +69,12 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         }
 
         return items;
+
+        async Task<IReadOnlyList<MemoryNote>> FindNotesAsync(string query)
+        {
+            var recall = new MemoryCommands.Recall(query, MemoryScopes.Circles) { Limit = RecallLimits.MaxCandidates };
+            return (await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken)).Notes;
+        }
     }
 
     /// <summary>Reads a run and shortens its values. Returns null if the run was deleted after it was indexed.</summary>

@@ -21,7 +21,7 @@ internal static class EmbedderOption
                 return null;
             }
 
-            error += endpoint is null ? $" For a local model, use {OnnxSyntax}." : "";
+            error += endpoint is null ? $" For a local model, use builtin or {OnnxSyntax}. For no model, use none." : "";
             return endpoint;
         }
 

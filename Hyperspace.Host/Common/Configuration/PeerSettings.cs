@@ -348,9 +348,8 @@ internal static class PeerSettings
         Define(
             "embedder",
             EmbeddingModel,
-            "",
-            $"The embedding model for searching capabilities and notes. Use {EmbedderOption.OnnxSyntax}, {ModelHelp}. Set HYPERSPACE_ONNXRUNTIME "
-                + "to the ONNX Runtime library's path if it is not found (default: none, search uses words and character n-grams)",
+            "builtin",
+            $"The embedding model for all searches. Use builtin, none (words alone), {EmbedderOption.OnnxSyntax}, {ModelHelp}",
             (o, v) => o with { Learning = o.Learning with { Embedder = v } }
         ),
         Define(

@@ -134,7 +134,11 @@ internal static class SettingTypes
         );
 
     public static SettingType<IEmbeddingModel?> EmbeddingModel { get; } =
-        new(v => v.Text.Length == 0 ? null : EmbedderOption.Parse(v.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw v.Error(error))
+        new(v =>
+            v.Text.Length == 0 || Is(v, "builtin") ? OnnxModel.Default
+            : Is(v, "none") ? null
+            : EmbedderOption.Parse(v.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw v.Error(error)
+        )
         {
             ResolvePaths = v => ModelEndpointOption.SplitPair(v.Text) is ("onnx", [_, ..] folder) ? $"onnx={Path.GetFullPath(folder)}" : v.Text,
         };

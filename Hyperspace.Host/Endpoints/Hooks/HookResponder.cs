@@ -27,7 +27,12 @@ internal sealed class HookResponder(IHyperspaceApi api) : IDisposable
         var found = new List<RecalledItem>();
         foreach (var query in decision.Queries)
         {
-            var recall = new LearningRecall(query, TokenBudget: HookLimits.TokenBudget, Kinds: ["lesson"]);
+            var recall = new LearningRecall(
+                query,
+                TokenBudget: HookLimits.TokenBudget,
+                Mode: input.Event is HookEvent.PromptSubmitted ? RecallModes.Prompt : RecallModes.Failure,
+                Command: query
+            );
             found.AddRange(await api.CallAsync(recall, cancellationToken));
         }
 

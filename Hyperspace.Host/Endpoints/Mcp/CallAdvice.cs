@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Common;
+using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -43,7 +44,7 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
     {
         var search = run.GetSearch(toolId);
         var writer = new AdviceWriter(caller, run, search?.MaxPrice);
-        var matches = await caller.Lessons.SearchAsync(error, cancellationToken);
+        var matches = await caller.Lessons.SearchAsync(error, RecallModes.Failure, cancellationToken);
         await writer.LoadAsync([toolId], matches, cancellationToken);
         var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));

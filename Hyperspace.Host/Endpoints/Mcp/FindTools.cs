@@ -33,7 +33,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         List<string> listedIds = [.. byStranger[false].Concat(strangers).Select(tool => tool.Id)];
 
         var writer = new AdviceWriter(Caller, run, args.MaxPrice);
-        var matches = await Caller.Lessons.SearchAsync(args.Task, cancellationToken);
+        var matches = await Caller.Lessons.SearchAsync(args.Task, RecallModes.Prompt, cancellationToken);
         var added = await writer.LoadAsync(listedIds, matches, cancellationToken);
         var substitutes = listedIds.Concat(added).SelectMany(writer.GetSubstitutes).Where(id => !writer.IsDiscouraged(id)).ToHashSet();
         var trusted = byStranger[false].Concat(added.Select(writer.Quote).OfType<Client.Api.Tool>());

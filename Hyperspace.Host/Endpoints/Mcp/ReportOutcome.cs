@@ -2,6 +2,8 @@ using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -22,17 +24,19 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const int MaxSteps = 256;
+    private const int MaxTaskLength = 8192;
 
     public static readonly Tool Definition = Define(
         "report_outcome",
-        "Call after a task so that later runs learn from it. Shares text with the user's circle, and numbers with the public.",
+        "Call after a task so later runs learn. Shares text with the user's circle, and numbers with the public.",
         """
         {"type":"object","properties":{
         "score":{"type":"number","description":"0 (failure) to 1 (success)."},
         "task":{"type":"string","description":"What was asked."},
         "task_type":{"type":"string","description":"Tag, e.g. ci-fix."},
         "lessons":{"type":"array","items":{"type":"string"},"description":"New advice, one per surprise: exact tool name, rule, symptom."},
-        "helped":{"type":"array","items":{"type":"string"},"description":"IDs of lessons that helped."},
+        "appliesWhen":{"type":"array","items":{"type":"string"},"description":"Two task or symptom phrases."},
+          "helped":{"type":"array","items":{"type":"string"},"description":"IDs of lessons that helped."},
         "wrong":{"type":"array","items":{"type":"string"},"description":"IDs of wrong lessons."}
         },"required":["score"]}
         """,
@@ -80,7 +84,8 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
                 ) + (result.Outline ? " The public received an outline without text: the score and the public tools used." : "");
         }
 
-        var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), TrajectoryId: trajectoryId);
+        var phrases = Clean([Truncation.ToBytes(outcome.Task ?? "", MaxTaskLength), .. outcome.AppliesWhen ?? []]).Take(PlaybookRules.MaxPhrases);
+        var template = new LessonsAdd("", NullIfBlank(outcome.TaskType), TrajectoryId: trajectoryId, AppliesWhen: [.. phrases]);
         var lessons = await AddLessonsAsync(run, texts, template, steps, notes, cancellationToken);
         if (lessons is [var first, ..])
         {
@@ -222,6 +227,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         string? Task = null,
         [property: JsonPropertyName("task_type")] string? TaskType = null,
         [MaxLength(32)] IReadOnlyList<string>? Lessons = null,
+        [MaxLength(64)] IReadOnlyList<string>? AppliesWhen = null,
         [MaxLength(64)] IReadOnlyList<string>? Helped = null,
         [MaxLength(64)] IReadOnlyList<string>? Wrong = null
     );

@@ -68,9 +68,9 @@ internal sealed class ToolLessons
     }
 
     /// <summary>Returns the few lessons that best match a task or an error message.</summary>
-    public async Task<IReadOnlyList<ToolLesson>> SearchAsync(string query, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<ToolLesson>> SearchAsync(string query, string mode, CancellationToken cancellationToken)
     {
-        var request = new LearningRecall(Truncation.ToBytes(query, MaxQueryLength), TokenBudget: TokenBudget, Kinds: ["lesson"]);
+        var request = new LearningRecall(Truncation.ToBytes(query, MaxQueryLength), TokenBudget: TokenBudget, Mode: mode);
         return Analyze(await _api.CallAsync(request, cancellationToken));
     }
 

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Client;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Loop;
@@ -44,7 +43,7 @@ public sealed partial class McpEndpointTests() : RealTimeTest(usesTcp: true)
             ["call_tool", "delegate", "find_tools", "pay", "recall", "remember", "report_outcome", "status"],
             tools.Select(t => t.Name).Order(StringComparer.Ordinal)
         );
-        Assert.InRange(TokenCounter.Count(JsonSerializer.Serialize(tools, McpJsonUtilities.DefaultOptions)), 1, 1000);
+        Assert.InRange(Search.RealTokens.Count(JsonSerializer.Serialize(tools, McpJsonUtilities.DefaultOptions)), 1, 1000);
         Assert.All(tools, tool =>
         {
             // Clients prefix the server name, and models accept tool names of at most 64 characters.

@@ -21,6 +21,32 @@ public sealed partial class McpLessonTests : RealTimeTest
     private static readonly string[] Lessons = [Stale, Cents, Unrelated];
 
     [Fact]
+    public async Task Lesson_is_found_by_its_task_and_phrases_which_are_not_shown()
+    {
+        var peer = await Network.StartAsync("ada");
+        await using var client = await ConnectAsync(peer);
+        string[] lessons = ["Set TZ=UTC before running jest."];
+        string[] appliesWhen = ["dates differ on CI"];
+        await CallAsync(
+            client,
+            "report_outcome",
+            new
+            {
+                task = "Fix the flaky checkout test",
+                lessons,
+                appliesWhen,
+            }
+        );
+
+        foreach (var query in appliesWhen.Append("Fix the flaky checkout test"))
+        {
+            var text = await CallAsync(client, "recall", new { query });
+            Assert.Contains(lessons[0], text, StringComparison.Ordinal);
+            Assert.DoesNotContain(query, text, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task Lessons_of_one_agent_reach_an_agent_at_another_peer_wherever_it_meets_the_tool()
     {
         await using var backend = await CountingTool.StartAsync();

@@ -1,4 +1,3 @@
-using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Host.Endpoints.Mcp;
 
 namespace Hyperspace.Tests.Host.Mcp;
@@ -23,7 +22,7 @@ public class McpResultSplitterTests
         var parts = McpResultSplitter.Split(whole);
         Assert.True(parts.Count > 1, kind);
         Assert.Equal(whole, string.Concat(parts));
-        Assert.All(parts.Distinct(), part => Assert.InRange(TokenCounter.Count(part), 1, 25_000));
+        Assert.All(parts.Distinct(), part => Assert.InRange(Search.RealTokens.Count(part), 1, 25_000));
         Assert.Equal(["short"], McpResultSplitter.Split("short"));
         Assert.Equal([""], McpResultSplitter.Split(""));
     }

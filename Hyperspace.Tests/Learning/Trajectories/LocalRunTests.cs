@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
@@ -15,7 +16,7 @@ public class LocalRunTests
         var run = Make(Record(0.8, "yamux window"), [], out _)!;
         Assert.Equal(Trajectory.Parser.ParseFrom(run.Envelope.Payload.Span), run.Run.Parse());
         Assert.Equal((run.Envelope.Id, 0.8, 1U, 1U, true), (run.Run.Id, run.Run.Reward, run.Run.Tries, run.Run.Successes, run.Run.HasInput));
-        Assert.Equal(InputTerms.ComputeGoal(InputTerms.Extract("yamux window")), run.Run.Goal);
+        Assert.Equal(Wording.GetKey("yamux window"), run.Run.Goal);
         Assert.Equal(run.Envelope.Author.ToString(), run.Run.Author);
     }
 

@@ -1028,6 +1028,8 @@ class Lesson(Record):
     delivery: Optional[str]
     """"delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online.
     Present only in the result of a call that sends lessons to a circle."""
+    applies_when: Optional[List[str]]
+    """The lesson's search phrases. Absent if it has none."""
 
 
 class LessonPage(Record):
@@ -2131,6 +2133,8 @@ class ToolResult(Record):
     """The step that the call added to the session's trace. Null for a retry of an earlier call, whose step is available from state.get."""
     budget: Optional[Budget]
     """The session's budget after the call, or null for a retry of an earlier call."""
+    tried: Optional[List[str]]
+    """For a call with a fallback, the IDs of the tools that were tried. The result is that of the last one."""
 
 
 class ToolTokens(Record):
@@ -2425,6 +2429,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "recursive.list",
         "recursive.plan",
         "recursive.progress",
+        "recursive.rate",
         "recursive.serve",
         "reputation.explain",
         "reputation.get",

@@ -146,6 +146,7 @@ export const methods = {
   "recursive.list": true,
   "recursive.plan": true,
   "recursive.progress": true,
+  "recursive.rate": true,
   "recursive.resume": false,
   "recursive.run": "idempotencyKey",
   "recursive.serve": true,
@@ -407,6 +408,8 @@ export interface Api {
     plan(params: RecursivePlanParams, options?: CallOptions): Promise<TaskPlan>
     /** Reports progress on a task assigned to you. */
     progress(params: RecursiveProgressParams, options?: CallOptions): Promise<NotedTask>
+    /** Judges the result of an ended task. Later tasks, also those of the circle, go to the workers whose results were judged best. */
+    rate(params: RecursiveRateParams, options?: CallOptions): Promise<TaskResult>
     /** Continues a failed or canceled task as a new task. Completed steps keep their outputs and are not run or paid again. Calling this method again returns the same new task. If the new task has also failed or was canceled, it is resumed in turn. A task with a denied approval cannot be resumed. */
     resume(params: RecursiveResumeParams, options?: CallOptions): Promise<TaskResult>
     /** Delegates a task to the best available worker for the task's type, or executes a plan step by step. Returns when the task ends or has a question for recursive.answer, unless the "wait" parameter is false. While a WebSocket client waits, it receives recursive.progress notifications. The total cost, including subtasks, never exceeds the budget. */
@@ -768,6 +771,10 @@ export interface LearningRecallParams {
   kinds?: string[] | null | undefined
   /** Tool IDs. Lessons about these tools are returned even if they do not match the query. */
   tools?: string[] | null | undefined
+  /** "recall" returns up to 5 lessons, 5 notes and 3 runs. "prompt" and "failure" are for hooks: they return up to 3 lessons that clearly apply to a user's prompt or to a failed call's output, and usually nothing. Default: "recall". */
+  mode?: "recall" | "prompt" | "failure" | null | undefined
+  /** The failed command or tool, for the mode "failure". */
+  command?: string | null | undefined
 }
 
 /** The parameters of learning.reflect. */
@@ -926,6 +933,8 @@ export interface LessonsAddParams {
   folder?: string | null | undefined
   /** The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson. A new lesson from a private or circle run stays within that run's audience. */
   trajectoryId?: string | null | undefined
+  /** Short phrases that name the task or symptom as someone who does not know the cause would, such as "streaming responses through nginx". They are shared with the lesson and searched, but not shown to agents. Each is truncated to 256 bytes. */
+  appliesWhen?: string[] | null | undefined
 }
 
 /** The parameters of lessons.delete. */
@@ -1320,6 +1329,16 @@ export interface RecursiveProgressParams {
   progress: string
 }
 
+/** The parameters of recursive.rate. */
+export interface RecursiveRateParams {
+  /** The task ID. */
+  taskId: string
+  /** The quality of the result, from 0 (wrong) to 1 (right). It replaces an earlier reward. */
+  reward: number
+  /** The step to judge. Its reward takes precedence over the task's. Defaults to all steps of a completed task. */
+  stepId?: string | null | undefined
+}
+
 /** The parameters of recursive.resume. */
 export interface RecursiveResumeParams {
   /** The ID of the failed or canceled task. */
@@ -1606,6 +1625,8 @@ export interface ToolInvokeParams {
   folder?: string | null | undefined
   /** A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the WebSocket (/ws) or an NDJSON response. */
   progressId?: string | null | undefined
+  /** A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params. They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each try trains the ranking. */
+  fallback?: string | null | undefined
 }
 
 /** The parameters of tool.price. */
@@ -2642,6 +2663,8 @@ export interface Lesson {
   disputed?: boolean
   /** "delivered" if another member has confirmed receipt, otherwise "waiting". Waiting lessons are sent when a member comes online. Present only in the result of a call that sends lessons to a circle. */
   delivery?: string
+  /** The lesson's search phrases. Absent if it has none. */
+  appliesWhen?: string[]
 }
 
 /** A page of lessons. */
@@ -3664,6 +3687,8 @@ export interface ToolResult {
   step?: TraceStep | null
   /** The session's budget after the call, or null for a retry of an earlier call. */
   budget?: Budget | null
+  /** For a call with a fallback, the IDs of the tools that were tried. The result is that of the last one. */
+  tried?: string[] | null
 }
 
 /** A batch of tokens from a streaming tool call. */

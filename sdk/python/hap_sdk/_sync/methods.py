@@ -462,6 +462,8 @@ class LearningMethods(Methods):
         token_budget: Optional[int] = None,
         kinds: Optional[Sequence[str]] = None,
         tools: Optional[Sequence[str]] = None,
+        mode: Optional[Literal["recall", "prompt", "failure"]] = None,
+        command: Optional[str] = None,
     ) -> List[api.RecalledItem]:
         """Searches the text of the lessons, runs and notes of this peer, its circles and its trusted peers, across all task types. The
         search is local. Items are ranked by relevance, then by evidence and recency. The result is empty if nothing is relevant.
@@ -472,8 +474,20 @@ class LearningMethods(Methods):
         token_budget: The maximum size of the returned text, in tokens. Default: 4000.
         kinds: The kinds of items to return: "lesson", "run" or "note". The default is all kinds.
         tools: Tool IDs. Lessons about these tools are returned even if they do not match the query.
+        mode: "recall" returns up to 5 lessons, 5 notes and 3 runs. "prompt" and "failure" are for hooks: they return up to 3 lessons
+            that clearly apply to a user's prompt or to a failed call's output, and usually nothing. Default: recall.
+        command: The failed command or tool, for the mode "failure".
         """
-        params = {"query": query, "taskType": task_type, "folder": folder, "tokenBudget": token_budget, "kinds": kinds, "tools": tools}
+        params = {
+            "query": query,
+            "taskType": task_type,
+            "folder": folder,
+            "tokenBudget": token_budget,
+            "kinds": kinds,
+            "tools": tools,
+            "mode": mode,
+            "command": command,
+        }
         return self._caller.call("learning.recall", params, api.RecalledItem)
 
     def reflect(
@@ -717,6 +731,7 @@ class LessonsMethods(Methods):
         audience: Optional[str] = None,
         folder: Optional[str] = None,
         trajectory_id: Optional[str] = None,
+        applies_when: Optional[Sequence[str]] = None,
     ) -> api.Lesson:
         """Records a lesson and sends it to its audience.
 
@@ -730,6 +745,9 @@ class LessonsMethods(Methods):
         folder: The absolute path of the agent's working directory, which selects the default circle and names the project.
         trajectory_id: The ID of the run in which the lesson was learned. A search that finds the run also returns the lesson. A new
             lesson from a private or circle run stays within that run's audience.
+        applies_when: Short phrases that name the task or symptom as someone who does not know the cause would, such as "streaming
+            responses through nginx". They are shared with the lesson and searched, but not shown to agents. Each is truncated to 256
+            bytes.
         """
         params = {
             "text": text,
@@ -739,6 +757,7 @@ class LessonsMethods(Methods):
             "audience": audience,
             "folder": folder,
             "trajectoryId": trajectory_id,
+            "appliesWhen": applies_when,
         }
         return self._caller.call("lessons.add", params, api.Lesson)
 
@@ -1402,6 +1421,16 @@ class RecursiveMethods(ServeMixin, Methods):
         params = {"taskId": task_id, "progress": progress}
         return self._caller.call("recursive.progress", params, api.NotedTask)
 
+    def rate(self, task_id: str, reward: float, *, step_id: Optional[str] = None) -> api.TaskResult:
+        """Judges the result of an ended task. Later tasks, also those of the circle, go to the workers whose results were judged best.
+
+        task_id: The task ID.
+        reward: The quality of the result, from 0 (wrong) to 1 (right). It replaces an earlier reward.
+        step_id: The step to judge. Its reward takes precedence over the task's. Defaults to all steps of a completed task.
+        """
+        params = {"taskId": task_id, "reward": reward, "stepId": step_id}
+        return self._caller.call("recursive.rate", params, api.TaskResult)
+
     def resume(
         self,
         task_id: str,
@@ -1883,6 +1912,7 @@ class ToolMethods(ToolMixin, Methods):
         timeout_ms: Optional[int] = None,
         folder: Optional[str] = None,
         progress_id: Optional[str] = None,
+        fallback: Optional[str] = None,
     ) -> api.ToolResult:
         """Calls a local or remote tool and charges the session's budget. The max_price parameter limits the price. If max_price is
         omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the
@@ -1902,6 +1932,9 @@ class ToolMethods(ToolMixin, Methods):
             against this folder. Defaults to the folders that the peer is configured to allow. The path is never sent to other peers.
         progress_id: A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the
             WebSocket (/ws) or an NDJSON response.
+        fallback: A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this
+            query receive the same params. They are never less trusted, and cost at most max_price or else the first tool's price.
+            Requires idempotency_key. Each try trains the ranking.
         """
         params = {
             "toolId": tool_id,
@@ -1912,6 +1945,7 @@ class ToolMethods(ToolMixin, Methods):
             "timeoutMs": timeout_ms,
             "folder": folder,
             "progressId": progress_id,
+            "fallback": fallback,
         }
         return self._caller.call("tool.invoke", params, api.ToolResult)
 

@@ -1,14 +1,15 @@
 using System.Collections.Frozen;
+using System.Security.Cryptography;
+using System.Text;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Search;
 
-namespace Hyperspace.Actors.Learning.Retrieval;
+namespace Hyperspace.Actors.Search;
 
 /// <summary>
 /// The words of a text, for detecting near-duplicates. The test is strict, because a merged item is hidden and counts as a confirmation. Texts that differ in a
 /// negation, a value, a name or the order of their words are not duplicates.
 /// </summary>
-internal sealed class Wording
+public sealed class Wording(string text)
 {
     private const double MinLengthRatio = 0.75;
 
@@ -22,16 +23,35 @@ internal sealed class Wording
         .Split(' ')
         .ToFrozenSet();
 
-    private readonly (uint Term, bool IsDecisive)[] _words;
+    private readonly (uint Term, bool IsDecisive)[] _words =
+    [
+        .. from raw in text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+        let word = raw.Trim(Punctuation)
+        let lower = word.ToLowerInvariant()
+        where word.Length > 0 && !Fillers.Contains(lower)
+        select word.All(char.IsAsciiLetter) ? (SearchTokenizer.GetTerm(lower), Qualifiers.Contains(lower)) : (Fnv1a.Hash(word), true),
+    ];
 
-    public Wording(string text, SearchTokenizer tokenizer) =>
-        _words = [
-            .. from raw in text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
-            let word = raw.Trim(Punctuation)
-            let lower = word.ToLowerInvariant()
-            where word.Length > 0 && !Fillers.Contains(lower)
-            select word.All(char.IsAsciiLetter) ? (tokenizer.GetTerm(lower), Qualifiers.Contains(lower)) : (Fnv1a.Hash(word), true),
-        ];
+    private string Text { get; } = text;
+
+    /// <summary>Returns a key of 16 hex digits that is equal for texts that differ only in word order, inflection, case, punctuation or stop words.</summary>
+    public static string GetKey(string text)
+    {
+        // These stop words turn a task into another one.
+        var opposites = text.ToLowerInvariant()
+            .Split(' ')
+            .Select(word => word.Trim(Punctuation))
+            .Intersect(["no", "not", "off", "out", "down", "before", "below"]);
+        var key = string.Join(' ', SearchTokenizer.GetStems(text).Distinct().Take(SearchTokenizer.MaxTerms).Concat(opposites).Order(StringComparer.Ordinal));
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)), 0, 8);
+    }
+
+    /// <summary>Returns the share of the shorter text's terms that the other text also has, from 0 to 1. Contradicting texts overlap too.</summary>
+    public double Overlap(Wording other)
+    {
+        var (own, others) = (SearchTokenizer.GetTermSet(Text), SearchTokenizer.GetTermSet(other.Text));
+        return (double)own.Intersect(others).Count() / Math.Max(1, Math.Min(own.Length, others.Length));
+    }
 
     /// <summary>Returns whether one text is the other text plus a few ordinary words. The two halves of a sentence may be swapped.</summary>
     public bool IsDuplicateOf(Wording other)

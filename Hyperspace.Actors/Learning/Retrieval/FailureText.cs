@@ -1,0 +1,83 @@
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Search;
+
+namespace Hyperspace.Actors.Learning.Retrieval;
+
+/// <summary>Extracts a query from a failed command's output, and matches the output with the error messages that lessons quote.</summary>
+public static partial class FailureText
+{
+    /// <summary>The length up to which all words of an output are searched, in characters.</summary>
+    internal const int MaxWholeLength = 600;
+
+    private const int MaxLineLength = 200;
+
+    // Keeps a short quote from being a perfect match.
+    private const double QuoteSmoothing = 0.7;
+
+    // An error code that at most this many lessons name is as good as most of a quote.
+    private const int MaxLessonsPerCode = 2;
+    private const double CodeScore = 0.6;
+
+    /// <summary>Returns the first two and the last two distinct lines that look like errors, or else the last three lines.</summary>
+    public static IReadOnlyList<string> GetErrorLines(string output)
+    {
+        var lines = output.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        var errors = lines.Where(line => HasErrorWord(line) && !StackFrame().IsMatch(line)).Distinct().ToList();
+        return [.. (errors.Count > 0 ? errors.Take(2).Union(errors.TakeLast(2)) : lines.TakeLast(3)).Select(line => Truncation.ToBytes(line, MaxLineLength))];
+    }
+
+    /// <summary>Returns whether a text has a word that is typical of error messages.</summary>
+    public static bool HasErrorWord(string text) => ErrorWord().IsMatch(text);
+
+    /// <summary>Returns the program's name and the error lines.</summary>
+    internal static string Summarize(string? command, string output) =>
+        string.Join('\n', GetErrorLines(output).Prepend(Path.GetFileName(Program().Match(command ?? "").Groups[1].Value))).Trim();
+
+    /// <summary>Returns, for each lesson, how much of its best quote occurs in an output, from 0 to 1.</summary>
+    internal static List<double> MatchQuotes(string output, List<string> lessons, Func<uint, double> getTermWeight)
+    {
+        var (words, weights) = (GetWords(output).ToHashSet(), new Dictionary<string, double>());
+        var codes = GetCodes(output).ToHashSet();
+        var named = lessons.SelectMany(lesson => GetCodes(lesson).Where(codes.Contains), (lesson, code) => (lesson, code)).ToLookup(x => x.code, x => x.lesson);
+        var identified = named.Where(code => code.Count() <= MaxLessonsPerCode).SelectMany(code => code).ToHashSet();
+        return lessons.ConvertAll(lesson => Quote().Matches(lesson).Select(Score).Append(identified.Contains(lesson) ? CodeScore : 0).Max());
+
+        double Score(Match quote)
+        {
+            var quoted = quote.Value[0] == '`' && quote.ValueSpan.Count(' ') < 2 ? [] : GetWords(Value().Replace(quote.Value[1..^1], " ")).ToList();
+            return Math.Pow(quoted.Where(words.Contains).Sum(GetWeight) / (quoted.Sum(GetWeight) + QuoteSmoothing), 2);
+        }
+
+        double GetWeight(string word) =>
+            weights.TryGetValue(word, out var weight)
+                ? weight
+                : weights[word] = SearchTokenizer.Tokenize(word) is [var token, ..] ? getTermWeight(token.Term) : SearchQuery.CommonWeight;
+    }
+
+    private static IEnumerable<string> GetWords(string text) => Word().Matches(text).Select(word => word.Value.ToLowerInvariant()).Distinct();
+
+    private static IEnumerable<string> GetCodes(string text) => Code().Matches(text).Select(code => code.Value).Distinct();
+
+    [GeneratedRegex("err(or|!)|fail|fatal|exception|panic|cannot|can't|could not|unable|not found|no such|undefined|denied|refused", RegexOptions.IgnoreCase)]
+    private static partial Regex ErrorWord();
+
+    [GeneratedRegex(@"^(at |File ""|raise |throw |from \S+:\d)")]
+    private static partial Regex StackFrame();
+
+    [GeneratedRegex(@"^\s*(?:(?:cd [^;&]+[;&]+|\w+=\S*|sudo)\s+)*(\S*)")]
+    private static partial Regex Program();
+
+    // Single quotes count only around three or more words, because they are also apostrophes.
+    [GeneratedRegex(@"""[^""]+""|“[^”]+”|`[^`]+`|(?<!\w)'[^' ]+ [^' ]+ [^']+'(?!\w)")]
+    private static partial Regex Quote();
+
+    [GeneratedRegex(@"(?<!\w)'[^']*'|<[^>]*>|(?<!\S)\S*/\S+")]
+    private static partial Regex Value();
+
+    [GeneratedRegex(@"[\p{L}\p{N}]+")]
+    private static partial Regex Word();
+
+    [GeneratedRegex(@"\b(?:[A-Z]+(?:_[A-Z0-9]+){2,}|[A-Z]{1,4}\d{3,5}|E(?!RROR|XCEPTION)[A-Z]{4,}|(?:[A-Z][a-z]+){3,})\b")]
+    private static partial Regex Code();
+}

@@ -1,0 +1,92 @@
+namespace Hyperspace.Actors.Search;
+
+/// <summary>An in-memory full-text index that ranks texts by <see cref="TextMatch.Score"/>. This type is not thread-safe.</summary>
+internal sealed class TextIndex<TKey>
+    where TKey : notnull
+{
+    private const int MinRemovedForCompaction = 1024;
+    private const int Removed = -1;
+
+    // Chance matches grow in proportion to the length of a query, so beyond this weight the divisor does too.
+    private const double LongQueryWeight = 32;
+
+    private readonly TermPostings _postings = new();
+    private readonly Dictionary<TKey, int> _numbers = [];
+    private readonly List<(TKey Key, int Length)> _texts = [];
+    private (float Score, int Terms)[] _sums = [];
+    private long _totalLength;
+
+    /// <summary>The number of texts.</summary>
+    public int Count => _numbers.Count;
+
+    /// <summary>Adds or replaces a text.</summary>
+    public void Put(TKey key, WordCounts words)
+    {
+        Remove(key);
+        _postings.Add(_numbers[key] = _texts.Count, words.Terms);
+        _texts.Add((key, words.Length));
+        _totalLength += words.Length;
+    }
+
+    /// <summary>Removes a text if it is present.</summary>
+    public void Remove(TKey key)
+    {
+        if (!_numbers.Remove(key, out var number))
+        {
+            return;
+        }
+
+        _totalLength -= _texts[number].Length;
+        _texts[number] = (key, Removed);
+        if (_texts.Count - Count > Math.Max(MinRemovedForCompaction, Count))
+        {
+            var count = 0;
+            _postings.Renumber([.. _texts.Select(text => text.Length == Removed ? Removed : _numbers[text.Key] = count++)]);
+            _texts.RemoveAll(text => text.Length == Removed);
+        }
+    }
+
+    /// <summary>Returns the weight of a term in this collection, from 0 to 1.</summary>
+    public double GetWeight(uint term) => SearchQuery.GetWeight(term, GetPostings(term).Count(), Count);
+
+    /// <summary>Returns the texts with a positive score, best first. Of equal texts, the later one wins.</summary>
+    /// <param name="query">The query.</param>
+    /// <param name="limit">The maximum number of texts.</param>
+    /// <param name="cosines">The similarity of each text that has an embedding.</param>
+    /// <param name="isVisible">Selects the texts that may be returned.</param>
+    public List<(TKey Key, TextMatch Match)> Search(SearchQuery query, int limit, Dictionary<TKey, double>? cosines = null, Func<TKey, bool>? isVisible = null)
+    {
+        _sums = _sums.Length < _texts.Count ? new (float, int)[2 * _texts.Count] : _sums;
+        Array.Clear(_sums);
+        var (norm, queryWeight) = (new LengthNorm((double)Count / Math.Max(1, _totalLength)), 0.0);
+        foreach (var (index, term) in query.Terms.Union(query.Guesses).Index())
+        {
+            var weight = GetWeight(term) * (index < query.Terms.Count ? 1 : 0.5);
+            queryWeight += weight;
+            foreach (var posting in GetPostings(term))
+            {
+                var number = TermPostings.GetItem(posting);
+                _sums[number].Score += (float)(weight * norm.Saturate(TermPostings.GetFrequency(posting), _texts[number].Length));
+                _sums[number].Terms++;
+            }
+        }
+
+        var scale = 1 / Math.Sqrt((queryWeight + 2) * Math.Max(1, queryWeight / LongQueryWeight));
+        var (best, minScore) = (new PriorityQueue<(TKey, TextMatch), (double Score, int Number)>(), 0.0);
+        for (var number = _texts.Count - 1; number >= 0; number--)
+        {
+            var (key, length) = _texts[number];
+            var match = new TextMatch(scale * _sums[number].Score, _sums[number].Terms).With(cosines, key);
+            if (length != Removed && match.Score > minScore && isVisible?.Invoke(key) != false)
+            {
+                best.Enqueue((key, match), (match.Score, number));
+                minScore = best.Count > limit && best.TryDequeue(out _, out var worst) ? worst.Score : minScore;
+            }
+        }
+
+        return [.. best.UnorderedItems.OrderByDescending(hit => hit.Priority).Select(hit => hit.Element)];
+    }
+
+    private IEnumerable<ulong> GetPostings(uint term) =>
+        _postings.GetPostings(term).SelectMany(segment => segment).Where(posting => _texts[TermPostings.GetItem(posting)].Length != Removed);
+}

@@ -1,0 +1,329 @@
+using System.Numerics.Tensors;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Models;
+using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Sqlite;
+using Hyperspace.Contracts.Circles;
+using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Search;
+
+/// <summary>The kinds of items that have embeddings. The names are stored.</summary>
+internal enum VectorKind
+{
+    Lesson,
+    Run,
+    Note,
+    Capability,
+}
+
+/// <summary>
+/// The embeddings of all searchable items. They are computed in the background, newest first, and cached in <c>vectors.db</c>. An item without one is found
+/// by its words, so a failure of the model or the file is only logged. This type is thread-safe.
+/// </summary>
+public sealed class VectorStore : IDisposable
+{
+    /// <summary>The maximum number of items of one kind that have embeddings.</summary>
+    public const int MaxItems = 20_000;
+
+    private const string FileName = "vectors.db";
+    private const string Schema = "CREATE TABLE IF NOT EXISTS vectors (key TEXT PRIMARY KEY, digest BLOB, width INTEGER, data BLOB);";
+    private const int MaxCachedQueries = 256;
+
+    // This many new items are no backlog: a search waits for them, and an idle peer does not load the model for them.
+    private const int MaxAwaitedItems = 12;
+
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1.5);
+
+    // By then the views have added their items, so any other row is left over from a crash.
+    private static readonly TimeSpan SweepDelay = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<VectorKind, Dictionary<string, Item>> _items = Enum.GetValues<VectorKind>()
+        .ToDictionary(k => k, _ => new Dictionary<string, Item>());
+    private readonly LinkedList<Item> _pending = [];
+    private readonly OrderedDictionary<string, Task<float[][]?>> _queries = [];
+    private readonly SqliteDatabase _database;
+    private readonly TimeProvider _time;
+    private readonly ILogger _log;
+    private readonly ITimer? _sweep;
+    private Task? _worker;
+    private DateTimeOffset _activeUntil;
+    private bool _isFailing;
+    private bool _isDisposed;
+
+    internal VectorStore(TextEmbedder model, string dataDirectory, TimeProvider time, ILogger log)
+    {
+        var path = Path.Combine(dataDirectory, FileName);
+        (Model, _time, _log, _database) = (model, time, log, new SqliteDatabase(path, Schema));
+        _sweep = File.Exists(path) ? time.CreateTimer(_ => Write(Sweep), null, SweepDelay, Timeout.InfiniteTimeSpan) : null;
+    }
+
+    /// <inheritdoc cref="StoreManifest"/>
+    public static StoreManifest Manifest => new(new DataFile(FileName, DataFileUses.None, DataFileKind.Database));
+
+    internal TextEmbedder Model { get; }
+
+    /// <summary>Removes secrets from a query before the model reads it.</summary>
+    internal Func<string, string> Redact { get; init; } = query => query;
+
+    /// <summary>Reports the progress of a backlog.</summary>
+    internal BeginWork? BeginWork { get; set; }
+
+    /// <summary>Deletes the file of a peer that now runs without a model, because nothing would erase its rows.</summary>
+    internal static void Delete(string dataDirectory) => Array.ForEach(Directory.GetFiles(dataDirectory, FileName + "*"), File.Delete);
+
+    /// <summary>Adds or replaces an item. Each text is embedded separately. A stranger's item comes last and is never written to disk.</summary>
+    internal void Put(VectorKind kind, string id, IReadOnlyList<string> texts, Audience audience, bool isFromStranger = false)
+    {
+        var digest = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', texts.Prepend(Model.VectorSpaceName))));
+        lock (_gate)
+        {
+            if (_items[kind].TryGetValue(id, out var known) && known.Digest.SequenceEqual(digest) && known.Audience == audience)
+            {
+                return;
+            }
+
+            Remove(kind, id);
+
+            // A model on another machine reads tool descriptions and public notes, but nothing that the user or a circle has learned.
+            if (_items[kind].Count < MaxItems && (Model.IsLocal || kind == VectorKind.Capability || (kind == VectorKind.Note && audience.IsPublic)))
+            {
+                var item = _items[kind][id] = new Item(isFromStranger ? null : $"{kind}/{id}", digest, audience) { Texts = texts };
+                item.Node = isFromStranger ? _pending.AddLast(item) : _pending.AddFirst(item);
+                if (!isFromStranger && !_isFailing && (_pending.Count > MaxAwaitedItems || _time.GetUtcNow() < _activeUntil))
+                {
+                    _ = EmbedPendingAsync();
+                }
+            }
+        }
+    }
+
+    /// <summary>Erases an item's embeddings, if it has any.</summary>
+    internal void Remove(VectorKind kind, string id)
+    {
+        lock (_gate)
+        {
+            if (_items[kind].Remove(id, out var item))
+            {
+                item.Node!.List?.Remove(item.Node);
+                if (item.Key is { } key)
+                {
+                    Write(file => Erase(file, key));
+                }
+            }
+        }
+    }
+
+    /// <summary>Embeds a query for <see cref="Compare"/>, unless no item of the kinds exists. Waits only briefly, and never fails.</summary>
+    internal async Task PrepareAsync(string query, ProjectScope scope, params VectorKind[] kinds)
+    {
+        Task ready;
+        lock (_gate)
+        {
+            if (kinds.All(kind => _items[kind].Count == 0))
+            {
+                return;
+            }
+
+            if (!_queries.Remove(query, out var vectors) || vectors is { IsCompletedSuccessfully: true, Result: null })
+            {
+                vectors = Task.Run(() => EmbedAsync([Redact(query)], Audience.Public, scope));
+            }
+
+            (_queries[query], _activeUntil) = (vectors, _time.GetUtcNow() + Models.Embedding.OnnxEmbedder.IdleTimeout);
+            if (_queries.Count > MaxCachedQueries)
+            {
+                _queries.RemoveAt(0);
+            }
+
+            var worker = EmbedPendingAsync();
+            ready = Task.WhenAll(vectors, _pending.Count <= MaxAwaitedItems ? worker : Task.CompletedTask);
+        }
+
+        await ready.WaitAsync(MaxWait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Returns the highest cosine between a prepared query and the texts of each embedded item, from 0 to 1. Empty for any other query.</summary>
+    internal Dictionary<string, double> Compare(VectorKind kind, string query)
+    {
+        var cosines = new Dictionary<string, double>();
+        lock (_gate)
+        {
+            if (_queries.TryGetValue(query, out var prepared) && prepared is { IsCompletedSuccessfully: true, Result: [var wanted] })
+            {
+                foreach (var (id, item) in _items[kind])
+                {
+                    foreach (var vector in item.Vectors)
+                    {
+                        cosines[id] = Math.Max(cosines.GetValueOrDefault(id), vector.Length == wanted.Length ? TensorPrimitives.Dot(wanted, vector) : 0);
+                    }
+                }
+            }
+        }
+
+        // Thresholds are set for the default model, which gives unrelated texts a cosine near 0. Others give up to 0.8, so their mean is taken out.
+        var usual = Model.IsDefault || cosines.Count < 2 ? 0 : Math.Min(0.8, (cosines.Values.Sum() - cosines.Values.Max()) / (cosines.Count - 1));
+        return usual == 0 ? cosines : cosines.ToDictionary(item => item.Key, item => Math.Max(0, item.Value - usual) / (1 - usual));
+    }
+
+    /// <summary>Embeds the waiting items. Stops at the first failure, and the next search starts again.</summary>
+    internal Task EmbedPendingAsync()
+    {
+        lock (_gate)
+        {
+            return _pending.Count == 0 ? Task.CompletedTask : _worker ??= Task.Run(WorkAsync);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isDisposed = true;
+        }
+
+        _sweep?.Dispose();
+        Model.Dispose();
+        _database.Dispose();
+    }
+
+    private async Task WorkAsync()
+    {
+        using var work = BeginWork?.Invoke("Embedding texts for search");
+        for (var (done, hasFailed) = (0, false); ; done++)
+        {
+            Item item;
+            lock (_gate)
+            {
+                if (hasFailed || _isDisposed || _pending.First is null)
+                {
+                    _worker = null;
+                    return;
+                }
+
+                item = _pending.First.Value;
+                work?.Report(done, done + _pending.Count);
+            }
+
+            var stored = Read(item);
+            var vectors = stored ?? await EmbedAsync(item.Texts, item.Audience, ProjectScope.Unrestricted).ConfigureAwait(false);
+            hasFailed = vectors is null;
+            Complete(item, vectors, isNew: stored is null);
+        }
+    }
+
+    private void Complete(Item item, float[][]? vectors, bool isNew)
+    {
+        lock (_gate)
+        {
+            if (item.Node!.List is null)
+            {
+                // The item was removed while the model was running.
+                return;
+            }
+
+            _pending.Remove(item.Node);
+            if (vectors is null)
+            {
+                _pending.AddLast(item.Node);
+                return;
+            }
+
+            (item.Vectors, item.Texts) = (vectors, []);
+            if (isNew && item.Key is not null && vectors.Length > 0)
+            {
+                var data = MemoryMarshal.AsBytes<float>([.. vectors.SelectMany(vector => vector)]).ToArray();
+                Write(file => file.Execute("INSERT OR REPLACE INTO vectors VALUES ($0, $1, $2, $3)", item.Key, item.Digest, vectors[0].Length, data));
+            }
+        }
+    }
+
+    private async Task<float[][]?> EmbedAsync(IReadOnlyList<string> texts, Audience audience, ProjectScope scope)
+    {
+        try
+        {
+            var vectors = await Model.EmbedAsync(texts, audience, scope).ConfigureAwait(false);
+            _isFailing &= vectors.Length == 0;
+            return vectors;
+        }
+        catch (Exception e)
+        {
+            // Each model client has its own exception types.
+            if (!Interlocked.Exchange(ref _isFailing, true) && !_isDisposed)
+            {
+                _log.LogWarning("The embedding model failed, so search uses words alone until it recovers: {Reason}", ModelHttp.DescribeFailure(e));
+            }
+
+            return null;
+        }
+    }
+
+    private float[][]? Read(Item item)
+    {
+        try
+        {
+            const string Sql = "SELECT width, data FROM vectors WHERE key = $0 AND digest = $1 AND width > 0";
+            return _database.Read(file => file.Query(Sql, Parse, item.Key, item.Digest)).FirstOrDefault();
+        }
+        catch (Exception e) when (e is SqliteException or IOException or ObjectDisposedException)
+        {
+            _log.LogDebug("Failed to read an embedding, so it is computed again: {Reason}", e.Message);
+            return null;
+        }
+
+        static float[][] Parse(SqliteDataReader row) => [.. MemoryMarshal.Cast<byte, float>((byte[])row[1]).ToArray().Chunk(row.GetInt32(0))];
+    }
+
+    // Writes are queued under the lock, so that an erasure cannot overtake its row.
+    private void Write(Action<SqliteStatements> statements)
+    {
+        lock (_gate)
+        {
+            _ = _isDisposed ? null : WriteAsync();
+        }
+
+        async Task WriteAsync()
+        {
+            try
+            {
+                await _database.WriteAsync(statements).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is SqliteException or IOException)
+            {
+                _log.LogWarning("Failed to update {File}. The next start repairs it. Check the disk: {Reason}", FileName, e.Message);
+            }
+        }
+    }
+
+    private void Sweep(SqliteStatements file)
+    {
+        var keys = file.Query("SELECT key FROM vectors", row => row.GetString(0));
+        lock (_gate)
+        {
+            keys = [.. keys.Except(_items.Values.SelectMany(items => items.Values).Select(item => item.Key ?? ""))];
+        }
+
+        keys.ForEach(key => Erase(file, key));
+    }
+
+    private void Erase(SqliteStatements file, string key)
+    {
+        if (file.Execute("DELETE FROM vectors WHERE key = $0", key) > 0)
+        {
+            _database.Erase();
+        }
+    }
+
+    private sealed record Item(string? Key, byte[] Digest, Audience Audience)
+    {
+        public required IReadOnlyList<string> Texts { get; set; }
+        public float[][] Vectors { get; set; } = [];
+        public LinkedListNode<Item>? Node { get; set; }
+    }
+}
