@@ -70,6 +70,8 @@ public static class PeerExtensions
         services.AddSingleton<ToolHashes>();
         services.AddSingleton<Tools.Discovery.CachedTools>();
         services.AddSingleton<Learning.Catalog.LessonCatalog>();
+        services.AddSingleton<Learning.Retrieval.LessonConflicts>();
+        services.AddSingleton<Learning.Catalog.LessonOutcomes>();
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Contracts.Circles;
 
@@ -96,6 +97,39 @@ public sealed partial class GitRepository
     /// <summary>Returns the path in another working tree that corresponds to a path in this one.</summary>
     public string Map(string path, string otherRoot) => Path.GetFullPath(Path.GetRelativePath(Root, path), otherRoot);
 
+    /// <summary>Returns the tracked files that match Git pathspecs, relative to <see cref="Root"/>. This method starts git.</summary>
+    public string[] ListTracked(IEnumerable<string> pathspecs) => RunGit(["-C", Root, "ls-files", "-z", "--", .. pathspecs])?.Split('\0') ?? [];
+
+    /// <summary>Returns git's output, an empty string after a timeout, or null if git fails or is not installed.</summary>
+    private static string? RunGit(string[] arguments)
+    {
+        try
+        {
+            // A file system monitor, or the fetch of a partial clone, could run a command from the repository's configuration.
+            using var git = Process.Start(
+                new ProcessStartInfo("git", ["-c", "core.fsmonitor=", .. arguments])
+                {
+                    RedirectStandardOutput = true,
+                    RedirectStandardError = true,
+                    StandardOutputEncoding = Encoding.UTF8,
+                    Environment = { ["GIT_ALLOW_PROTOCOL"] = "" },
+                }
+            )!;
+            var output = git.StandardOutput.ReadToEndAsync();
+            if (!git.WaitForExit(GitTimeout))
+            {
+                git.Kill();
+                return "";
+            }
+
+            return git.ExitCode == 0 ? output.GetAwaiter().GetResult() : null;
+        }
+        catch (Win32Exception)
+        {
+            return null;
+        }
+    }
+
     private static string? Resolve(string path, string folder) => ProjectFolders.Normalize(Path.Combine(folder, path.Trim()));
 
     private static string TrimGitSuffix(string name) => name.EndsWith(".git", StringComparison.Ordinal) ? name[..^4] : name;
@@ -133,36 +167,13 @@ public sealed partial class GitRepository
             return known ?? "";
         }
 
-        try
+        if (RootCommits.Count >= MaxCachedCommits)
         {
-            // The empty protocol list keeps a partial clone from fetching, which could run a command from the repository's configuration.
-            using var git = Process.Start(
-                new ProcessStartInfo("git", ["--git-dir", _gitFolder, "rev-list", "--first-parent", "--max-parents=0", "HEAD"])
-                {
-                    RedirectStandardOutput = true,
-                    RedirectStandardError = true,
-                    Environment = { ["GIT_ALLOW_PROTOCOL"] = "" },
-                }
-            )!;
-            if (RootCommits.Count >= MaxCachedCommits)
-            {
-                RootCommits.Clear();
-            }
-
-            if (!git.WaitForExit(GitTimeout))
-            {
-                git.Kill();
-                return RootCommits[key] = "";
-            }
-
-            // A repository without commits is read again next time.
-            return git.ExitCode == 0 ? RootCommits[key] = git.StandardOutput.ReadLine() ?? "" : "";
+            RootCommits.Clear();
         }
-        catch (Win32Exception)
-        {
-            // Without Git, the remote and the path identify the repository.
-            return "";
-        }
+
+        // A repository without commits is read again next time. Without Git, the remote and the path identify the repository.
+        return RunGit(["--git-dir", _gitFolder, "rev-list", "--first-parent", "--max-parents=0", "HEAD"]) is { } commit ? RootCommits[key] = commit.Trim() : "";
     }
 
     [GeneratedRegex("""^\[remote\s+"(.+)"\]""", RegexOptions.IgnoreCase)]

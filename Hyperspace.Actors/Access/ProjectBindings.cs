@@ -56,6 +56,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         return scope with
         {
             Audience = scope.Kind == ScopeKind.Unbound ? Audience.PrivateTo(ids[0]) : scope.Audience,
+            Checkout = repository?.Root,
             Project = repository?.Name,
             ProjectIds = [.. ids, .. scope.ProjectIds],
         };

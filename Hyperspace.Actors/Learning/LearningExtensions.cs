@@ -71,6 +71,7 @@ public static class LearningExtensions
                         trajectories.Records,
                         access.Directory,
                         catalog,
+                        resolver.GetService<OutcomeLog>(),
                         log
                     );
                     system.CloseAfterTermination(lessons.Dispose);

@@ -61,7 +61,7 @@ public sealed class OutcomeHistory
     internal OutcomeHistory With(Outcome outcome, DateOnly today)
     {
         var (day, result) = (today.DayNumber, (int)outcome.Result);
-        var (counts, latest) = (Wire.Counts.ToDictionary(c => (c.Day, c.Result)), Wire.Latest.ToList());
+        var (counts, latest) = (Wire.Counts.ToDictionary(c => (c.Day, c.Result)), outcome.Result == OutcomeResult.Confirmed ? [] : Wire.Latest.ToList());
         var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Stopped;
         if (isJudged || outcome.Occasion is not null)
         {

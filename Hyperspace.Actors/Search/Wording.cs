@@ -46,11 +46,11 @@ public sealed class Wording(string text)
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(key)), 0, 8);
     }
 
-    /// <summary>Returns the share of the shorter text's terms that the other text also has, from 0 to 1. Contradicting texts overlap too.</summary>
+    /// <summary>Returns the share of the two texts' terms that they have in common, from 0 to 1. Contradicting texts overlap too.</summary>
     public double Overlap(Wording other)
     {
         var (own, others) = (SearchTokenizer.GetTermSet(Text), SearchTokenizer.GetTermSet(other.Text));
-        return (double)own.Intersect(others).Count() / Math.Max(1, Math.Min(own.Length, others.Length));
+        return 2.0 * own.Intersect(others).Count() / Math.Max(1, own.Length + others.Length);
     }
 
     /// <summary>Returns whether one text is the other text plus a few ordinary words. The two halves of a sentence may be swapped.</summary>

@@ -43,19 +43,27 @@ public static class RecallModes
     public const string Failure = "failure";
 }
 
-/// <summary>Lists the lessons of this peer, its circles and its trusted peers, newest first.</summary>
+/// <summary>Lists the lessons of this peer, its circles and its trusted peers.</summary>
 /// <param name="TaskType">Selects the lessons with this tag.</param>
 /// <param name="Project">Selects the lessons from this repository.</param>
 /// <param name="Status">Selects the lessons with this status. The default is all statuses.</param>
 /// <param name="Limit">The maximum number of lessons to return.</param>
 /// <param name="Offset">The number of lessons to skip.</param>
+/// <param name="Audience">Selects the lessons with this audience: "private", "public" or a circle's name.</param>
+/// <param name="Author">Selects the lessons of the author with this name or peer ID.</param>
+/// <param name="Evidence">Selects the lessons with mostly good or mostly bad evidence, with no delivery in 90 days, or with unresolved conflicts.</param>
+/// <param name="Sort">The order: best or worst evidence first, most deliveries first, or by name. The default is newest first.</param>
 [Method("lessons.list"), Repeatable]
 public sealed record LessonsList(
     string? TaskType = null,
     [MaxLength(64)] string? Project = null,
-    [AllowedValues("active", "pending", "replaced", "demoted")] string? Status = null,
+    [AllowedValues("active", "pending", "replaced", "demoted", "withheld")] string? Status = null,
     [Range(1, 1000)] int Limit = 50,
-    [Range(0, int.MaxValue)] int Offset = 0
+    [Range(0, int.MaxValue)] int Offset = 0,
+    [MaxLength(64)] string? Audience = null,
+    [MaxLength(128)] string? Author = null,
+    [AllowedValues("helpful", "failing", "unused", "conflicting")] string? Evidence = null,
+    [AllowedValues("useful", "failing", "shown", "author", "audience")] string? Sort = null
 ) : IRequest<LessonPage>;
 
 /// <summary>Returns a lesson.</summary>
@@ -124,7 +132,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="CreatedAt">The time at which the lesson was recorded, by the author's clock.</param>
 /// <param name="Project">The repository in which the lesson was learned, or null if it is unknown.</param>
 /// <param name="Audience">The lesson's audience: "private", "public" or a circle's name.</param>
-/// <param name="Status">"active", "pending" (this peer's lesson awaits review), "replaced" or "demoted" (outvoted, and withheld from agents).</param>
+/// <param name="Status">"active", "pending" (this peer's lesson awaits review), "replaced", "demoted" (outvoted) or "withheld" (by observations).</param>
 /// <param name="ReplacedBy">The ID of the lesson that replaces this lesson, or null if there is none.</param>
 /// <param name="Generated">Whether the lesson was derived from runs.</param>
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
@@ -137,6 +145,9 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// a call that sends lessons to a circle.
 /// </param>
 /// <param name="AppliesWhen">The lesson's search phrases. Absent if it has none.</param>
+/// <param name="Evidence">The observations of about the last 90 days, on this peer and in the lesson's circle.</param>
+/// <param name="WithheldReason">The reason for the status "withheld", or null.</param>
+/// <param name="Conflicts">The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -155,7 +166,10 @@ public sealed record Lesson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
     bool Disputed = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Delivery = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? AppliesWhen = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? AppliesWhen = null,
+    EvidenceCounts? Evidence = null,
+    string? WithheldReason = null,
+    IReadOnlyList<LessonConflict>? Conflicts = null
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>

@@ -33,6 +33,9 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     /// <summary>The name of the request's repository, or null if there is none.</summary>
     public string? Project { get; init; }
 
+    /// <summary>The path of the request's working tree, or null if there is none.</summary>
+    public string? Checkout { get; init; }
+
     /// <summary>The owner IDs of the request's project. Through them, a project keeps its private records after it is bound to a circle.</summary>
     public IReadOnlyList<string> ProjectIds { get; init; } = [];
 

@@ -41,6 +41,9 @@ public enum OutcomeResult
 
     /// <summary>The agent changed its action after a denial.</summary>
     Stopped = 4,
+
+    /// <summary>The user reviewed the subject and found it right, so the earlier outcomes no longer weigh.</summary>
+    Confirmed = 5,
 }
 
 /// <summary>One observation: the subject that was chosen or shown, the situation, and the event that followed.</summary>

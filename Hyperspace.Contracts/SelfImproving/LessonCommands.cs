@@ -40,6 +40,9 @@ public static class LessonCommands
     /// <summary>Reports that a lesson helped or was wrong. Replies with <see cref="BulletView"/>.</summary>
     public sealed record Rate(string TaskType, string Id, bool IsHelpful) : ScopedCommand, ILessonCommand;
 
+    /// <summary>Resolves a lesson's conflicts with earlier lessons by keeping all of them. Replies with <see cref="BulletView"/>.</summary>
+    public sealed record Confirm(string TaskType, string Id) : ScopedCommand, ILessonCommand;
+
     /// <summary>Retracts this peer's lesson, or hides any other lesson on this peer. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Delete(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 

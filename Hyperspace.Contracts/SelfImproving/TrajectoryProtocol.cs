@@ -291,6 +291,18 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>Whether the lesson is in use, awaits review, was replaced or was demoted.</summary>
     public LessonStatus Status { get; init; }
 
+    /// <summary>Whether agents receive the lesson. Only its author has a pending lesson, and the author's agents need it immediately.</summary>
+    public bool IsDelivered => Status is LessonStatus.Active or LessonStatus.Pending;
+
+    /// <summary>The reason for the status <see cref="LessonStatus.Withheld"/>, or null.</summary>
+    public string? WithheldReason { get; init; }
+
+    /// <summary>Whether a person has confirmed that the lesson does not contradict earlier lessons.</summary>
+    public bool IsCompatible { get; init; }
+
+    /// <summary>The tracked paths that the lesson names, relative to its project's working tree.</summary>
+    public IReadOnlyList<string> Files { get; init; } = [];
+
     /// <summary>The ID of the lesson that replaces this lesson, or null if there is none.</summary>
     public string? ReplacedBy { get; init; }
 
@@ -302,6 +314,10 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
 
     /// <summary>The earliest report of the lesson in each audience, if the same text was reported in several audiences. Otherwise empty.</summary>
     public IReadOnlyList<LessonOrigin> Origins { get; init; } = [];
+
+    /// <summary>Returns the lesson as withheld, unless the reason is null or agents do not receive the lesson anyway.</summary>
+    public BulletView Withhold(string? reason) =>
+        reason is not null && IsDelivered ? this with { Status = LessonStatus.Withheld, WithheldReason = reason } : this;
 
     /// <summary>Returns the lesson as a scope may see it, or null if it was reported only outside the scope.</summary>
     public BulletView? In(ProjectScope scope) =>
@@ -318,6 +334,7 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
                 AppliesWhen = [],
                 Sources = [],
                 Ratings = [],
+                Files = project == Project ? Files : [],
                 Confirmations = 0,
             }
         : null;
@@ -340,6 +357,9 @@ public enum LessonStatus
 
     /// <summary>Several people, and most voters, rated the lesson as wrong. It stays listed, but agents do not receive it.</summary>
     Demoted,
+
+    /// <summary>The lesson keeps failing, or the checkout lacks its files. It stays listed, but agents do not receive it.</summary>
+    Withheld,
 }
 
 /// <summary>A network tool that a lesson is about.</summary>

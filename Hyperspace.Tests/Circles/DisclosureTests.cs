@@ -217,7 +217,7 @@ public sealed partial class DisclosureTests : RealTimeTest
                     "tool.price" or "tool.unregister" => new { name = "own" },
                     "selfImproving.recordTrajectory" => new { taskType, input = planter.Plant("selfImproving.recordTrajectory input") },
                     "matrix.feedback" => new { id = toolId, query = planter.Plant("matrix.feedback query") },
-                    "lessons.get" or "lessons.rate" or "lessons.delete" => new { id = lessonId },
+                    "lessons.get" or "lessons.confirm" or "lessons.rate" or "lessons.delete" => new { id = lessonId },
                     "lessons.publish" => new { id = lessonId, audience = spareCircle },
                     "memory.recall" or "tool.discover" => new { query = planter.Plant($"{method.Name} query") },
                     "reputation.get" or "reputation.explain" => new { peerId = stranger.Id },

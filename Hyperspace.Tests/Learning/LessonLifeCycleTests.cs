@@ -342,7 +342,7 @@ public sealed class LessonLifeCycleTests : IDisposable
             Records = new RecordExchange(Store, Runs.Author(index), new HybridClock(team._time), team._time, NullLogger.Instance);
             Records.Published += record => team._sent.AddRange(record.Audience.IsPrivate ? [] : [record]);
             SetAuthors(authors => authors);
-            View = new LessonView(Id, Store, Records, Directory, Catalog, NullLogger.Instance);
+            View = new LessonView(Id, Store, Records, Directory, Catalog, new OutcomeLog(Id, Records, team._time, NullLogger.Instance), NullLogger.Instance);
             _access = new LearningAccess(Directory, new PublicTools(), ShareMode.Outlines);
             _access.Tools.SetSource(tool => tool == "peer/public");
         }

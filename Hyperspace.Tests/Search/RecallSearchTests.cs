@@ -99,11 +99,11 @@ public sealed class RecallSearchTests
             Lesson("helpful", "Flush the varnish cache with option 3") with
             {
                 LearntAt = MemoryPeer.Now.AddYears(-1),
-                Ratings = [new("b", 1, 0)],
+                Score = 2.0 / 3,
             },
             Lesson("wrong", "Flush the varnish cache quickly with option 4") with
             {
-                Ratings = [new("b", 0, 1)],
+                Score = 1.0 / 3,
                 IsDisputed = true,
             }
         );

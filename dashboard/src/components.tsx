@@ -31,6 +31,22 @@ export function QueryResult<T>(props: { of: Query<T>; children(data: T): Compone
   return props.of.error ? <p class="error">{props.of.error}</p> : <div class="waiting" aria-label="Loading" />
 }
 
+/** A tile with one figure from a query. */
+export function Figure<T>({ title, of: { data, error }, detail, children }: { title: string; of: Query<T>; detail(data: T): string; children(data: T): ComponentChildren }) {
+  return (
+    <div>
+      <dt>{title}</dt>
+      <dd>
+        {data !== undefined ? children(data) : error ? '–' : '…'}
+        <small class="detail">{data !== undefined ? detail(data) : (error ?? '\u00a0')}</small>
+      </dd>
+    </div>
+  )
+}
+
+/** A lesson's text, with the parts between backticks as code. */
+export const LessonText = ({ of }: { of: string }) => <>{of.split(/`([^`]+)`/).map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part))}</>
+
 export const Money = (props: { of: number | string; currency: string; sign?: '+' | '−'; class?: string }) => (
   <span class={`money ${props.class ?? ''}`}>
     {props.sign}

@@ -1,5 +1,6 @@
 const amounts = new Intl.NumberFormat(undefined, { minimumFractionDigits: 2, maximumFractionDigits: 6 })
 const numbers = new Intl.NumberFormat()
+const compactNumbers = new Intl.NumberFormat(undefined, { notation: 'compact' })
 const clock = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23' })
 const dates = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' })
 const recentDates = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
@@ -8,6 +9,8 @@ const days = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short'
 
 export const amount = (value: number | string): string => amounts.format(Number(value))
 export const number = (value: number): string => numbers.format(value)
+export const compact = (value: number): string => compactNumbers.format(value)
+export const count = (value: number, noun: string): string => `${number(value)} ${noun}${value === 1 ? '' : 's'}`
 export const time = (at: string): string => clock.format(new Date(at))
 export const date = (at: string): string => dates.format(new Date(at))
 export const day = (iso: string): string => days.format(new Date(iso))

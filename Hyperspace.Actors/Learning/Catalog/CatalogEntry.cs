@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
 
@@ -21,6 +22,7 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
             LessonEntry { Lesson.Origins.Count: > 0 } shared => shared.Lesson.In(scope) is { } view ? new LessonEntry(TaskType, view) : null,
             _ => scope.Includes(Audience, (this as LessonEntry)?.Lesson.Project) ? this : null,
         };
+        entry = entry is LessonEntry { Lesson: { Files.Count: > 0 } lesson } ? new LessonEntry(TaskType, lesson.InCheckout(scope)) : entry;
         return entry is not null && directory.In(scope).IsTrusted(entry.Author, entry.Audience) ? entry : null;
     }
 }
@@ -35,12 +37,14 @@ public sealed record LessonEntry(string TaskType, BulletView Lesson)
         && TaskType == other.TaskType
         && Lesson with
         {
+            Files = other.Lesson.Files,
             Sources = other.Lesson.Sources,
             Tools = other.Lesson.Tools,
             AppliesWhen = other.Lesson.AppliesWhen,
             Ratings = other.Lesson.Ratings,
             Origins = other.Lesson.Origins,
         } == other.Lesson
+        && Lesson.Files.SequenceEqual(other.Lesson.Files)
         && Lesson.Sources.SequenceEqual(other.Lesson.Sources)
         && Lesson.AppliesWhen.SequenceEqual(other.Lesson.AppliesWhen)
         && Lesson.Tools.SequenceEqual(other.Lesson.Tools)

@@ -21,6 +21,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 {
     private const int MaxExecutionLength = 64 * 1024;
 
+    /// <summary>The tracked paths that the command's texts name.</summary>
+    public IReadOnlyList<string> Files { get; init; } = [];
+
     /// <summary>Returns the effects of a command, or a refusal.</summary>
     public Reply<LessonEdit> Decide(ILessonCommand command) =>
         command switch
@@ -28,6 +31,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             LessonCommands.Add { Replaces: { } id } add => With(id, old => Replace(add, old)),
             LessonCommands.Add add => Add(add),
             LessonCommands.Rate rate => With(rate.Id, lesson => Rate(lesson, rate.IsHelpful)),
+            LessonCommands.Confirm confirm => With(confirm.Id, lesson => Confirm(lesson)),
             LessonCommands.Delete delete => With(delete.Id, lesson => Delete(lesson)),
             LessonCommands.Publish publish => With(publish.Id, lesson => Publish(lesson, publish.Audience)),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
@@ -148,9 +152,12 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
         // The old lesson may be retracted, so the lessons that it replaced are listed again, unless no other peer has them.
         var inherited = GetReplaced(old.Id).Where(id => state.GetReports(id) is var known && (known.Count == 0 || known.Exists(r => !r.Audience.IsPrivate)));
-        lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Take(PlaybookRules.MaxReplaced));
         var earlier = state.GetReports(old.Id).Where(report => add.AppliesWhen.Count == 0 && audiences.SequenceEqual([report.Audience]));
         lesson.Value.AppliesWhen.AddRange(earlier.SelectMany(report => report.Lesson!.AppliesWhen));
+
+        // An author who resolves a conflict has already recorded the same text as a plain lesson.
+        var plain = GetOwn(PlaybookRules.GetBulletId(lesson.Value)).Where(own => audiences.Contains(own.Audience)).Select(own => own.LessonId);
+        lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Take(PlaybookRules.MaxReplaced));
         return Report(lesson.Value, audiences, add.TrajectoryId);
     }
 
@@ -185,6 +192,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var afterFirst = reports is [var first, ..] && SignedLesson.ToDate(first.CreatedMs) >= now ? first.CreatedMs + 1 : 0;
         var record = new LessonRecord(known?.Lesson ?? lesson) { CreatedMs = known?.CreatedMs ?? (lesson.CreatedMs > 0 ? lesson.CreatedMs : afterFirst) };
         record.Project = audience.IsPublic ? "" : record.Project;
+        record.Files.Clear();
+        record.Files.AddRange(record.Project.Length == 0 ? [] : (known?.Lesson ?? lesson).Files);
         record.Tools.Clear();
         record.Tools.AddRange(tools.Count > 0 ? tools : known?.Lesson!.Tools ?? []);
         SetPhrases(record, lesson.AppliesWhen.Concat(record.AppliesWhen));
@@ -215,6 +224,12 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return latest?.Audience == target && latest.Vote!.Verdict == verdict
             ? []
             : [ChangeVote(id, target, vote => (vote.Verdict, vote.Revision) = (verdict, (latest?.Vote!.Revision ?? 0) + 1))];
+    }
+
+    private LessonEdit Confirm(BulletView lesson)
+    {
+        var audience = OrPrivate(GetAudiences(lesson).Find(own => own.CircleId is not null) ?? scope.Private, SignedLesson.GetVoteSlot(lesson.Id));
+        return new([lesson.Id], [], [ChangeVote(lesson.Id, audience, vote => vote.IsCompatible = true)]);
     }
 
     private LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)
@@ -295,6 +310,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         {
             TaskType = taskType,
             Section = PlaybookSections.Insights,
+            Files = { Files.Where(file => project == scope.Project && text.Contains(Path.GetFileName(file), StringComparison.Ordinal)) },
             Text = text,
             Project = PlaybookRules.IsValidProject(project) ? project : "",
             Tools = { tools },

@@ -10,8 +10,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
-/// Computes lessons from their reports, votes and corrections. A change costs work only for the lessons that it names, and the result does not depend on
-/// the order of the changes. This type does no I/O and is not thread-safe.
+/// Computes lessons from their reports, votes, corrections and outcomes. A change costs work only for the lessons that it names, and the result does not
+/// depend on the order of the changes. This type does no I/O and is not thread-safe.
 /// </summary>
 /// <param name="self">This peer's ID.</param>
 /// <param name="directory">The user's circles and trust settings.</param>
@@ -26,6 +26,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private readonly HashSet<SignedLesson> _obsolete = new(ReferenceEqualityComparer.Instance);
     private IReadOnlyDictionary<string, CirclePolicy> _policies = new Dictionary<string, CirclePolicy>();
     private HashSet<string> _changed = [];
+    private ILookup<string, OutcomeHistory> _outcomes = Array.Empty<OutcomeHistory>().ToLookup(history => history.Subject);
+    private DateOnly _today;
 
     /// <summary>This peer's ID.</summary>
     public string Self => self;
@@ -76,12 +78,20 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         }
     }
 
+    /// <summary>Sets the observed outcomes of all lessons, and the day on which they are weighed.</summary>
+    public void SetOutcomes(IEnumerable<OutcomeHistory> histories, DateOnly today)
+    {
+        var next = histories.ToLookup(history => history.Subject);
+        _changed.UnionWith(next.Concat(_outcomes).Select(lesson => lesson.Key).Where(id => today != _today || !next[id].SequenceEqual(_outcomes[id])));
+        (_outcomes, _today) = (next, today);
+    }
+
     /// <summary>Sets the policies by circle ID. Also call this method after the directory has changed.</summary>
     public void SetPolicies(IReadOnlyDictionary<string, CirclePolicy> policies)
     {
         var pending = _records.Values.Where(AwaitsReview).Select(record => record.Id).ToHashSet();
         _policies = policies;
-        _changed.UnionWith(_generated.Keys);
+        _changed.UnionWith(_generated.Keys.Concat(_outcomes.Select(lesson => lesson.Key)));
         foreach (var record in _records.Values)
         {
             // Most lessons have one plain report, on which the record store has already decided.
@@ -147,7 +157,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             return null;
         }
 
-        if (votes.Count + corrections.Count == 0)
+        if (votes.Count + corrections.Count == 0 && !_outcomes.Contains(id))
         {
             return entry;
         }
@@ -166,20 +176,22 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var (helpful, wrong) = ((ulong)ratings.Count(rating => rating.Helpful > 0), (ulong)ratings.Count(rating => rating.Wrong > 0));
         var isDoubted = votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.Verdict == LessonVerdict.Wrong) && reports.Exists(IsOwn);
         var isOutvoted = wrong > helpful && !isRestored;
+        var observed = Evidence.Weigh(_outcomes[id], GetAudiences(lesson), directory, self, _today, isRestored);
         lesson = lesson with
         {
             Helpful = lesson.Helpful + helpful,
             Harmful = lesson.Harmful + wrong,
-            Score = PlaybookRules.GetScore(lesson.Helpful + helpful, lesson.Harmful + (isRestored ? 0 : wrong)),
+            Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Successes, lesson.Harmful + (isRestored ? 0 : wrong) + observed.Failures),
             Ratings = ratings,
             IsDisputed = isOutvoted || (isDoubted && !isRestored),
+            IsCompatible = votes.Exists(vote => vote.Vote!.IsCompatible && (vote.Audience.IsPrivate || GetAudiences(lesson).Contains(vote.Audience))),
             ReplacedBy = replacement?.LessonId,
             Status =
                 replacement is not null ? LessonStatus.Replaced
                 : isOutvoted && wrong >= PlaybookRules.MinVotesToDemote ? LessonStatus.Demoted
                 : lesson.Status,
         };
-        return new LessonEntry(entry.TaskType, lesson);
+        return new LessonEntry(entry.TaskType, lesson.Withhold(observed.WithheldReason));
     }
 
     /// <summary>Returns the audiences in which a lesson was reported or generated.</summary>
@@ -225,6 +237,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Author = first.Author,
             Audience = sent.Find(report => report.Audience.IsPublic)?.Audience ?? sent.Find(report => !report.Audience.IsPrivate)?.Audience ?? first.Audience,
             Project = sent.Select(GetProject).FirstOrDefault(project => project is not null),
+            Files = sent.Find(report => GetProject(report) is not null)?.Lesson!.Files.ToArray() ?? [],
             Origins = reports.Exists(r => r.Audience != first.Audience) ? origins.OrderBy(o => o.Audience.Value, StringComparer.Ordinal).ToArray() : [],
             AppliesWhen = reports.SelectMany(report => report.Lesson!.AppliesWhen).Distinct().Take(PlaybookRules.MaxPhrases).ToArray(),
             Tools = tools.Select(tool => new LessonTool(tool.Id, tool.DefinitionHash)).ToArray(),

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Microsoft.Extensions.Logging;
 
@@ -21,11 +22,13 @@ internal sealed class LessonView : IDisposable
     private readonly LessonCatalog _catalog;
     private readonly ILogger _log;
     private readonly RecordFeed _feed;
+    private readonly OutcomeLog _outcomes;
+    private (long Version, DateOnly Day) _weighed;
     private string _rules = "";
 
-    public LessonView(string self, RecordStore store, RecordExchange records, IPeerDirectory directory, LessonCatalog catalog, ILogger log)
+    public LessonView(string self, RecordStore store, RecordExchange records, IPeerDirectory directory, LessonCatalog catalog, OutcomeLog outcomes, ILogger log)
     {
-        (_state, _store, _directory, _catalog, _log) = (new LessonState(self, directory), store, directory, catalog, log);
+        (_state, _store, _directory, _catalog, _outcomes, _log) = (new LessonState(self, directory), store, directory, catalog, outcomes, log);
         _feed = records.Subscribe([EnvelopeTypes.Lesson, EnvelopeTypes.LessonVote, .. CirclePolicy.ControlTypes], ApplyAsync);
     }
 
@@ -35,6 +38,7 @@ internal sealed class LessonView : IDisposable
     /// <summary>Waits until the view reflects all earlier writes and trust changes. Returns false if the record store cannot be read.</summary>
     public async Task<bool> WaitAsync()
     {
+        await _outcomes.WaitAsync().ConfigureAwait(false);
         var hasRules = TryUseStore(ApplyRules);
         return await _feed.WaitAsync().ConfigureAwait(false) && hasRules;
     }
@@ -56,7 +60,7 @@ internal sealed class LessonView : IDisposable
             _catalog.GetAll(taskType).OfType<LessonEntry>().Select(e => (e.Lesson.IsGenerated ? state.Find(e.Id) ?? e : e).Lesson).ToList()
         );
         return lessons
-            .Where(lesson => lesson.Status is LessonStatus.Active or LessonStatus.Pending && !GeneratedLessons.IsOverruled(lesson, lessons))
+            .Where(lesson => lesson.IsDelivered && !GeneratedLessons.IsOverruled(lesson, lessons))
             .OrderByDescending(lesson => (!lesson.IsDisputed, lesson.Score, lesson.Helpful, lesson.Confirmations, lesson.LearntAt))
             .ThenBy(lesson => lesson.Id, StringComparer.Ordinal);
     }
@@ -99,6 +103,12 @@ internal sealed class LessonView : IDisposable
                 Change(() => _state.SetPolicies(policies));
                 StoreTrusted(Public.GetEnvelopes());
                 _rules = rules;
+            }
+
+            if (_weighed != (_outcomes.Version, _outcomes.Today))
+            {
+                _weighed = (_outcomes.Version, _outcomes.Today);
+                Change(() => _state.SetOutcomes(_outcomes.List(OutcomeKind.Lesson), _weighed.Day));
             }
         }
     }

@@ -57,7 +57,9 @@ internal sealed class PlaybookCuratorActor : HandlerActor
             await _services.RunEntries.UpdateAsync(_taskType).ConfigureAwait(false);
         }
 
-        var saved = await SaveAsync(command.Scope, editor => editor.Decide(command)).ConfigureAwait(false);
+        var text = (command as LessonCommands.Add)?.Text ?? string.Join(' ', (command as TrajectoryCommands.Reflect)?.Insights ?? []);
+        var files = await Task.Run(() => LessonFiles.Find(text, command.Scope)).ConfigureAwait(false);
+        var saved = await SaveAsync(command.Scope, editor => editor.Decide(command), files).ConfigureAwait(false);
         if (saved.IsRefused)
         {
             sender.Tell(saved.Refusal);
@@ -82,14 +84,14 @@ internal sealed class PlaybookCuratorActor : HandlerActor
             });
     }
 
-    private async Task<Reply<SavedEdit>> SaveAsync(ProjectScope scope, Func<LessonEditor, Reply<LessonEdit>> decide)
+    private async Task<Reply<SavedEdit>> SaveAsync(ProjectScope scope, Func<LessonEditor, Reply<LessonEdit>> decide, params IReadOnlyList<string> files)
     {
         if (!await View.WaitAsync().ConfigureAwait(false))
         {
             return Unreadable;
         }
 
-        var edit = View.Read(state => decide(new LessonEditor(_taskType, state, Access, scope, _services.Trajectories.Time.GetUtcNow())));
+        var edit = View.Read(state => decide(new LessonEditor(_taskType, state, Access, scope, _services.Trajectories.Time.GetUtcNow()) { Files = files }));
         var published = edit.IsRefused ? edit.Refusal : await edit.Value.PublishAsync(Records).ConfigureAwait(false);
         if (published.IsRefused)
         {
@@ -140,7 +142,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor
     private async Task<PlaybookView> GetPlaybookAsync(ProjectScope scope)
     {
         await Task.WhenAll(View.WaitAsync(), _services.RunEntries.UpdateAsync(_taskType)).ConfigureAwait(false);
-        var lessons = View.GetPlaybook(_taskType).Select(lesson => lesson.In(scope)).OfType<BulletView>();
+        var lessons = View.GetPlaybook(_taskType).Select(lesson => lesson.In(scope)).OfType<BulletView>().Where(lesson => lesson.InCheckout(scope).IsDelivered);
         var trusted = lessons.ToLookup(lesson => !lesson.Audience.IsPublic || Access.Directory.In(scope).IsTrusted(lesson.Author, lesson.Audience));
         return new PlaybookView(_taskType, _services.Ranker.RemoveDuplicates(trusted[true])) { PublicBullets = [.. trusted[false], .. GetStrangersLessons()] };
     }

@@ -127,6 +127,8 @@ public static partial class PlaybookRules
         && (lesson.Project.Length == 0 || IsValidProject(lesson.Project))
         && lesson is { Sources.Count: <= MaxSources, Replaces.Count: <= MaxReplaced, Tools.Count: <= MaxTools }
         && lesson.Sources.All(TrajectoryRules.IsTrajectoryId)
+        && lesson.Files.Count <= LessonFiles.MaxFiles
+        && lesson.Files.All(LessonFiles.IsValid)
         && lesson.Replaces.All(IsBulletId)
         && lesson.AppliesWhen.Count <= MaxPhrases
         && lesson.AppliesWhen.All(phrase => IsValidText(phrase) && Encoding.UTF8.GetByteCount(phrase) <= MaxPhraseBytes)

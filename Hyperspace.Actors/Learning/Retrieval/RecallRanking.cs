@@ -49,9 +49,11 @@ internal static class RecallRanking
     private static double GetFactor(RecallHit hit, string? project, DateTimeOffset now)
     {
         var lesson = (hit.Entry as LessonEntry)?.Lesson;
-        var (helpful, wrong) = (lesson?.Ratings.Count(rating => rating.Helpful > 0) ?? 0, lesson?.Ratings.Count(rating => rating.Wrong > 0) ?? 0);
-        var support = helpful + hit.Confirmations + ((hit.Entry as RunEntry)?.Reward ?? 0);
-        var evidence = (support + 1) / (support + wrong + 2);
+
+        // The runs behind a generated lesson must not lift it above a reported one.
+        var score = Math.Min(lesson?.Score ?? 0.5, lesson is { IsGenerated: true } ? 0.5 : 1);
+        var support = hit.Confirmations + ((hit.Entry as RunEntry)?.Reward ?? 0);
+        var evidence = (support + (2 * score)) / (support + 2);
         var recency = Math.Pow(0.5, Math.Max(0, (now - hit.CreatedAt) / RecencyHalfLife));
         return (1 + (EvidenceWeight * (evidence - 0.5)) + (RecencyWeight * recency))
             * (hit.IsFromOtherProject(project) ? OtherProjectFactor : 1)

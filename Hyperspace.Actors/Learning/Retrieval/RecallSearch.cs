@@ -85,6 +85,16 @@ public sealed class RecallSearch
             ? _vectors.PrepareAsync(query, scope, VectorKind.Lesson, VectorKind.Run, VectorKind.Note)
             : Task.CompletedTask;
 
+    /// <summary>Returns the lessons of all scopes whose words best match a text, however weakly.</summary>
+    internal List<CatalogEntry> FindSimilar(string text, Func<LessonEntry, bool> isIncluded, int limit)
+    {
+        lock (_gate)
+        {
+            ApplyChanges();
+            return _lessons.Search(new SearchQuery(text), limit, isVisible: id => isIncluded((LessonEntry)_entries[id])).ConvertAll(hit => _entries[hit.Key]);
+        }
+    }
+
     private static string[] GetTexts(CatalogEntry entry) => [entry.Text, .. (entry as LessonEntry)?.Lesson.AppliesWhen ?? []];
 
     private static bool IsAboutTool(CatalogEntry? entry, RecallOptions options) =>
@@ -146,7 +156,8 @@ public sealed class RecallSearch
         TextMatch GetBetter(TextMatch match, string id) => inherited.TryGetValue(id, out var old) && old.Score > match.Score ? old : match;
     }
 
-    private bool IsVisible(CatalogEntry entry, RecallOptions options) => entry.In(options.Scope, _directory) is not null;
+    private bool IsVisible(CatalogEntry entry, RecallOptions options) =>
+        entry.In(options.Scope, _directory) is RunEntry or LessonEntry { Lesson.IsDelivered: true };
 
     // Runs under the catalog's lock, so it only records the change.
     private void OnChange(CatalogChange change)
@@ -187,9 +198,7 @@ public sealed class RecallSearch
             _lessons.Remove(id);
             _runs.Remove(id);
             _entries.Remove(id);
-
-            // Only its author has a pending lesson, and the author's agents need it immediately.
-            if (entry is RunEntry or LessonEntry { Lesson.Status: LessonStatus.Active or LessonStatus.Pending })
+            if (entry is RunEntry or LessonEntry { Lesson.IsDelivered: true })
             {
                 var text = string.Join('\n', GetTexts(entry).Append(entry.TaskType == TaskTypes.Default ? "" : entry.TaskType));
                 (entry is RunEntry ? _runs : _lessons).Put(id, SearchTokenizer.CountWords(text));

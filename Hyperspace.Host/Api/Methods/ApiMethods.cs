@@ -54,12 +54,8 @@ internal static class ApiMethods
             .. ActivatorUtilities.CreateInstance<ReviewMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<LearningMethods>(services).All(),
             .. LessonResults.Create(services).All(),
-            .. new LessonMethods(
-                actors,
-                LessonResults.Create(services),
-                services.GetRequiredService<IPeerDirectory>(),
-                services.GetRequiredService<ToolHashes>()
-            ).All(),
+            .. ActivatorUtilities.CreateInstance<LessonMethods>(services, LessonResults.Create(services)).All(),
+            ActivatorUtilities.CreateInstance<LessonStatsMethod>(services, LessonResults.Create(services)).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services, LessonResults.Create(services)).All(),
             .. MatrixMethods.All(
                 actors,

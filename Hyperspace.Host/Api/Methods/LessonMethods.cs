@@ -1,6 +1,8 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
@@ -10,11 +12,12 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>lessons.*</c> API methods that change a lesson.</summary>
-internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IPeerDirectory directory, ToolHashes tools)
+internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IPeerDirectory directory, ToolHashes tools, OutcomeLog outcomes)
 {
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.LessonsAdd request, CancellationToken ct) => AddAsync(request, ct)),
+            ApiMethod.Create((Dto.LessonsConfirm request, CancellationToken ct) => ConfirmAsync(request.Id, ct)),
             ApiMethod.Create(
                 async (Dto.LessonsRate request, CancellationToken ct) =>
                 {
@@ -58,8 +61,18 @@ internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IP
         return await AskForLessonAsync(add, cancellationToken);
     }
 
+    private async Task<Dto.Lesson> ConfirmAsync(string id, CancellationToken cancellationToken)
+    {
+        // A withheld lesson shows no conflicts, so its review resolves none.
+        var entry = await lessons.ResolveAsync(id, cancellationToken);
+        return entry.Lesson.Status != LessonStatus.Withheld ? await AskForLessonAsync(new LessonCommands.Confirm(entry.TaskType, entry.Id), cancellationToken)
+            : await outcomes.SaveAsync(LessonOutcomes.Create(entry, OutcomeResult.Confirmed, actors.Scope)) is { } refusal
+                ? throw JsonRpcException.FromRefusal(refusal)
+            : lessons.ToDetails(await lessons.ResolveAsync(id, cancellationToken));
+    }
+
     private async Task<Dto.Lesson> AskForLessonAsync(ILessonCommand command, CancellationToken cancellationToken) =>
-        lessons.ToApi(
+        lessons.ToDetails(
             new LessonEntry(
                 command.TaskType,
                 await AskAsync<BulletView>(command, cancellationToken) is var lesson && command is LessonCommands.Publish

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
@@ -10,19 +11,18 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Looks up lessons in the catalog and converts them to API results. Implements <c>lessons.list</c> and <c>lessons.get</c>.</summary>
-internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory directory, ToolHashes tools)
+internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory directory, ToolHashes tools, LessonOutcomes outcomes, LessonConflicts conflicts)
 {
     private const int MinPrefixLength = 6;
     private const int MaxListedMatches = 5;
 
     /// <summary>Creates an instance from the peer's services.</summary>
-    public static LessonResults Create(IServiceProvider services) =>
-        new(services.GetRequiredService<LessonCatalog>(), services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<ToolHashes>());
+    public static LessonResults Create(IServiceProvider services) => ActivatorUtilities.CreateInstance<LessonResults>(services);
 
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.LessonsList request, CancellationToken ct) => ListAsync(request, ct)),
-            ApiMethod.Create(async (Dto.LessonsGet request, CancellationToken ct) => ToApi(await ResolveAsync(request.Id, ct))),
+            ApiMethod.Create(async (Dto.LessonsGet request, CancellationToken ct) => ToDetails(await ResolveAsync(request.Id, ct))),
         ];
 
     /// <summary>Waits until the catalog is up to date, then finds a lesson by its ID or a unique ID prefix.</summary>
@@ -49,6 +49,20 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
         };
     }
 
+    /// <summary>Returns the current lessons in the request's scope, of one task type or of all.</summary>
+    public async Task<List<LessonEntry>> GetAllAsync(string? taskType, CancellationToken cancellationToken)
+    {
+        await catalog.WaitUntilCurrentAsync(cancellationToken);
+        return [.. catalog.GetAll(taskType).Select(InScope).OfType<LessonEntry>()];
+    }
+
+    /// <summary>Converts a catalog entry to an API result that includes its conflicts.</summary>
+    public Dto.Lesson ToDetails(LessonEntry entry) =>
+        ToApi(entry) with
+        {
+            Conflicts = conflicts.Find(entry, directory.GetRequestScope()).ConvertAll(old => new Dto.LessonConflict(old.Id, old.Text)),
+        };
+
     /// <summary>Converts a catalog entry to an API result.</summary>
     public Dto.Lesson ToApi(LessonEntry entry) =>
         new(
@@ -69,7 +83,9 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             entry.Lesson.Redacted,
             entry.Lesson.IsDisputed,
             ToDelivery(entry.Lesson.IsWaiting),
-            AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null
+            AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null,
+            Evidence: Count(entry),
+            WithheldReason: entry.Lesson.WithheldReason
         );
 
     /// <summary>Converts <see cref="BulletView.IsWaiting"/> to its API value.</summary>
@@ -77,30 +93,49 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
 
     private CatalogEntry? InScope(CatalogEntry entry) => entry.In(directory.GetRequestScope(), directory);
 
-    private static string ToApi(LessonStatus status) =>
-        status switch
+    private static string ToApi(LessonStatus status) => status.ToString().ToLowerInvariant();
+
+    private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStatsMethod.Sum(outcomes.GetDays(entry, directory.GetRequestScope()));
+
+    private bool HasEvidence(LessonEntry entry, string? evidence) =>
+        evidence switch
         {
-            LessonStatus.Pending => "pending",
-            LessonStatus.Replaced => "replaced",
-            LessonStatus.Demoted => "demoted",
-            _ => "active",
+            "helpful" => entry.Lesson.Score > 0.5,
+            "failing" => entry.Lesson.Score < 0.5,
+            "unused" => Count(entry).Shown == 0,
+            _ => true,
+        };
+
+    private IComparable GetSortKey(LessonEntry entry, string? sort) =>
+        sort switch
+        {
+            "useful" => -entry.Lesson.Score,
+            "failing" => entry.Lesson.Score,
+            "shown" => -Count(entry).Shown,
+            "author" => directory.GetDisplayName(entry.Author) ?? entry.Author,
+            "audience" => directory.GetAudienceName(entry.Audience),
+            _ => 0,
         };
 
     private async Task<Dto.LessonPage> ListAsync(Dto.LessonsList request, CancellationToken cancellationToken)
     {
-        await catalog.WaitUntilCurrentAsync(cancellationToken);
-        var matches = catalog
-            .GetAll(request.TaskType)
-            .Select(InScope)
-            .OfType<LessonEntry>()
+        var audience = request.Audience is null or "public" ? request.Audience : directory.GetAudienceName(directory.ResolveAudience(request.Audience));
+        var matches = (await GetAllAsync(request.TaskType, cancellationToken))
+            .Where(entry =>
+                audience is null || entry.Lesson.Origins.Select(o => o.Audience).Append(entry.Audience).Any(a => directory.GetAudienceName(a) == audience)
+            )
+            .Where(entry => request.Author is null || request.Author == entry.Author || request.Author == directory.GetDisplayName(entry.Author))
             .Where(entry => request.Project is null || GitRepository.Matches(entry.Lesson.Project, request.Project))
             .Where(entry => request.Status is null || ToApi(entry.Lesson.Status) == request.Status)
+            .Where(entry => HasEvidence(entry, request.Evidence))
             .ToList();
+        matches = request.Evidence == "conflicting" ? conflicts.Select(matches, directory.GetRequestScope()) : matches;
         var page = matches
-            .OrderByDescending(entry => entry.CreatedAt)
+            .OrderBy(entry => GetSortKey(entry, request.Sort))
+            .ThenByDescending(entry => entry.CreatedAt)
             .ThenBy(entry => entry.Id, StringComparer.Ordinal)
             .Skip(request.Offset)
             .Take(request.Limit);
-        return new Dto.LessonPage([.. page.Select(ToApi)], matches.Count);
+        return new Dto.LessonPage([.. page.Select(ToDetails)], matches.Count);
     }
 }

@@ -17,7 +17,7 @@ internal static class LessonFormatter
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
 
     /// <summary>Formats a lesson as two lines: its short ID and text, then its origin and evidence.</summary>
-    public static string Format(Lesson lesson) => FormatItem(Shorten(lesson.Id), lesson.Text, DescribeWithAudience(lesson));
+    public static string Format(Lesson lesson) => FormatItem(Shorten(lesson.Id), lesson.Text, DescribeWithAudience(lesson)) + FormatConflicts(lesson);
 
     /// <summary>Formats a page of lessons, and names the offset of the next page if there is one.</summary>
     public static string FormatPage(LessonPage page, int offset)
@@ -27,6 +27,37 @@ internal static class LessonFormatter
         return page.Lessons.Count == 0
             ? "No lessons found. To record one, run 'hyperspace lessons add TEXT'."
             : string.Join('\n', page.Lessons.Select(Format)) + more;
+    }
+
+    /// <summary>Formats statistics, with a chart that has one character for each day.</summary>
+    public static string FormatStats(LessonStatistics stats)
+    {
+        string?[] lines =
+        [
+            $"Observed from {stats.Days[0].Day} to {stats.Days[^1].Day}. A fix that follows a lesson does not prove that the lesson caused it.\n",
+            Chart("Lessons delivered", counts => counts.Shown),
+            Chart("Followed by a fix", counts => counts.Fixed),
+            Chart("Same failure again", counts => counts.Failed),
+            Chart("Actions denied", counts => counts.Denied),
+            Chart("Actions stopped", counts => counts.Stopped),
+            Chart("Tokens spent", counts => counts.Tokens),
+            stats.Total.Shown == 0 ? "\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'." : null,
+            stats.MostUseful.Count > 0 ? "\nMost useful lessons:" : null,
+            .. stats.MostUseful.Select(Format),
+            stats.Failures.Count > 0 ? "\nRecurring failures without a lesson, on this peer:" : null,
+            .. stats.Failures.Select(failure => $"{failure.Count, 7}x  {Print.EscapeLine(failure.Error)}"),
+            stats.Withheld + stats.Conflicting > 0 ? "\nTo review:" : null,
+            stats.Withheld > 0 ? $"{stats.Withheld, 8}  withheld: hyperspace lessons list --status withheld" : null,
+            stats.Conflicting > 0 ? $"{stats.Conflicting, 8}  conflicting: hyperspace lessons list --evidence conflicting" : null,
+        ];
+        return string.Join('\n', lines.OfType<string>());
+
+        string Chart(string name, Func<EvidenceCounts, long> select)
+        {
+            var max = Math.Max(1.0, stats.Days.Max(day => select(day.Counts)));
+            var bars = stats.Days.Select(day => "·▁▂▃▄▅▆▇"[(int)Math.Ceiling(7 * select(day.Counts) / max)]);
+            return $"{name, -19}{select(stats.Total), 9:N0}  {string.Concat(bars)}";
+        }
     }
 
     /// <summary>Formats the records that await review.</summary>
@@ -55,6 +86,7 @@ internal static class LessonFormatter
             ("project", lesson.Project),
             ("tag", lesson.TaskType),
             ("audience", lesson.Audience),
+            ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
             ("status", DescribeStatus(lesson) ?? lesson.Status),
             ("source", lesson.Generated ? "generated from runs" : null),
             ("tools", lesson.Tools.Count == 0 ? null : string.Join(", ", lesson.Tools) + (lesson.ToolChanged ? " (changed since)" : "")),
@@ -63,7 +95,7 @@ internal static class LessonFormatter
         return string.Join(
             '\n',
             [
-                Print.EscapeLine(lesson.Text),
+                Print.EscapeLine(lesson.Text) + FormatConflicts(lesson),
                 "",
                 .. fields.Where(field => field.Value is not null).Select(field => $"{field.Name, -10}{Print.EscapeLine(field.Value!)}"),
                 "",
@@ -82,6 +114,7 @@ internal static class LessonFormatter
             lesson.TaskType == "general" ? null : $"tag {lesson.TaskType}",
             lesson.Generated ? "generated from runs" : null,
             DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
+            lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null,
             lesson.ToolChanged ? "the tool has changed since" : null,
             DescribeStatus(lesson),
         ];
@@ -97,6 +130,24 @@ internal static class LessonFormatter
 
     private static IEnumerable<string?> DescribeWithAudience(Lesson lesson) =>
         Describe(lesson).Append(lesson.Audience is "private" or "public" or "a former circle" ? lesson.Audience : $"circle {lesson.Audience}");
+
+    private static string Describe(EvidenceCounts seen)
+    {
+        (string Name, long Count)[] counts =
+        [
+            ("delivered", seen.Shown),
+            ("fix followed", seen.Fixed),
+            ("same failure", seen.Failed),
+            ("stopped", seen.Stopped),
+        ];
+        return Join(counts.Where(item => item.Count > 0).Select(item => $"{item.Name} {item.Count}x"));
+    }
+
+    private static string FormatConflicts(Lesson lesson) =>
+        lesson.Conflicts is [var first, ..]
+            ? string.Concat(lesson.Conflicts.Select(other => $"\n          May contradict {Shorten(other.Id)}: {Print.EscapeLine(other.Text)}"))
+                + $"\n          To replace it: hyperspace lessons edit {Shorten(first.Id)} TEXT. To keep both: hyperspace lessons confirm {Shorten(lesson.Id)}."
+            : "";
 
     private static string FormatMatch(RecalledItem item)
     {
@@ -130,6 +181,7 @@ internal static class LessonFormatter
     private static string? DescribeStatus(Lesson lesson) =>
         lesson.ReplacedBy is { } replacement ? $"replaced by {Shorten(replacement)}"
         : lesson.Status == "pending" ? "awaiting review"
+        : lesson.WithheldReason is { } reason ? $"withheld because {reason}"
         : lesson.Status == "demoted" ? "demoted by ratings"
         : null;
 

@@ -17,6 +17,7 @@ internal static class LessonsCommand
         new("lessons", "Browse, search, correct, publish and review lessons.")
         {
             List(),
+            Stats(),
             Search(),
             Show(),
             Add(),
@@ -24,10 +25,11 @@ internal static class LessonsCommand
             Delete(),
             Publish(),
             Rate(),
+            Confirm(),
             Pending(),
             Review("approve", "Approve pending lessons, notes or runs, so that the circle's agents receive them.", "Approved"),
             Review("takedown", "Erase lessons, notes or runs at every member of the circle.", "Taken down"),
-            Review("restore", "Undo a takedown, or a lesson's demotion by votes.", "Restored"),
+            Review("restore", "Undo a takedown, or deliver a lesson that the circle demoted or withheld.", "Restored"),
         };
 
     /// <summary>Creates the option that selects lessons by tag.</summary>
@@ -43,24 +45,43 @@ internal static class LessonsCommand
     {
         var (tag, project) = (CreateTagFilter(), CreateProjectFilter());
         var status = new Option<string?>("--status") { Description = "Select the lessons with this status (default: all statuses)." };
-        status.AcceptOnlyFromAmong("active", "pending", "replaced", "demoted");
+        status.AcceptOnlyFromAmong("active", "pending", "replaced", "demoted", "withheld");
+        var audience = new Option<string?>("--audience") { Description = "Select the lessons of a circle, or private or public ones (default: all)." };
+        var author = new Option<string?>("--author") { Description = "Select the lessons of the author with this name or peer ID (default: all authors)." };
+        var evidence = new Option<string?>("--evidence") { Description = "Select the lessons with this evidence (default: all lessons)." };
+        evidence.AcceptOnlyFromAmong("helpful", "failing", "unused", "conflicting");
+        var sort = new Option<string?>("--sort") { Description = "The order of the lessons (default: newest first)." };
+        sort.AcceptOnlyFromAmong("useful", "failing", "shown", "author", "audience");
         var limit = new Option<int>("--limit") { Description = "The maximum number of lessons.", DefaultValueFactory = _ => 20 };
         var offset = new Option<int>("--offset") { Description = "The number of lessons to skip.", DefaultValueFactory = _ => 0 };
-        return new Command("list", "List lessons, newest first.") { tag, project, status, limit, offset }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "lessons.list",
-                    new JsonObject
-                    {
-                        ["taskType"] = parsed.GetValue(tag),
-                        ["project"] = parsed.GetValue(project),
-                        ["status"] = parsed.GetValue(status),
-                        ["limit"] = parsed.GetValue(limit),
-                        ["offset"] = parsed.GetValue(offset),
-                    },
-                    ct
-                ),
-            (parsed, page) => Console.Out.WriteLine(LessonFormatter.FormatPage(Read<LessonPage>(page), parsed.GetValue(offset)))
+        var command = new Command("list", "List lessons.") { tag, project, status, audience, author, evidence, sort, limit, offset };
+        return command.WithRequest(
+            parsed => new LessonsList(parsed.GetValue(tag), parsed.GetValue(project), parsed.GetValue(status), parsed.GetValue(limit), parsed.GetValue(offset))
+            {
+                Audience = parsed.GetValue(audience),
+                Author = parsed.GetValue(author),
+                Evidence = parsed.GetValue(evidence),
+                Sort = parsed.GetValue(sort),
+            },
+            (parsed, page) => LessonFormatter.FormatPage(page, parsed.GetValue(offset))
+        );
+    }
+
+    private static Command Stats()
+    {
+        var days = new Option<int>("--days") { Description = "The number of days to cover, at most 90.", DefaultValueFactory = _ => 30 };
+        return new Command("stats", "Show deliveries, the fixes that followed, and recurring failures without a lesson.") { days }.WithRequest(
+            parsed => new LessonsStats(parsed.GetValue(days)),
+            (_, stats) => LessonFormatter.FormatStats(stats)
+        );
+    }
+
+    private static Command Confirm()
+    {
+        var id = CreateIdArgument();
+        return new Command("confirm", "Keep a lesson beside similar ones, or deliver a withheld lesson to your agents again.") { id }.WithRequest(
+            parsed => new LessonsConfirm(parsed.GetValue(id)!),
+            (_, lesson) => LessonFormatter.Format(lesson)
         );
     }
 
@@ -70,21 +91,12 @@ internal static class LessonsCommand
         var tag = new Option<string?>("--tag") { Description = "Prefer the lessons with this tag (default: none)." };
         var all = new Option<bool>("--all") { Description = "Also search runs and notes, as your agents do." };
         var tokens = new Option<int>("--tokens") { Description = "The maximum size of the results, in tokens.", DefaultValueFactory = _ => 1000 };
-        return new Command("search", "Search lessons, best match first. The query stays on this machine.") { query, tag, all, tokens }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "learning.recall",
-                    new JsonObject
-                    {
-                        ["query"] = parsed.GetValue(query),
-                        ["taskType"] = parsed.GetValue(tag),
-                        ["folder"] = Environment.CurrentDirectory,
-                        ["tokenBudget"] = parsed.GetValue(tokens),
-                        ["kinds"] = parsed.GetValue(all) ? null : new JsonArray("lesson"),
-                    },
-                    ct
-                ),
-            items => Console.Out.WriteLine(LessonFormatter.FormatMatches(Read<IReadOnlyList<RecalledItem>>(items)))
+        return new Command("search", "Search lessons, best match first. The query stays on this machine.") { query, tag, all, tokens }.WithRequest(
+            parsed => new LearningRecall(parsed.GetValue(query)!, parsed.GetValue(tag), Environment.CurrentDirectory, parsed.GetValue(tokens))
+            {
+                Kinds = parsed.GetValue(all) ? null : ["lesson"],
+            },
+            (_, items) => LessonFormatter.FormatMatches(items)
         );
     }
 

@@ -1,7 +1,10 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using System.Reflection;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
 
@@ -99,6 +102,18 @@ internal static class CommonOptions
 
                 return code;
             }
+        );
+
+    /// <summary>Sets a handler that sends one typed request, and prints its result as text, or as JSON under <c>--json</c>.</summary>
+    public static Command WithRequest<T>(this Command command, Func<ParseResult, IRequest<T>> create, Func<ParseResult, T, string> format) =>
+        command.WithApiCall(
+            (parsed, client, ct) =>
+            {
+                object request = create(parsed);
+                var method = request.GetType().GetCustomAttribute<MethodAttribute>()!.Name;
+                return client.CallAsync(method, JsonSerializer.SerializeToNode(request, ApiJson.Options)!.AsObject(), ct);
+            },
+            (parsed, result) => Console.Out.WriteLine(format(parsed, result.Deserialize<T>(ApiJson.Options)!))
         );
 
     /// <summary>Prints a failure as JSON on stdout or as text on stderr, and returns the failure's exit code.</summary>

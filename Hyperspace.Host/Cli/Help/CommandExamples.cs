@@ -75,6 +75,8 @@ internal static class CommandExamples
         "lessons delete 5f1c0a7b",
         "lessons publish 5f1c0a7b",
         "lessons publish 5f1c0a7b --audience team",
+        "lessons stats --days 7",
+        "lessons confirm 5f1c0a7b",
         "lessons rate 5f1c0a7b helpful",
         "lessons pending",
         "lessons approve 5f1c0a7b",

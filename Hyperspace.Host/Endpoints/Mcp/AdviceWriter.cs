@@ -1,7 +1,9 @@
 using System.Text;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
@@ -163,6 +165,7 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         {
             _writtenIds.UnionWith(items.Select(item => item.Id));
             run.MarkShown(items.Select(item => item.Id));
+            items.ForEach(item => caller.Lessons.Outcomes.Record(item.Id, OutcomeResult.Used, caller.Scope, TokenCounter.Count(LessonText.Format(item))));
         }
     }
 

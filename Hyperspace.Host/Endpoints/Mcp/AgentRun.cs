@@ -45,6 +45,9 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     /// <summary>The peer's API.</summary>
     public IHyperspaceApi Api => api;
 
+    /// <summary>The lessons that were shown for the current task's failed calls.</summary>
+    public LessonWatch Watch { get; private set; } = new();
+
     /// <summary>The agent's description of its current task, or null if there is none.</summary>
     public string? Task { get; private set; }
 
@@ -173,6 +176,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         {
             _hasTaskBegun = true;
             _ratedIds.Clear();
+            Watch = new();
         }
     }
 

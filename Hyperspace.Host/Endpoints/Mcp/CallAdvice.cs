@@ -1,4 +1,5 @@
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
@@ -21,6 +22,7 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
     /// </summary>
     public async Task<string> DescribeSuccessAsync(CancellationToken cancellationToken)
     {
+        Observe(error: null, []);
         var version = await caller.Lessons.GetVersionAsync(cancellationToken);
         if (run.GetCheckedVersion(toolId) == version)
         {
@@ -49,6 +51,13 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
         var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
 
+        // A generated lesson describes a failure without explaining it.
+        Observe(LessonOutcomes.NormalizeError(error), matches.Where(lesson => !lesson.Item.Lesson!.Generated));
+        if (about.Union(matches).All(lesson => lesson.Item.Lesson!.Generated) && !caller.Directory.IsStrangerTool(toolId))
+        {
+            caller.Lessons.Outcomes.RecordUnexplained($"{ToolMentionParser.GetName(toolId)}: {error}", caller.Scope);
+        }
+
         // The agent's own search is left out: it may cover several tasks, and would then suggest a tool for another task.
         var query = Truncation.ToBytes(
             $"{ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId, caller.Scope)?.Definition.Description}",
@@ -67,6 +76,9 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
 
         return writer.Complete();
     }
+
+    private void Observe(string? error, IEnumerable<ToolLesson> matches) =>
+        run.Watch.Observe(toolId, error, matches).ForEach(outcome => caller.Lessons.Outcomes.Record(outcome.LessonId, outcome.Result, caller.Scope));
 
     private static void WriteTool(AdviceWriter writer, string heading, IEnumerable<string> candidates)
     {

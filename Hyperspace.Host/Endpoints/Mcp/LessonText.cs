@@ -22,6 +22,17 @@ internal static class LessonText
     /// <summary>Formats an item as <c>- lesson 1a2b3c4d (by ada, 2026-03-01, project shop, helped 2 times): TEXT</c>. A run's steps are not included.</summary>
     public static string Format(RecalledItem item) => $"- {item.Kind} {item.ShortId} ({string.Join(", ", GetDetails(item))}): {Indent(item.Text)}";
 
+    /// <summary>Formats the earlier lessons that a new lesson may contradict, and the choices of its author.</summary>
+    public static IEnumerable<string> FormatConflicts(Lesson lesson) =>
+        lesson.Conflicts is [_, ..] conflicts
+            ? conflicts
+                .Select(earlier => $"It may contradict lesson {Shorten(earlier.Id)}: {earlier.Text}")
+                .Append(
+                    "Call remember: if the earlier lesson is wrong, pass its ID in 'replaces' and your text in 'note'. "
+                        + "Otherwise pass your lesson's ID in 'confirm' (both hold) or 'forget' (the earlier one is enough)."
+                )
+            : [];
+
     /// <summary>Returns the short form of a lesson or note ID that is shown to models.</summary>
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
 
@@ -65,6 +76,7 @@ internal static class LessonText
     {
         var ratings = item.Lesson?.Ratings ?? [];
         var (helpful, wrong) = (ratings.Sum(rating => (decimal)rating.Helpful), ratings.Sum(rating => (decimal)rating.Wrong));
+        var fixes = item.Lesson?.Evidence?.Fixed ?? 0;
         string?[] details =
         [
             $"by {ToLabel(item.AuthorName ?? item.Author)}",
@@ -76,7 +88,8 @@ internal static class LessonText
             FormatCount("confirmed", item.Confirmations),
             FormatCount("helped", helpful),
             FormatCount("wrong", wrong),
-            item.Lesson is not null && item.Confirmations + helpful + wrong == 0 ? "not rated yet" : null,
+            FormatCount("a fix followed", fixes),
+            item.Lesson is not null && item.Confirmations + helpful + wrong + fixes == 0 ? "not rated yet" : null,
             item.Lesson is { ToolChanged: true } ? "its tool has changed since" : null,
         ];
         return details.OfType<string>();

@@ -22,9 +22,10 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         """
         {"type":"object","properties":{
         "note":{"type":"string","description":"The fact or corrected text."},
-        "shared":{"type":"boolean","description":"Share with your circle. Default: false."},
+        "shared":{"type":"boolean","description":"Share with your circle."},
         "replaces":{"type":"string","description":"ID that note corrects."},
-        "forget":{"type":"string","description":"ID to delete. Pass alone."}
+        "confirm":{"type":"string"},
+        "forget":{"type":"string","description":"ID to delete."}
         }}
         """,
         isReadOnly: false
@@ -40,6 +41,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
                 ({ } text, null, null) => await StoreAsync(run, text, args.Shared, replaced: null, cancellationToken),
                 ({ } text, { } id, null) => await ReplaceAsync(run, id, text, args.Shared, cancellationToken),
                 (null, null, { } id) => await ForgetAsync(run, id, cancellationToken),
+                (null, null, null) when NullIfBlank(args.Confirm) is { } id =>
+                    $"Confirmed lesson {LessonText.Shorten((await run.Api.CallAsync(new LessonsConfirm(id), cancellationToken)).Id)}.",
                 _ => throw new HyperspaceException("Nothing was changed. Pass 'note' to save a fact, 'note' and 'replaces' to correct one, or only 'forget'."),
             }
         );
@@ -125,5 +128,11 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         }
     }
 
-    private sealed record Arguments(string? Note = null, bool Shared = false, [MaxLength(67)] string? Replaces = null, [MaxLength(67)] string? Forget = null);
+    private sealed record Arguments(
+        string? Note = null,
+        bool Shared = false,
+        [MaxLength(67)] string? Replaces = null,
+        [MaxLength(67)] string? Forget = null,
+        string? Confirm = null
+    );
 }

@@ -138,6 +138,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
                 lessons.Add(lesson);
                 run.MarkShown([lesson.Id]);
                 notes.Add($"Lesson {index + 1} has the ID {LessonText.Shorten(lesson.Id)}{(lesson.Status == "pending" ? " and awaits review" : "")}.");
+                notes.AddRange(LessonText.FormatConflicts(lesson));
                 notes.AddRange(lesson.Redacted is null ? [] : [$"Lesson {index + 1} was changed. {lesson.Redacted}"]);
             }
             catch (HyperspaceException e)

@@ -40,11 +40,14 @@ internal sealed class ToolLessons
     private long _version;
 
     /// <summary>Creates the service.</summary>
-    public ToolLessons(IHyperspaceApi api, LessonCatalog catalog, CachedTools tools, IPeerDirectory directory)
+    public ToolLessons(IHyperspaceApi api, LessonCatalog catalog, CachedTools tools, IPeerDirectory directory, LessonOutcomes outcomes)
     {
-        (_api, _catalog, _tools, _directory) = (api, catalog, tools, directory);
+        (_api, _catalog, _tools, _directory, Outcomes) = (api, catalog, tools, directory, outcomes);
         catalog.Observe(change => Interlocked.Add(ref _version, change.Upserted.Any(entry => entry is LessonEntry) ? 1 : 0));
     }
+
+    /// <summary>The observations about lessons.</summary>
+    public LessonOutcomes Outcomes { get; }
 
     /// <summary>Returns a counter that increases whenever a lesson is added or changed.</summary>
     public async Task<long> GetVersionAsync(CancellationToken cancellationToken)
@@ -118,7 +121,7 @@ internal sealed class ToolLessons
         var matches = lessons
             .Where(lesson => lesson.Tools.Any(tool => tool.Id == toolId) || mayName(lesson.Text))
             .OrderBy(lesson => lesson.IsGenerated)
-            .ThenByDescending(lesson => lesson.Ratings.Sum(rating => (decimal)rating.Helpful - rating.Wrong))
+            .ThenByDescending(lesson => lesson.Score)
             .ThenByDescending(lesson => lesson.LearntAt)
             .DistinctBy(lesson => lesson.Text)
             .Select(lesson => (lesson.Id, lesson.IsGenerated, Mentions: Parse(parser.Value, lesson.Text, [.. lesson.Tools.Select(tool => tool.Id)])))

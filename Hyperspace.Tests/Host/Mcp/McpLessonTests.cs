@@ -197,6 +197,40 @@ public sealed partial class McpLessonTests : RealTimeTest
         Task<string> RecallAsync(string query) => CallAsync(agent, "recall", new { query });
     }
 
+    [Fact]
+    public async Task Retries_after_a_lesson_are_counted_once_per_task_and_its_contradiction_is_shown_to_the_author()
+    {
+        const string Advice = "\"It is broken\" from refund_order with HTTP status 500: send cents.";
+        await using var backend = await CountingTool.StartAsync();
+        var peer = await Network.StartAsync("ada");
+        var tool = await RegisterAsync(peer, backend, "x.refund_order", "Pays money back.");
+        await using var agent = await ConnectAsync(peer);
+        await WorkAsync(failures: 2);
+        Assert.Equal(2, Assert.Single((await SendAsync(peer, new LessonsStats())).Failures).Count);
+
+        var id = (await SendAsync(peer, new LessonsAdd(Advice))).Id;
+        await WorkAsync(failures: 1);
+        await WorkAsync(failures: 5);
+        var seen = (await SendAsync(peer, new LessonsGet(id))).Evidence!;
+        Assert.Equal((6, 1, 1, true), (seen.Shown, seen.Fixed, seen.Failed, seen.Tokens > 0));
+
+        var reply = await CallAsync(agent, "report_outcome", new { lessons = new[] { Advice.Replace("send", "never send", StringComparison.Ordinal) } });
+        Assert.Contains($"It may contradict lesson {id[..8]}: {Advice}", reply, StringComparison.Ordinal);
+        await CallAsync(agent, "remember", new { confirm = GetIds(reply)[0] });
+        Assert.Equal(0, (await SendAsync(peer, new LessonsStats())).Conflicting);
+
+        async Task WorkAsync(int failures)
+        {
+            for (var i = 0; i < failures; i++)
+            {
+                await CallAsync(agent, "call_tool", new { tool, arguments = new { fail = "euros" } });
+            }
+
+            await CallAsync(agent, "call_tool", new { tool, arguments = new { } });
+            await CallAsync(agent, "report_outcome", new { score = 1 });
+        }
+    }
+
     private static List<string> GetIds(string text) => [.. ShortId().Matches(text).Select(match => match.Value)];
 
     private static List<string> GetListedTools(string text) =>

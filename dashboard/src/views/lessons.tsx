@@ -1,44 +1,52 @@
 import { useState } from 'preact/hooks'
 import type { Circle, Lesson, LessonsListParams, PendingRecord } from '../../../sdk/typescript/src/api'
-import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, Peer, QueryResult, Status, When } from '../components'
-import { useQuery } from '../data'
+import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, LessonText, Peer, QueryResult, Status, When } from '../components'
+import { names, useQuery } from '../data'
 import { number, toolName } from '../format'
 import { peer } from '../peer'
+import { Counts } from './evidence'
 
 interface Filter {
   query: string
-  status: NonNullable<LessonsListParams['status']> | ''
+  status: NonNullable<LessonsListParams['status']> | null
+  evidence: NonNullable<LessonsListParams['evidence']> | null
+  sort: NonNullable<LessonsListParams['sort']> | null
+  audience: string | null
+  author: string | null
   taskType: string | null
   project: string | null
   offset: number
 }
 
 type Review = { kind: keyof typeof reviews; lesson: Lesson | PendingRecord }
-type Change = { kind: 'add' } | { kind: 'edit' | 'delete' | 'publish'; lesson: Lesson } | Review
+type Change = { kind: 'add'; text?: string } | { kind: 'edit' | 'delete' | 'publish' | 'confirm' | 'replace'; lesson: Lesson } | Review
 
 const reviews = {
   approve: { action: 'Approve', effect: 'All members’ agents will receive it.' },
   takedown: { action: 'Take down', effect: 'It is erased at every member. Its author keeps a private copy.' },
-  restore: { action: 'Restore', effect: 'Votes will no longer demote it.' },
+  restore: { action: 'Restore', effect: 'Other members’ votes and failures will no longer withhold it.' },
 }
 
 const pageSize = 50
 const pollInterval = 3000
-const noFilter: Filter = { query: '', status: '', taskType: null, project: null, offset: 0 }
+const noFilter: Filter = { query: '', status: null, evidence: null, sort: null, audience: null, author: null, taskType: null, project: null, offset: 0 }
+
+/** The filters that the overview links to. */
+const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful', sort: 'useful' }, conflicting: { evidence: 'conflicting' }, withheld: { status: 'withheld' } }
 
 const shortId = (id: string) => id.slice(0, 8)
 const isCircle = (audience: string) => !['private', 'public', 'a former circle'].includes(audience)
 const describeAudience = (audience: string) => (isCircle(audience) ? `the circle ${audience}` : audience === 'private' ? 'this peer only' : audience === 'public' ? 'the public' : audience)
 
-async function load({ query, status, ...filter }: Filter): Promise<{ lessons: Lesson[]; total: number }> {
-  if (!query.trim()) return peer.lessons.list({ ...filter, status: status || null, limit: pageSize })
+async function load({ query, ...filter }: Filter): Promise<{ lessons: Lesson[]; total: number }> {
+  if (!query.trim()) return peer.lessons.list({ ...filter, limit: pageSize })
   const lessons = (await peer.learning.recall({ query, kinds: ['lesson'] })).flatMap(item => item.lesson ?? [])
   return { lessons, total: lessons.length }
 }
 
-export function Lessons() {
-  const [filter, setFilter] = useState(noFilter)
-  const [change, setChange] = useState<Change>()
+export function Lessons({ rest: [preset = '', error] }: { rest: string[] }) {
+  const [filter, setFilter] = useState({ ...noFilter, ...presets[preset] })
+  const [change, setChange] = useState<Change | undefined>(error ? { kind: 'add', text: `"${error}": ` } : undefined)
   const [redacted, setRedacted] = useState<string | null>()
   const page = useQuery(() => load(filter), JSON.stringify(filter), pollInterval)
   const pending = useQuery(() => peer.lessons.pending({ limit: 10 }), 0, pollInterval)
@@ -47,10 +55,16 @@ export function Lessons() {
 
   // A search covers all lessons that agents receive, so a search and a filter exclude each other.
   const select = (changed: Partial<Filter>) => setFilter({ ...filter, query: '', offset: 0, ...changed })
+  const choice = (label: string, key: keyof Filter, none: string, options: Record<string, string>) => (
+    <select aria-label={label} value={filter[key] ?? ''} onChange={e => select({ [key]: e.currentTarget.value || null })}>
+      {[['', none], ...Object.entries(options)].map(([value, text]) => <option key={value} value={value}>{text}</option>)}
+    </select>
+  )
   const canReview = (audience: string) => circles.some(circle => circle.name === audience && circle.role === 'admin')
   const onClose = () => setChange(undefined)
   const onDone = (result?: unknown) => {
     setRedacted((result as Partial<Lesson> | undefined)?.redacted)
+    if ((result as Partial<Lesson> | undefined)?.conflicts?.length) setFilter({ ...noFilter, ...presets.conflicting })
     onClose()
     page.refresh()
     pending.refresh()
@@ -82,15 +96,13 @@ export function Lessons() {
           <button class="primary" onClick={() => setChange({ kind: 'add' })}>Add a lesson</button>
         }
       >
-        <div class="search" role="search">
+        <div class="search filters" role="search">
           <input type="search" aria-label="Search lessons" placeholder="Describe a task or paste an error" maxLength={16_384} value={filter.query} onInput={e => setFilter({ ...noFilter, query: e.currentTarget.value })} />
-          <select aria-label="Status" value={filter.status} onChange={e => select({ status: e.currentTarget.value as Filter['status'] })}>
-            <option value="">All statuses</option>
-            <option value="active">Active</option>
-            <option value="demoted">Demoted</option>
-            <option value="pending">Awaiting review</option>
-            <option value="replaced">Replaced</option>
-          </select>
+          {choice('Circle', 'audience', 'All circles', { ...Object.fromEntries(circles.map(({ name }) => [name, `Circle ${name}`])), private: 'Private', public: 'Public' })}
+          {choice('Author', 'author', 'All authors', names.value)}
+          {choice('Evidence', 'evidence', 'Any evidence', { helpful: 'Helpful', failing: 'Failing', unused: 'Not delivered', conflicting: 'Conflicting' })}
+          {choice('Status', 'status', 'All statuses', { active: 'Active', withheld: 'Withheld', demoted: 'Demoted', pending: 'Awaiting review', replaced: 'Replaced' })}
+          {choice('Order', 'sort', 'Newest first', { useful: 'Best evidence', failing: 'Worst evidence', shown: 'Most delivered', author: 'By author', audience: 'By circle' })}
           {filter.taskType && <button aria-label={`Clear the tag ${filter.taskType}`} onClick={() => select({ taskType: null })}>#{filter.taskType} ×</button>}
           {filter.project && <button aria-label={`Clear the project ${filter.project}`} onClick={() => select({ project: null })}>{filter.project} ×</button>}
         </div>
@@ -112,8 +124,8 @@ export function Lessons() {
             )
           }
         </QueryResult>
-        {filter.offset > 0 && <button class="more" onClick={() => select({ offset: filter.offset - pageSize })}>Newer</button>}{' '}
-        {!filter.query.trim() && filter.offset + pageSize < (page.data?.total ?? 0) && <button class="more" onClick={() => select({ offset: filter.offset + pageSize })}>Older</button>}
+        {filter.offset > 0 && <button class="more" onClick={() => select({ offset: filter.offset - pageSize })}>Previous</button>}{' '}
+        {!filter.query.trim() && filter.offset + pageSize < (page.data?.total ?? 0) && <button class="more" onClick={() => select({ offset: filter.offset + pageSize })}>Next</button>}
       </Card>
       {change && <ChangeDialog change={change} circles={circles} self={self} onClose={onClose} onDone={onDone} />}
     </>
@@ -128,13 +140,13 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
   return (
     <li>
       <div>
-        <p class={lesson.status === 'replaced' ? 'muted' : ''}>{lesson.text}</p>
+        <p class={lesson.status === 'replaced' ? 'muted' : ''}><LessonText of={lesson.text} /></p>
         <small>
           <code title={lesson.id}>{shortId(lesson.id)}</code>
           <Peer id={lesson.author} />
           <When at={lesson.createdAt} />
           {lesson.project && <button class="plain" title="Show this project’s lessons" onClick={() => select({ project: lesson.project })}>{lesson.project}</button>}
-          <button class="plain" title="Show this tag’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>
+          {lesson.taskType !== 'general' && <button class="plain" title="Show this tag’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>}
           {lesson.tools.length > 0 && <span title={lesson.tools.join('\n')}>about {lesson.tools.map(toolName).join(', ')}</span>}
           {lesson.generated && <span>generated from runs</span>}
           {lesson.audience === 'a former circle' ? <Status of={lesson.audience} /> : <Audience of={lesson.audience} />}
@@ -143,6 +155,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
           {lesson.status === 'demoted' && <span class="status warn">demoted</span>}
           {lesson.toolChanged && <span class="status warn">tool changed</span>}
         </small>
+        {!!lesson.evidence?.shown && <small><Counts of={lesson.evidence} /></small>}
         {lesson.ratings.length > 0 && (
           <small>
             Used by
@@ -155,9 +168,21 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
             ))}
           </small>
         )}
+        {lesson.withheldReason && (
+          <div class="question">
+            <p><b>Withheld from agents:</b> {lesson.withheldReason}.</p>
+            <span class="actions">{action('confirm', 'Deliver to my agents again')}</span>
+          </div>
+        )}
+        {!!lesson.conflicts?.length && (
+          <div class="question">
+            {lesson.conflicts.map(other => <p key={other.id}><b>May contradict:</b> <LessonText of={other.text} /></p>)}
+            <span class="actions">{action('replace', lesson.conflicts.length > 1 ? 'Replace the first' : 'Replace it')}{action('confirm', 'Keep both')}</span>
+          </div>
+        )}
       </div>
       <span class="actions">
-        {props.canReview && lesson.status === 'demoted' && action('restore', 'Restore')}
+        {props.canReview && ['demoted', 'withheld'].includes(lesson.status) && action('restore', 'Restore')}
         {props.canReview && !props.isOwn && !lesson.generated && action('takedown', 'Take down')}
         {lesson.status !== 'replaced' && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
         {lesson.status !== 'replaced' && action('edit', 'Edit')}
@@ -168,7 +193,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
 }
 
 function ChangeDialog({ change, circles, self, ...dialog }: DialogProps & { change: Change; circles: Circle[]; self: string | undefined }) {
-  if (change.kind === 'add') return <Add {...dialog} circles={circles} />
+  if (change.kind === 'add') return <Add {...dialog} draft={change.text ?? ''} circles={circles} />
   const { lesson } = change
   const { id } = lesson
   const audience = describeAudience(lesson.audience)
@@ -178,6 +203,20 @@ function ChangeDialog({ change, circles, self, ...dialog }: DialogProps & { chan
       return <Edit {...dialog} lesson={change.lesson} />
     case 'publish':
       return <Publish {...dialog} lesson={change.lesson} circles={circles} />
+    case 'confirm':
+      return (
+        <Confirm {...dialog} title="Confirm that the lesson is right?" action="Confirm" subject={quote} submit={() => peer.lessons.confirm({ id })}>
+          {change.lesson.withheldReason ? 'Your earlier failures no longer count, and your agents receive the lesson again.' : 'Agents keep receiving this lesson and the similar ones.'}
+        </Confirm>
+      )
+    case 'replace': {
+      const old = change.lesson.conflicts![0]!
+      return (
+        <Confirm {...dialog} title="Replace the earlier lesson?" action="Replace" subject={<blockquote>{old.text}</blockquote>} submit={() => peer.lessons.add({ text: lesson.text, replaces: old.id })}>
+          {`Its audience receives this text instead: ${lesson.text}`}
+        </Confirm>
+      )
+    }
     case 'delete':
       return (
         <Confirm {...dialog} title="Delete the lesson?" action="Delete" danger subject={quote} submit={() => peer.lessons.delete({ id })}>
@@ -209,8 +248,8 @@ const AudienceField = (props: { choices: string[]; value: string; onChange(value
   </Field>
 )
 
-function Add({ circles, onClose, onDone }: DialogProps & { circles: Circle[] }) {
-  const [text, setText] = useState('')
+function Add({ circles, draft, onClose, onDone }: DialogProps & { circles: Circle[]; draft: string }) {
+  const [text, setText] = useState(draft)
   const [tag, setTag] = useState('')
   const [audience, setAudience] = useState(circles.find(circle => circle.isDefault)?.name ?? 'private')
   return (

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Neighbour, PeerEvent } from '../../../sdk/typescript/src/api'
-import { events, names, useQuery } from '../data'
-import { duration, number, time, toolName } from '../format'
+import { callsPerMinute, events, names, useQuery } from '../data'
+import { count, duration, number, time, toolName } from '../format'
 import { Mesh, getRating } from '../mesh'
 import { Card, Empty, Money, Peer } from '../components'
 import { listen, peer } from '../peer'
@@ -18,7 +18,7 @@ export function Overview() {
   const peers = neighbours.data ?? []
   return (
     <>
-      <Summary peers={neighbours.data?.length} />
+      <Summary />
       <div class="columns wide-left">
         <Card title="Network" class="network" note={peers.length > 0 && <Legend />}>
           {neighbours.data?.length === 0 ? (
@@ -91,9 +91,9 @@ function NetworkGraph({ peers, selected, select }: PeerSelectionProps) {
 
 function Activity() {
   return (
-    <Card title="Activity">
+    <Card title="Activity" note={<small class="muted">{count(callsPerMinute.value, 'call')} per minute</small>}>
       {events.value.length === 0 ? (
-        <Empty title="No activity yet">Calls and payments appear here as they happen.</Empty>
+        <Empty title="No activity yet">Tool calls appear here as they happen.</Empty>
       ) : (
         <ol class="activity">
           {events.value.slice(0, maxVisibleEvents).map((event, row) => (

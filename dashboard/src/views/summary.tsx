@@ -1,11 +1,9 @@
-import type { ComponentChildren } from 'preact'
 import type { AccountBalance } from '../../../sdk/typescript/src/api'
-import { Card, Money, Status } from '../components'
-import { type Query, callsPerMinute, useQuery } from '../data'
-import { amount, number, today } from '../format'
+import { Card, Figure, Money, Status } from '../components'
+import { type Query, useQuery } from '../data'
+import { amount, count, today } from '../format'
 import { peer } from '../peer'
-
-const count = (value: number, noun: string): string => `${number(value)} ${noun}${value === 1 ? '' : 's'}`
+import { Evidence } from './evidence'
 
 /** Returns the balances of all counterparties. A positive balance is owed to this peer. */
 async function loadBalances(): Promise<AccountBalance[]> {
@@ -19,38 +17,18 @@ async function loadBalances(): Promise<AccountBalance[]> {
   return balances
 }
 
-/** The overview's figures for money and activity, followed by the problems that need attention. */
-export function Summary(props: { peers: number | undefined }) {
-  const income = useQuery(() => peer.ledger.income({ by: 'day', since: today() }), 0, 5000)
-  const usage = useQuery(() => peer.ledger.today(), 0, 5000)
-  const balances = useQuery(loadBalances, 0, 5000)
+/** The problems that need attention, the evidence about lessons, and the figures for money if this peer has ever paid or earned any. */
+export function Summary() {
+  const stats = useQuery(() => peer.lessons.stats({}), 0, 30_000)
+  const accounts = useQuery(() => peer.ledger.balances({ limit: 1 }), 0, 5000)
+  const { withheld = 0, conflicting = 0 } = stats.data ?? {}
   const diagnosis = useQuery(() => peer.node.diagnose(), 0, 60_000)
   const tasks = useQuery(() => peer.recursive.list({ limit: 100 }), 0, 5000)
   const waiting = tasks.data?.filter(task => task.status === 'input-required' && !task.sessionId?.startsWith('ses_task_')) ?? []
   const findings = diagnosis.data?.findings ?? []
   return (
     <>
-      <dl class="figures">
-        <Figure title="Earned today" of={income} detail={sums => `${count(sums.reduce((sum, i) => sum + i.calls, 0), 'call')} sold`}>
-          {sums => <Totals of={sums.map(i => [i.currency, Number(i.amount)])} />}
-        </Figure>
-        <Figure title="Spent today" of={usage} detail={u => `limit ${amount(u.dailyLimit)} per day`}>
-          {u => <Money of={u.spent} currency="USDC" />}
-        </Figure>
-        <Debts title="Owed to you" balances={balances} sign={1} />
-        <Debts title="You owe" balances={balances} sign={-1} />
-        <div>
-          <dt>Peers</dt>
-          <dd>
-            {props.peers === undefined ? '…' : number(props.peers)}
-            <small class="detail">{count(callsPerMinute.value, 'call')} per minute</small>
-          </dd>
-        </div>
-        <Figure title="Problems" of={diagnosis} detail={d => `in ${count(d.checked.length, 'check')}`}>
-          {d => <span class={d.findings.length > 0 ? 'error' : ''}>{d.findings.length || 'None'}</span>}
-        </Figure>
-      </dl>
-      {findings.length + waiting.length > 0 && (
+      {findings.length + waiting.length + withheld + conflicting > 0 && (
         <Card title="Needs attention">
           <ul class="problems">
             {findings.map(finding => (
@@ -64,22 +42,37 @@ export function Summary(props: { peers: number | undefined }) {
                 <Status of="input-required" /> <a href={`#/tasks/${waiting[0].taskId}`}>{count(waiting.length, 'task')} waiting for your answer</a>
               </li>
             )}
+            {withheld + conflicting > 0 && (
+              <li class="links">
+                <span class="status warn">lessons</span>
+                {withheld > 0 && <a href="#/lessons/withheld">{count(withheld, 'withheld lesson')} to review</a>}
+                {conflicting > 0 && <a href="#/lessons/conflicting">{count(conflicting, 'lesson')} may contradict an earlier one</a>}
+              </li>
+            )}
           </ul>
         </Card>
       )}
+      <Evidence stats={stats} />
+      {!!accounts.data?.balances.length && <Payments />}
     </>
   )
 }
 
-function Figure<T>({ title, of: { data, error }, detail, children }: { title: string; of: Query<T>; detail(data: T): string; children(data: T): ComponentChildren }) {
+function Payments() {
+  const income = useQuery(() => peer.ledger.income({ by: 'day', since: today() }), 0, 5000)
+  const usage = useQuery(() => peer.ledger.today(), 0, 5000)
+  const balances = useQuery(loadBalances, 0, 5000)
   return (
-    <div>
-      <dt>{title}</dt>
-      <dd>
-        {data !== undefined ? children(data) : error ? '–' : '…'}
-        <small class="detail">{data !== undefined ? detail(data) : (error ?? '\u00a0')}</small>
-      </dd>
-    </div>
+    <dl class="figures">
+      <Figure title="Earned today" of={income} detail={sums => `${count(sums.reduce((sum, i) => sum + i.calls, 0), 'call')} sold`}>
+        {sums => <Totals of={sums.map(i => [i.currency, Number(i.amount)])} />}
+      </Figure>
+      <Figure title="Spent today" of={usage} detail={u => `limit ${amount(u.dailyLimit)} per day`}>
+        {u => <Money of={u.spent} currency="USDC" />}
+      </Figure>
+      <Debts title="Owed to you" balances={balances} sign={1} />
+      <Debts title="You owe" balances={balances} sign={-1} />
+    </dl>
   )
 }
 

@@ -1,19 +1,22 @@
 import { useState } from 'preact/hooks'
-import type { Income, Tool } from '../../../sdk/typescript/src/api'
-import { useQuery } from '../data'
-import { amount, day, number } from '../format'
-import { Audience, QueryResult, Card, Commands, Dialog, Empty, Field, Form, Money, Peer } from '../components'
+import type { Income, IncomingCall, Tool } from '../../../sdk/typescript/src/api'
+import { type Query, useQuery } from '../data'
+import { amount, count, day, number } from '../format'
+import { Audience, QueryResult, Card, Commands, Dialog, Empty, Field, Form, Money, Peer, When } from '../components'
 import { peer } from '../peer'
 import { Models } from './models'
 
 type Change = { kind: 'offer' } | { kind: 'price' | 'remove'; tool: Tool }
 
 const days = 14
+const maxCalls = 200
 const msPerDay = 86_400_000
 
 export function Tools() {
   const tools = useQuery(() => peer.tool.list(), 0, 5000)
   const income = useQuery(() => peer.ledger.income({ by: 'tool', limit: 1000 }), 0, 5000)
+  const calls = useQuery(() => peer.tool.calls({ limit: maxCalls }), 0, 5000)
+  const hasEarned = !!income.data?.length
   const [change, setChange] = useState<Change>()
   const close = () => setChange(undefined)
   const done = () => {
@@ -27,7 +30,7 @@ export function Tools() {
           {list =>
             list.length === 0 ? (
               <Empty title="No tools yet">
-                Offer an HTTP endpoint, an MCP server or a folder of documents. Other peers can discover your tools and pay your price for each call.
+                Offer an HTTP endpoint, an MCP server or a folder of documents. Other peers can discover and call your tools, free or at your price.
               </Empty>
             ) : (
               <div class="scroll" tabIndex={0} role="region" aria-label="Your tools">
@@ -36,8 +39,8 @@ export function Tools() {
                     <tr>
                       <th>Tool</th>
                       <th class="number">Price</th>
-                      <th class="number">Calls sold</th>
-                      <th class="number">Earned</th>
+                      {hasEarned && <th class="number">Calls sold</th>}
+                      {hasEarned && <th class="number">Earned</th>}
                       <th>
                         <span class="sr-only">Actions</span>
                       </th>
@@ -45,7 +48,7 @@ export function Tools() {
                   </thead>
                   <tbody>
                     {list.map(tool => (
-                      <Row key={tool.id} tool={tool} income={income.data?.filter(i => i.name === tool.name)} setChange={setChange} />
+                      <Row key={tool.id} tool={tool} income={hasEarned ? income.data?.filter(i => i.name === tool.name) : undefined} setChange={setChange} />
                     ))}
                   </tbody>
                 </table>
@@ -54,11 +57,14 @@ export function Tools() {
           }
         </QueryResult>
       </Card>
+      <Callers calls={calls} />
       <Models income={income.data} />
-      <div class="columns">
-        <DailyEarnings />
-        <Buyers />
-      </div>
+      {hasEarned && (
+        <div class="columns">
+          <DailyEarnings />
+          <Buyers />
+        </div>
+      )}
       {change?.kind === 'offer' && <Commands title="Offer a tool" commands={['tools import -- COMMAND', 'tools --help']} onClose={close} />}
       {change?.kind === 'price' && <Price tool={change.tool} onClose={close} onDone={done} />}
       {change?.kind === 'remove' && <Remove tool={change.tool} onClose={close} onDone={done} />}
@@ -77,8 +83,8 @@ function Row({ tool, income, setChange }: { tool: Tool; income: Income[] | undef
         {tool.price === 0 ? 'free' : <Money of={tool.price} currency={tool.currency} />}
         {tool.perTokens > 0 && <small> per {number(tool.perTokens)} tokens</small>}
       </td>
-      <td class="number" data-name="Calls sold">{income ? number(income.reduce((sum, i) => sum + i.calls, 0)) : '…'}</td>
-      <td class="number" data-name="Earned">{!income ? '…' : income.length === 0 ? '–' : income.map(i => <Money key={i.currency} of={i.amount} currency={i.currency} />)}</td>
+      {income && <td class="number" data-name="Calls sold">{number(income.reduce((sum, i) => sum + i.calls, 0))}</td>}
+      {income && <td class="number" data-name="Earned">{income.length === 0 ? '–' : income.map(i => <Money key={i.currency} of={i.amount} currency={i.currency} />)}</td>}
       <td class="actions">
         <button aria-label={`Change price of ${tool.name}`} onClick={() => setChange({ kind: 'price', tool })}>
           Change price
@@ -117,6 +123,37 @@ function Remove({ tool, onClose, onDone }: ToolDialogProps) {
         <p>Other peers will no longer be able to discover or call this tool. You keep its earnings.</p>
       </Form>
     </Dialog>
+  )
+}
+
+/** The free and paid calls that this peer served, by caller. */
+function Callers({ calls }: { calls: Query<IncomingCall[]> }) {
+  return (
+    <Card title="Callers" note={!!calls.data?.length && <small class="muted">last {count(calls.data.length, 'call')}</small>}>
+      <QueryResult of={calls}>
+        {list =>
+          list.length === 0 ? (
+            <Empty title="No recent calls">The peers that call your tools appear here.</Empty>
+          ) : (
+            <ul class="lessons">
+              {[...new Set(list.map(call => call.caller))].map(caller => {
+                const made = list.filter(call => call.caller === caller)
+                const failed = made.filter(call => call.error !== null).length
+                return (
+                  <li key={caller}>
+                    <div>
+                      <Peer id={caller} /> made {count(made.length, 'call')} to {[...new Set(made.map(call => call.tool))].join(', ')}
+                      {failed > 0 && <span class="bad"> ({number(failed)} failed)</span>}
+                    </div>
+                    <small><When at={made[0]!.at} /></small>
+                  </li>
+                )
+              })}
+            </ul>
+          )
+        }
+      </QueryResult>
+    </Card>
   )
 }
 

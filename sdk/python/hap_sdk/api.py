@@ -537,6 +537,15 @@ class Credit(Record):
     """The net position: positive if the counterparty owes this peer, negative if this peer owes the counterparty."""
 
 
+class DailyEvidence(Record):
+    """The observations of one day."""
+
+    day: str
+    """The UTC day, as YYYY-MM-DD."""
+    counts: EvidenceCounts
+    """The sums."""
+
+
 class DailyUsage(Record):
     """The usage of this peer's daily limits on the current UTC day. Amounts are in USDC."""
 
@@ -679,6 +688,23 @@ class EndedSubscription(Record):
     """The topic name."""
     unsubscribed: bool
     """Whether a subscription existed and was removed."""
+
+
+class EvidenceCounts(Record):
+    """The events that hooks and MCP observed."""
+
+    shown: int
+    """The number of deliveries to agents."""
+    fixed: int
+    """The number of deliveries after which a failed call succeeded."""
+    failed: int
+    """The number of deliveries after which the same failure occurred again."""
+    denied: int
+    """The number of actions that a hook denied."""
+    stopped: int
+    """The number of denials after which the agent changed its action."""
+    tokens: int
+    """The estimated number of tokens in the deliveries."""
 
 
 class ExportedMemories(Record):
@@ -1010,7 +1036,7 @@ class Lesson(Record):
     audience: str
     """The lesson's audience: "private", "public" or a circle's name."""
     status: str
-    """"active", "pending" (this peer's lesson awaits review), "replaced" or "demoted" (outvoted, and withheld from agents)."""
+    """"active", "pending" (this peer's lesson awaits review), "replaced", "demoted" (outvoted) or "withheld" (by observations)."""
     replaced_by: Optional[str]
     """The ID of the lesson that replaces this lesson, or null if there is none."""
     generated: bool
@@ -1030,6 +1056,21 @@ class Lesson(Record):
     Present only in the result of a call that sends lessons to a circle."""
     applies_when: Optional[List[str]]
     """The lesson's search phrases. Absent if it has none."""
+    evidence: Optional[EvidenceCounts]
+    """The observations of about the last 90 days, on this peer and in the lesson's circle."""
+    withheld_reason: Optional[str]
+    """The reason for the status "withheld", or null."""
+    conflicts: Optional[List[LessonConflict]]
+    """The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results."""
+
+
+class LessonConflict(Record):
+    """An earlier lesson that is close to a lesson and may contradict it."""
+
+    id: str
+    """The earlier lesson's ID."""
+    text: str
+    """The earlier lesson's text."""
 
 
 class LessonPage(Record):
@@ -1039,6 +1080,23 @@ class LessonPage(Record):
     """The lessons."""
     total: int
     """The number of lessons that match the filter."""
+
+
+class LessonStatistics(Record):
+    """The observations about lessons in a period."""
+
+    total: EvidenceCounts
+    """The sums, including those of lessons that were deleted since."""
+    days: List[DailyEvidence]
+    """The sums of each day, oldest first."""
+    most_useful: List[Lesson]
+    """The lessons that the most fixes and stopped actions followed, with the period's counts."""
+    failures: List[RecurringFailure]
+    """This peer's most frequent failures that still have no lesson."""
+    withheld: int
+    """The number of lessons that have the status "withheld"."""
+    conflicting: int
+    """The number of lessons that have unresolved conflicts."""
 
 
 class ListedSession(Record):
@@ -1564,6 +1622,17 @@ class RecordedRun(Record):
     """The data that would be shared. Returned only for a preview."""
     redacted: Optional[str]
     """A message for the author that lists the redactions that this call made. Absent if there are none."""
+
+
+class RecurringFailure(Record):
+    """A failure that occurred more than once."""
+
+    error: str
+    """The redacted error line. N stands for a value that varies."""
+    count: int
+    """The number of occurrences."""
+    last_day: str
+    """The UTC day of the latest occurrence, as YYYY-MM-DD."""
 
 
 class ReloadedChains(Record):
@@ -2321,6 +2390,7 @@ AccountBalances._records = {"balances": AccountBalance}
 AccountStatement._records = {"lines": StatementLine}
 Audit._records = {"skipped": SkippedEvents}
 CreatedToken._records = {"token": TokenInfo}
+DailyEvidence._records = {"counts": EvidenceCounts}
 Diagnosis._records = {"findings": Finding, "disk": DiskUse}
 Discovery._records = {"tools": Tool, "tiers": DiscoveryTier}
 DiskUse._records = {"stores": StoreUse}
@@ -2328,8 +2398,9 @@ ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 Health._records = {"parts": each(PartHealth)}
 LedgerLinePage._records = {"lines": StatementLine}
-Lesson._records = {"ratings": PeerRating}
+Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts}
 LessonPage._records = {"lessons": Lesson}
+LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure}
 ListedSession._records = {"budget": Budget}
 ModelCatalog._records = {"sold": OfferedModel, "available": AvailableModel}
 NetworkStatus._records = {"steps": NetworkStep}
@@ -2392,11 +2463,13 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "ledger.statement",
         "ledger.today",
         "lessons.add",
+        "lessons.confirm",
         "lessons.get",
         "lessons.list",
         "lessons.pending",
         "lessons.publish",
         "lessons.review",
+        "lessons.stats",
         "matrix.register",
         "matrix.search",
         "matrix.unregister",

@@ -96,6 +96,7 @@ export const methods = {
   "ledger.statement": true,
   "ledger.today": true,
   "lessons.add": true,
+  "lessons.confirm": true,
   "lessons.delete": false,
   "lessons.get": true,
   "lessons.list": true,
@@ -103,6 +104,7 @@ export const methods = {
   "lessons.publish": true,
   "lessons.rate": false,
   "lessons.review": true,
+  "lessons.stats": true,
   "matrix.feedback": false,
   "matrix.register": true,
   "matrix.search": true,
@@ -294,11 +296,13 @@ export interface Api {
   lessons: {
     /** Records a lesson and sends it to its audience. */
     add(params: LessonsAddParams, options?: CallOptions): Promise<Lesson>
+    /** Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and past failures no longer withhold it from this user. */
+    confirm(params: LessonsConfirmParams, options?: CallOptions): Promise<Lesson>
     /** Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only. */
     delete(params: LessonsDeleteParams, options?: CallOptions): Promise<Retraction>
     /** Returns a lesson. */
     get(params: LessonsGetParams, options?: CallOptions): Promise<Lesson>
-    /** Lists the lessons of this peer, its circles and its trusted peers, newest first. */
+    /** Lists the lessons of this peer, its circles and its trusted peers. */
     list(params?: LessonsListParams, options?: CallOptions): Promise<LessonPage>
     /** Lists other members' lessons, notes and runs that await an admin's approval. Lessons come first, and runs last. */
     pending(params?: LessonsPendingParams, options?: CallOptions): Promise<PendingPage>
@@ -308,6 +312,8 @@ export interface Api {
     rate(params: LessonsRateParams, options?: CallOptions): Promise<Lesson>
     /** Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin of that circle. */
     review(params: LessonsReviewParams, options?: CallOptions): Promise<ReviewResult>
+    /** Returns the observations about lessons on this peer and in its circles. They show what followed a lesson, not what it caused. */
+    stats(params?: LessonsStatsParams, options?: CallOptions): Promise<LessonStatistics>
   }
   matrix: {
     /** Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes, unless this peer runs with --share none. A vote on this peer's own tool, skill or agent affects only this peer's rankings. */
@@ -937,6 +943,12 @@ export interface LessonsAddParams {
   appliesWhen?: string[] | null | undefined
 }
 
+/** The parameters of lessons.confirm. */
+export interface LessonsConfirmParams {
+  /** The lesson's ID, or a unique prefix. */
+  id: string
+}
+
 /** The parameters of lessons.delete. */
 export interface LessonsDeleteParams {
   /** The lesson's ID, or a unique prefix. */
@@ -956,11 +968,19 @@ export interface LessonsListParams {
   /** Selects the lessons from this repository. */
   project?: string | null | undefined
   /** Selects the lessons with this status. The default is all statuses. */
-  status?: "active" | "pending" | "replaced" | "demoted" | null | undefined
+  status?: "active" | "pending" | "replaced" | "demoted" | "withheld" | null | undefined
   /** The maximum number of lessons to return. Default: 50. */
   limit?: number | null | undefined
   /** The number of lessons to skip. Default: 0. */
   offset?: number | null | undefined
+  /** Selects the lessons with this audience: "private", "public" or a circle's name. */
+  audience?: string | null | undefined
+  /** Selects the lessons of the author with this name or peer ID. */
+  author?: string | null | undefined
+  /** Selects the lessons with mostly good or mostly bad evidence, with no delivery in 90 days, or with unresolved conflicts. */
+  evidence?: "helpful" | "failing" | "unused" | "conflicting" | null | undefined
+  /** The order: best or worst evidence first, most deliveries first, or by name. The default is newest first. */
+  sort?: "useful" | "failing" | "shown" | "author" | "audience" | null | undefined
 }
 
 /** The parameters of lessons.pending. */
@@ -991,6 +1011,12 @@ export interface LessonsReviewParams {
   ids: string[]
   /** "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a takedown, and exempts a lesson from demotion by votes. */
   decision: "approve" | "takedown" | "restore"
+}
+
+/** The parameters of lessons.stats. */
+export interface LessonsStatsParams {
+  /** The number of UTC days to cover, including today. Default: 30. */
+  days?: number | null | undefined
 }
 
 /** The parameters of matrix.feedback. */
@@ -2209,6 +2235,14 @@ export interface Credit {
   position: number | string
 }
 
+/** The observations of one day. */
+export interface DailyEvidence {
+  /** The UTC day, as YYYY-MM-DD. */
+  day: string
+  /** The sums. */
+  counts: EvidenceCounts
+}
+
 /** The usage of this peer's daily limits on the current UTC day. Amounts are in USDC. */
 export interface DailyUsage {
   /** The amount that this peer has paid over all interfaces, net of refunds. Includes payments whose outcome is not known yet. */
@@ -2339,6 +2373,22 @@ export interface EndedSubscription {
   topic: string
   /** Whether a subscription existed and was removed. */
   unsubscribed: boolean
+}
+
+/** The events that hooks and MCP observed. */
+export interface EvidenceCounts {
+  /** The number of deliveries to agents. */
+  shown: number
+  /** The number of deliveries after which a failed call succeeded. */
+  fixed: number
+  /** The number of deliveries after which the same failure occurred again. */
+  failed: number
+  /** The number of actions that a hook denied. */
+  denied: number
+  /** The number of denials after which the agent changed its action. */
+  stopped: number
+  /** The estimated number of tokens in the deliveries. */
+  tokens: number
 }
 
 /** A page of exported notes. */
@@ -2645,7 +2695,7 @@ export interface Lesson {
   project: string | null
   /** The lesson's audience: "private", "public" or a circle's name. */
   audience: string
-  /** "active", "pending" (this peer's lesson awaits review), "replaced" or "demoted" (outvoted, and withheld from agents). */
+  /** "active", "pending" (this peer's lesson awaits review), "replaced", "demoted" (outvoted) or "withheld" (by observations). */
   status: string
   /** The ID of the lesson that replaces this lesson, or null if there is none. */
   replacedBy: string | null
@@ -2665,6 +2715,20 @@ export interface Lesson {
   delivery?: string
   /** The lesson's search phrases. Absent if it has none. */
   appliesWhen?: string[]
+  /** The observations of about the last 90 days, on this peer and in the lesson's circle. */
+  evidence?: EvidenceCounts | null
+  /** The reason for the status "withheld", or null. */
+  withheldReason?: string | null
+  /** The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results. */
+  conflicts?: LessonConflict[] | null
+}
+
+/** An earlier lesson that is close to a lesson and may contradict it. */
+export interface LessonConflict {
+  /** The earlier lesson's ID. */
+  id: string
+  /** The earlier lesson's text. */
+  text: string
 }
 
 /** A page of lessons. */
@@ -2673,6 +2737,22 @@ export interface LessonPage {
   lessons: Lesson[]
   /** The number of lessons that match the filter. */
   total: number
+}
+
+/** The observations about lessons in a period. */
+export interface LessonStatistics {
+  /** The sums, including those of lessons that were deleted since. */
+  total: EvidenceCounts
+  /** The sums of each day, oldest first. */
+  days: DailyEvidence[]
+  /** The lessons that the most fixes and stopped actions followed, with the period's counts. */
+  mostUseful: Lesson[]
+  /** This peer's most frequent failures that still have no lesson. */
+  failures: RecurringFailure[]
+  /** The number of lessons that have the status "withheld". */
+  withheld: number
+  /** The number of lessons that have unresolved conflicts. */
+  conflicting: number
 }
 
 /** A summary of a session, as returned by state.list. */
@@ -3159,6 +3239,16 @@ export interface RecordedRun {
   preview?: RunPreview
   /** A message for the author that lists the redactions that this call made. Absent if there are none. */
   redacted?: string
+}
+
+/** A failure that occurred more than once. */
+export interface RecurringFailure {
+  /** The redacted error line. N stands for a value that varies. */
+  error: string
+  /** The number of occurrences. */
+  count: number
+  /** The UTC day of the latest occurrence, as YYYY-MM-DD. */
+  lastDay: string
 }
 
 /** The result of reloading chains.json. */

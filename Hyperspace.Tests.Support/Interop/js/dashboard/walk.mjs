@@ -70,6 +70,7 @@ try {
   const result = await buy('tool.invoke', { toolId: tool.id, sessionId: session.id, params: { text: 'hello' } })
   seen.paid = result.cost
   await row.getByRole('cell', { name: '1', exact: true }).waitFor()
+  await page.getByRole('region', { name: 'Callers' }).getByText('made 1 call to shout').waitFor()
   seen.row = (await row.getByRole('cell').allInnerTexts()).slice(1, 4)
   await page.getByRole('link', { name: 'Overview' }).click()
   seen.activity = (await page.getByRole('listitem').filter({ hasText: 'shout called by' }).locator('.money').innerText()).replace(/\s+/g, ' ')
@@ -133,6 +134,12 @@ try {
   await page.getByRole('heading', { name: '1 lesson', exact: true }).waitFor()
   seen.usedBy = (await lesson('-lzstd').locator('small', { hasText: 'Used by' }).innerText()).replace(/\s+/g, ' ')
 
+  // Contradict a lesson, and keep both.
+  await sell('lessons.add', { text: 'Ship C++ before a weekend.' })
+  await page.getByLabel('Evidence').selectOption('conflicting')
+  await act('May contradict: Never ship', 'Keep both', undefined, 'Confirm')
+  await page.getByText('No matching lessons').waitFor()
+
   // Approve a task in which the seller pays for one step and the next step fails.
   const steps = [{ id: 'review', approval: 'Pay for the draft?', input: { $from: 'input' } }]
   for (const [name, price] of [['draft', 0.03], ['broken', 0]]) {
@@ -150,7 +157,7 @@ try {
   await page.locator('.attempt', { hasText: 'broken on buyer' }).locator('.error').waitFor()
   await page.getByRole('link', { name: 'Overview' }).click()
   for (const figure of [/Earned today\s*0\.02/, /Spent today\s*0\.03/, /You owe\s*0\.01/]) await page.locator('.figures > div', { hasText: figure }).waitFor()
-  await page.locator('.figures > div', { hasText: /Problems\s*(None|\d+)\s*in \d+ checks/ }).waitFor()
+  await page.getByText('No lesson reached an agent').waitFor()
 
   // Delete one of two notes.
   await sell('memory.store', { content: 'Staging is reset on Sundays.', audience: 'team' })

@@ -761,6 +761,15 @@ class LessonsMethods(Methods):
         }
         return self._caller.call("lessons.add", params, api.Lesson)
 
+    def confirm(self, id: str) -> api.Lesson:
+        """Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and past failures no longer withhold it from
+        this user.
+
+        id: The lesson's ID, or a unique prefix.
+        """
+        params = {"id": id}
+        return self._caller.call("lessons.confirm", params, api.Lesson)
+
     def delete(self, id: str) -> api.Retraction:
         """Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.
 
@@ -782,19 +791,38 @@ class LessonsMethods(Methods):
         *,
         task_type: Optional[str] = None,
         project: Optional[str] = None,
-        status: Optional[Literal["active", "pending", "replaced", "demoted"]] = None,
+        status: Optional[Literal["active", "pending", "replaced", "demoted", "withheld"]] = None,
         limit: Optional[int] = None,
         offset: Optional[int] = None,
+        audience: Optional[str] = None,
+        author: Optional[str] = None,
+        evidence: Optional[Literal["helpful", "failing", "unused", "conflicting"]] = None,
+        sort: Optional[Literal["useful", "failing", "shown", "author", "audience"]] = None,
     ) -> api.LessonPage:
-        """Lists the lessons of this peer, its circles and its trusted peers, newest first.
+        """Lists the lessons of this peer, its circles and its trusted peers.
 
         task_type: Selects the lessons with this tag.
         project: Selects the lessons from this repository.
         status: Selects the lessons with this status. The default is all statuses.
         limit: The maximum number of lessons to return. Default: 50.
         offset: The number of lessons to skip. Default: 0.
+        audience: Selects the lessons with this audience: "private", "public" or a circle's name.
+        author: Selects the lessons of the author with this name or peer ID.
+        evidence: Selects the lessons with mostly good or mostly bad evidence, with no delivery in 90 days, or with unresolved
+            conflicts.
+        sort: The order: best or worst evidence first, most deliveries first, or by name. The default is newest first.
         """
-        params = {"taskType": task_type, "project": project, "status": status, "limit": limit, "offset": offset}
+        params = {
+            "taskType": task_type,
+            "project": project,
+            "status": status,
+            "limit": limit,
+            "offset": offset,
+            "audience": audience,
+            "author": author,
+            "evidence": evidence,
+            "sort": sort,
+        }
         return self._caller.call("lessons.list", params, api.LessonPage)
 
     def pending(self, *, limit: Optional[int] = None) -> api.PendingPage:
@@ -832,6 +860,14 @@ class LessonsMethods(Methods):
         """
         params = {"ids": ids, "decision": decision}
         return self._caller.call("lessons.review", params, api.ReviewResult)
+
+    def stats(self, *, days: Optional[int] = None) -> api.LessonStatistics:
+        """Returns the observations about lessons on this peer and in its circles. They show what followed a lesson, not what it caused.
+
+        days: The number of UTC days to cover, including today. Default: 30.
+        """
+        params = {"days": days}
+        return self._caller.call("lessons.stats", params, api.LessonStatistics)
 
 
 class MatrixMethods(Methods):

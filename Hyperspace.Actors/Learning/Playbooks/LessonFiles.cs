@@ -1,0 +1,48 @@
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Playbooks;
+
+/// <summary>Ties a lesson to the files that it names and that Git tracked when it was written. Build outputs and ignored files therefore never count.</summary>
+internal static partial class LessonFiles
+{
+    /// <summary>The maximum number of files that a lesson lists.</summary>
+    public const int MaxFiles = 8;
+
+    private const int MaxPathLength = 200;
+
+    /// <summary>Returns the tracked files and folders that a text names, relative to the working tree. A name that fits several paths is ignored.</summary>
+    public static IReadOnlyList<string> Find(string text, ProjectScope scope)
+    {
+        var names = PathLike().Matches(text).Select(match => match.Groups["path"].Value).Where(IsValid).Distinct().Take(4 * MaxFiles).ToList();
+        var tracked = names.Count == 0 ? [] : GitRepository.Find(scope.Checkout)?.ListTracked(names.SelectMany(name => new[] { name, "*/" + name })) ?? [];
+        return [.. names.Select(Resolve).OfType<string>().Where(IsValid).Distinct().Take(MaxFiles)];
+
+        string? Resolve(string name) =>
+            tracked.Any(path => (path + "/").StartsWith(name + "/", StringComparison.Ordinal)) ? name
+            : tracked.Where(path => path.EndsWith("/" + name, StringComparison.Ordinal)).ToList() is [var only] ? only
+            : null;
+    }
+
+    /// <summary>Returns whether a lesson can list a path. The path must stay inside the working tree.</summary>
+    public static bool IsValid(string path) =>
+        path.Length <= MaxPathLength
+        && PlaybookRules.IsValidText(path)
+        && !path.AsSpan().ContainsAny('\\', ':')
+        && path.Split('/').All(part => part is not ("" or ".."));
+
+    /// <summary>Returns the lesson as withheld if the scope is a checkout of its project that lacks one of its files, and otherwise unchanged.</summary>
+    public static BulletView InCheckout(this BulletView lesson, ProjectScope scope) =>
+        lesson is { Files.Count: > 0, IsDelivered: true }
+        && scope.Checkout is { } root
+        && scope.Project == lesson.Project
+        && lesson.Files.FirstOrDefault(file => !Path.Exists(Path.Combine(root, file))) is { } missing
+            ? lesson.Withhold($"this checkout has no {missing}")
+            : lesson;
+
+    // A word with a dot or a slash, a folder with a final slash, or a name such as Makefile.
+    [GeneratedRegex(@"(?<![\w@./-])(?:\./)?(?<path>[\w@-]*(?:[./]+[\w@-]+)+|[\w-]+(?=/)|\w+file\b)")]
+    private static partial Regex PathLike();
+}

@@ -1,0 +1,80 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Records;
+
+namespace Hyperspace.Actors.Records;
+
+/// <summary>The weighted outcomes that followed a lesson or skill, as this peer judges them. The default value means that there are none.</summary>
+/// <param name="Successes">The weight of the fixes and stopped actions.</param>
+/// <param name="Failures">The weight of the repeated failures.</param>
+/// <param name="WithheldReason">The reason that this peer's agents no longer receive the subject, or null if they do.</param>
+public readonly record struct Evidence(double Successes, double Failures, string? WithheldReason = null)
+{
+    // Each outcome discounts the earlier ones, so seven failures outweigh any number of old fixes.
+    private const double Discount = 0.8;
+    private const double FailuresPerSuccess = 3;
+
+    // A withheld subject gets no new outcomes, so only time can give it another try.
+    private const double HalfLifeDays = 60;
+
+    // Three outcomes reach a person's full weight. A circle needs more than that, so no person can withhold a subject from others.
+    private const double PersonWeight = 2;
+    private const double CircleWeight = 3.5;
+
+    private bool IsAgainst => Failures >= FailuresPerSuccess * Successes;
+
+    /// <summary>Returns whether a history counts for a subject: it is this peer's own, or comes from one of the subject's audiences.</summary>
+    public static bool Counts(OutcomeHistory history, IReadOnlyList<Audience> audiences) => history.Audience.IsPrivate || audiences.Contains(history.Audience);
+
+    /// <summary>Weighs the outcomes of a subject. A person's linked devices count as one.</summary>
+    /// <param name="histories">The subject's histories.</param>
+    /// <param name="audiences">The subject's audiences.</param>
+    /// <param name="directory">The user's circles.</param>
+    /// <param name="self">This peer's ID.</param>
+    /// <param name="today">The current UTC day.</param>
+    /// <param name="isRestored">Whether an admin has restored the subject, so that only the user's own outcomes can withhold it.</param>
+    public static Evidence Weigh(
+        IEnumerable<OutcomeHistory> histories,
+        IReadOnlyList<Audience> audiences,
+        IPeerDirectory directory,
+        string self,
+        DateOnly today,
+        bool isRestored
+    )
+    {
+        var people = histories.Where(history => Counts(history, audiences)).ToLookup(history => GetPerson(history.Reporter));
+        var all = people.Select(devices => WeighPerson(devices, today).Cap()).ToList();
+        var against = all.Where(person => person.IsAgainst).Sum(person => person.Failures);
+        var isOutweighed = against >= CircleWeight && against > all.Where(person => !person.IsAgainst).Sum(person => person.Successes);
+        var own = people[GetPerson(self)];
+        var reason =
+            WeighPerson(own, today) is { IsAgainst: true, Failures: >= PersonWeight } ? "the same failure kept following it for your agents"
+            : isOutweighed && !isRestored && own.Max(GetConfirmation) is null ? "the same failure kept following it for several members"
+            : null;
+        return new(all.Sum(person => person.Successes), all.Sum(person => person.Failures), reason);
+
+        string GetPerson(string peerId) => audiences.Select(audience => directory.GetPerson(peerId, audience)).FirstOrDefault(id => id != peerId, peerId);
+    }
+
+    private static Evidence WeighPerson(IEnumerable<OutcomeHistory> devices, DateOnly today)
+    {
+        // A confirmation has cleared the earlier outcomes of its own device. Within a day, the devices' outcomes alternate.
+        var confirmed = devices.Max(GetConfirmation);
+        var newestFirst =
+            from device in devices
+            let isCleared = GetConfirmation(device) == confirmed
+            from outcome in device.Latest.Where(latest => latest.Score is not null && (isCleared || latest.Day > confirmed)).Index()
+            orderby outcome.Item.Day descending, outcome.Index, outcome.Item.Score
+            select outcome.Item;
+
+        // A date in the future counts as old, or its outcome would never fade.
+        var weighted = newestFirst
+            .Select((o, i) => (Score: o.Score!.Value, Weight: Math.Pow(Discount, i) / Math.Pow(2, Math.Abs(today.DayNumber - o.Day.DayNumber) / HalfLifeDays)))
+            .ToList();
+        return new(weighted.Sum(o => o.Weight * o.Score), weighted.Sum(o => o.Weight * (1 - o.Score)));
+    }
+
+    private static DateOnly? GetConfirmation(OutcomeHistory device) => device.Days.Where(d => d.Result == OutcomeResult.Confirmed).Max(d => (DateOnly?)d.Day);
+
+    private Evidence Cap() => Math.Max(Successes, Failures) / PersonWeight is > 1 and var excess ? new(Successes / excess, Failures / excess) : this;
+}
