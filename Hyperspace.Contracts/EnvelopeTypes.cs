@@ -27,6 +27,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>LessonVote</c> payload.</summary>
     public const string LessonVote = "hyperspace.lesson-vote";
 
+    /// <summary>The envelope type for an <c>Exposures</c> payload.</summary>
+    public const string Exposures = "hyperspace.exposures";
+
     /// <summary>The envelope type for a <c>MatrixDelta</c> payload.</summary>
     public const string MatrixDelta = "hyperspace.matrix-delta";
 

@@ -22,6 +22,8 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
 {
     private const string Prompt = "Regenerate the invoice fixtures for the billing module";
     private const string PromptLesson = "Before you regenerate the invoice fixtures for the billing module, set the locale to POSIX.";
+    private const string OpeningLesson = "Amounts are integer cents";
+    private const string Reason = "it destroys shared data";
     private const string Error = "undefined reference to zstd_compress";
     private const string ErrorLesson = $"When the linker reports an {Error}, put -lzstd after the object files.";
     private const string ReadLesson =
@@ -39,6 +41,7 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData(CodingAgentKind.Codex, "codex", "CODEX_HOME", CodexSettings)]
     [InlineData(CodingAgentKind.Gemini, "gemini", "GEMINI_CLI_HOME", GeminiSettings)]
     [InlineData(CodingAgentKind.OpenCode, "opencode", "OPENCODE_CONFIG", OpenCodeSettings)]
+    [InlineData(CodingAgentKind.Copilot, "copilot", "COPILOT_HOME", "{}")]
     public async Task Model_receives_tools_lessons_and_a_request_for_a_lesson(CodingAgentKind kind, string name, string variable, string settings)
     {
         using var agent = await CodingAgent.CreateAsync(kind);
@@ -69,8 +72,33 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
             await Eventually.PollAsync(() => api.CallAsync(new LearningRecall(lesson)), items => items.Any(item => item.Text == lesson));
         }
 
-        var (failing, fixedCommand) = (RunCommand(kind, "sh link.sh"), RunCommand(kind, "sh link.sh --libraries-last"));
-        var result = await RunAsync(agent, kind, [failing, failing, ReadMissingFile(kind, agent), fixedCommand, failing, fixedCommand]);
+        await Shell.OutputAsync(
+            $"cd '{agent.Project}' && git init -q && git remote add origin git@example.com:team/shop.git",
+            new Dictionary<string, string>()
+        );
+        await peer.CallAsync("lessons.add", new() { ["text"] = $"{OpeningLesson}, as `report 2>&1` shows.", ["folder"] = agent.Project });
+        await api.CallAsync(new LessonsAdd($"Never run `sh wipe.sh`: {Reason}."));
+        await File.WriteAllTextAsync(Path.Combine(agent.Project, "wipe.sh"), "env | cut -d= -f1 >> wiped");
+
+        // The pipe hides the exit code.
+        var (failing, fixedCommand) = (RunCommand(kind, "sh link.sh 2>&1 | tail -5"), RunCommand(kind, "sh link.sh --libraries-last"));
+        var wipe = RunCommand(kind, "sh wipe.sh");
+        var whole = await RunAsync(agent, kind, [failing, failing, ReadMissingFile(kind, agent), fixedCommand, wipe, wipe, .. Delegate(kind, wipe)]);
+        var result = whole with { Requests = [.. whole.Requests.Take(7)] };
+
+        // Only the repeat ran, and the command line would recognize its shell as an agent's.
+        var variables = await File.ReadAllLinesAsync(Path.Combine(agent.Project, "wiped"));
+        Assert.Single(variables, "HOME");
+        Assert.NotEmpty(variables.Intersect(Hyperspace.Host.Api.ApiClient.AgentVariables));
+        Assert.Equal([0, 0, 0, 0, 0, 1, 1], Count(result, Reason));
+        Assert.Equal([1, 1, 1, 1, 1, 1, 1], Count(result, OpeningLesson));
+        Assert.Equal(0, Count(result, "2\\u0026gt;")[0]);
+        if (kind != CodingAgentKind.Codex)
+        {
+            // Gemini CLI has no event for a subagent's first context.
+            Assert.Equal(kind == CodingAgentKind.Gemini ? 0 : 1, Count(whole, OpeningLesson)[7]);
+            Assert.Equal([0, 1], Count(whole, Reason)[7..9]);
+        }
 
         // A request repeats the whole conversation, so the counts are cumulative.
         Assert.Equal([1, 1, 1, 1, 1, 1, 1], Count(result, PromptLesson));
@@ -81,7 +109,7 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
 
         // Codex hides MCP tools until the model searches for them, but its session fails unless a required server has listed its tools.
         Assert.True(kind == CodingAgentKind.Codex || result.Requests[^1]["tools"]!.ToJsonString().Contains("find_tools", StringComparison.Ordinal));
-        Assert.DoesNotMatch("(?i)hook.*(fail|error|block)", result.Output);
+        Assert.DoesNotMatch("(?i)hook.*(fail|error)", result.Output);
 
         // The agent may have rewritten its configuration during the session.
         installer.Uninstall();
@@ -98,6 +126,8 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
             const plugin = await (await import(process.env.PLUGIN)).Hyperspace({ directory: "/" });
             const outputs = {
               "chat.message": { message: { id: "m" }, parts: [{ id: "p", type: "text", text: "Link it" }] },
+              event: {},
+              "tool.execute.before": { args: { command: "make" } },
               "tool.execute.after": { output: "Failed.", metadata: { exit: 1 } },
               "experimental.chat.messages.transform": { messages: [{ parts: [{ id: "t", type: "tool", state: { status: "error", error: "Failed." } }] }] },
             };
@@ -122,11 +152,11 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
 
         // The second run has no curl.
         const string Node = """ "$node" --input-type=module -e "$SCRIPT" """;
-        Assert.Equal(new CliResult(0, "3\n3\n", ""), await Shell.RunAsync($"node=$(node -p process.execPath); {Node} && PATH=/missing {Node}", environment));
+        Assert.Equal(new CliResult(0, "5\n5\n", ""), await Shell.RunAsync($"node=$(node -p process.execPath); {Node} && PATH=/missing {Node}", environment));
     }
 
     private static IEnumerable<string> GetHookFiles(McpClientConfiguration client) =>
-        ((string[])["settings.json", "hooks.json"]).Select(name => Path.Combine(client.Folder, name)).Where(File.Exists);
+        ((string[])["settings.json", "hooks.json", "hooks/hyperspace.json"]).Select(name => Path.Combine(client.Folder, name)).Where(File.Exists);
 
     private static async Task RaiseHookTimeoutsAsync(McpClientConfiguration client)
     {
@@ -147,6 +177,7 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
             // The flag stands in for the user's review of the hooks.
             CodingAgentKind.Codex => ["exec", "--skip-git-repo-check", "--sandbox=danger-full-access", "--dangerously-bypass-hook-trust", Prompt],
             CodingAgentKind.Gemini => ["--yolo", "-p", Prompt],
+            CodingAgentKind.Copilot => ["--allow-all", "-p", Prompt],
             _ => ["run", "--title", "Test", Prompt],
         };
         var result = await agent.RunAsync([.. calls, ModelStep.Answer("All finished.")], arguments);
@@ -171,6 +202,67 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
             _ => ModelStep.Call("bash", new { command, description = "Link" }),
         };
 
+    // Codex runs subagents concurrently, so a script cannot order their requests.
+    private static ModelStep[] Delegate(CodingAgentKind kind, ModelStep step)
+    {
+        var (prompt, description, done) = ("Tidy up the folder.", "Tidy", ModelStep.Answer("Done."));
+        return kind switch
+        {
+            CodingAgentKind.ClaudeCode =>
+            [
+                ModelStep.Call(
+                    "Agent",
+                    new
+                    {
+                        prompt,
+                        description,
+                        subagent_type = "general-purpose",
+                        run_in_background = false,
+                    }
+                ),
+                step,
+                done,
+            ],
+            CodingAgentKind.Gemini =>
+            [
+                ModelStep.Call("invoke_agent", new { prompt, agent_name = "generalist" }),
+                step,
+                ModelStep.Call("complete_task", new { result = new { response = "Done." } }),
+            ],
+            CodingAgentKind.OpenCode =>
+            [
+                ModelStep.Call(
+                    "task",
+                    new
+                    {
+                        prompt,
+                        description,
+                        subagent_type = "general",
+                    }
+                ),
+                step,
+                done,
+            ],
+            CodingAgentKind.Copilot =>
+            [
+                ModelStep.Call(
+                    "task",
+                    new
+                    {
+                        prompt,
+                        description,
+                        name = "tidy",
+                        agent_type = "general-purpose",
+                        mode = "sync",
+                    }
+                ),
+                step,
+                done,
+            ],
+            _ => [],
+        };
+    }
+
     private static ModelStep ReadMissingFile(CodingAgentKind kind, CodingAgent agent)
     {
         var path = Path.Combine(agent.Project, "quota-manifest.toml");
@@ -179,6 +271,7 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
             CodingAgentKind.ClaudeCode => ModelStep.Call("Read", new { file_path = path }),
             CodingAgentKind.Codex => RunCommand(kind, "cat quota-manifest.toml"),
             CodingAgentKind.Gemini => ModelStep.Call("read_file", new { file_path = path }),
+            CodingAgentKind.Copilot => ModelStep.Call("view", new { path }),
             _ => ModelStep.Call("read", new { filePath = path }),
         };
     }

@@ -32,6 +32,9 @@ internal static class NetworkGuard
     public static void Install()
     {
         AppContext.SetSwitch(NetworkLifetime.ForbidBuiltInBootstrapSwitch, true);
+
+        // The tests' commands stand for a person's, even if a coding agent runs the tests.
+        Array.ForEach(Hyperspace.Host.Api.ApiClient.AgentVariables, name => Environment.SetEnvironmentVariable(name, null));
         foreach (var (name, value) in Variables)
         {
             Environment.SetEnvironmentVariable(name, value);

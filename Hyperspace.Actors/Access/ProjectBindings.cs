@@ -58,6 +58,7 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             Audience = scope.Kind == ScopeKind.Unbound ? Audience.PrivateTo(ids[0]) : scope.Audience,
             Checkout = repository?.Root,
             Project = repository?.Name,
+            Location = repository is null || path == repository.Root ? "" : Path.GetRelativePath(repository.Root, path).Replace('\\', '/'),
             ProjectIds = [.. ids, .. scope.ProjectIds],
         };
     }

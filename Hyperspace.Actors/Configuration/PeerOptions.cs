@@ -82,6 +82,9 @@ public sealed record PeerOptions
     /// <summary>The data about runs that strangers receive by default. The default is <see cref="ShareMode.Outlines"/>.</summary>
     public ShareMode Share { get; init; } = ShareMode.Outlines;
 
+    /// <summary>The effect of coding agents' hooks. The default is <see cref="HookMode.Deny"/>.</summary>
+    public HookMode Hooks { get; init; } = HookMode.Deny;
+
     /// <summary>The multiaddrs to listen on.</summary>
     public IReadOnlyList<Multiaddr> Listen { get; init; } = [Multiaddr.Parse("/ip4/127.0.0.1/tcp/0")];
 
@@ -228,4 +231,17 @@ public sealed record PeerOptions
 
     /// <summary>The options for deleting old records.</summary>
     public RetentionOptions Retention { get; init; } = new();
+}
+
+/// <summary>The effect of coding agents' hooks.</summary>
+public enum HookMode
+{
+    /// <summary>Hooks add nothing.</summary>
+    Off,
+
+    /// <summary>Hooks add lessons to the context.</summary>
+    Advise,
+
+    /// <summary>Hooks also deny an action once if an unseen lesson warns about it.</summary>
+    Deny,
 }

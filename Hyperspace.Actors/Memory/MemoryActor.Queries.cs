@@ -33,7 +33,11 @@ internal sealed partial class MemoryActor
             }
 
             var after = _notes.GetNewest(NoteFilter.Create(list.SessionId, list.Tags) with { Scope = list.Scope }, _services.Time.GetUtcNow(), before);
-            Sender.Tell(new MemoriesFound([.. after.Take(list.Limit).Select(note => ReadLocal(note.Id)).OfType<MemoryNote>()]));
+            Sender.Tell(
+                new MemoriesFound([
+                    .. after.Where(note => note.IsUnapproved || !list.IsUnapproved).Take(list.Limit).Select(note => ReadLocal(note.Id)).OfType<MemoryNote>(),
+                ])
+            );
         });
         Receive<MemoryCommands.Get>(OnGet);
         Receive<Recalled>(recalled => ReplyToRecall(recalled.RecallQuery, recalled.Result));
@@ -263,6 +267,9 @@ internal sealed partial class MemoryActor
             AuthorName = _services.Directory.GetDisplayName(item.Scope.Author),
             Project = content.Project.Length > 0 ? Clean(content.Project) : null,
             IsTrusted = isTrusted,
+            Origin = content.Origin,
+            HeldFor = item.Route == RecordRoute.Encrypted && content.HasHeldFor ? new(content.HeldFor) : null,
+            Replaces = content.Replaces.Length > 0 ? content.Replaces : null,
         };
     }
 

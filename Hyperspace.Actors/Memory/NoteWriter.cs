@@ -95,7 +95,15 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             Text = command.Content,
             Tags = { command.Tags ?? [] },
             Project = command.Project ?? "",
+            Origin =
+                command.Scope.Origin == TextOrigin.Agent && FindMine(command.Replaces, command.Scope) is { IsUnapproved: true } edited
+                    ? (edited.Audience.IsPrivate ? TextOrigin.Stranger : TextOrigin.Web)
+                    : command.Scope.Origin,
         };
+        if (command.Scope.Limit(audience, content.Origin) is var limited && limited != audience)
+        {
+            (content.HeldFor, content.Replaces, audience, command) = (audience.Value, command.Replaces ?? "", limited, command with { Replaces = null });
+        }
 
         // Use the time as a lower bound. After a disk loss the sequence would otherwise restart, and other peers would treat new notes as forgotten.
         var seq = notes.ReserveSeq(GetScope(_self, encryption, content, audience), (ulong)now.ToUnixTimeMilliseconds());

@@ -27,6 +27,11 @@ public static partial class RecordsExtensions
             .AddSingleton(s =>
                 ActivatorUtilities.CreateInstance<RecordExchange>(s, s.GetRequiredService<PeerIdentity>().Keys, s.GetRequiredService<ILogger<RecordExchange>>())
             )
+            .AddSingleton(s => new ExposureLog(
+                s.GetRequiredService<RecordExchange>(),
+                s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<ILogger<ExposureLog>>()
+            ))
             .AddSingleton(s => new OutcomeLog(
                 s.GetRequiredService<PeerIdentity>().PeerId.ToString(),
                 s.GetRequiredService<RecordExchange>(),

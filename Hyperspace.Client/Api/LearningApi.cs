@@ -357,6 +357,7 @@ public sealed record PublicBullet(string Id, string Author, string UntrustedText
 /// <param name="Author">The ID of the peer that wrote the bullet or recorded its earliest supporting run.</param>
 /// <param name="AuthorName">The author's display name, or null if the author is not in one of this peer's circles.</param>
 /// <param name="Audience">The bullet's audience: "private", "public" or a circle's name.</param>
+/// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 public sealed record Bullet(
     string Id,
     string Section,
@@ -369,7 +370,8 @@ public sealed record Bullet(
     DateTimeOffset? LearntAt,
     string Author,
     string? AuthorName,
-    string Audience
+    string Audience,
+    string Origin = "agent"
 );
 
 /// <summary>A task type that this peer, a circle member or a connected peer uses.</summary>

@@ -148,6 +148,9 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Evidence">The observations of about the last 90 days, on this peer and in the lesson's circle.</param>
 /// <param name="WithheldReason">The reason for the status "withheld", or null.</param>
 /// <param name="Conflicts">The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results.</param>
+/// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
+/// <param name="HeldFor">The audience that receives this private lesson once a person approves it, or null if it is not held.</param>
+/// <param name="Location">The folder in which the lesson was learned, relative to the repository's root.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -169,7 +172,10 @@ public sealed record Lesson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? AppliesWhen = null,
     EvidenceCounts? Evidence = null,
     string? WithheldReason = null,
-    IReadOnlyList<LessonConflict>? Conflicts = null
+    IReadOnlyList<LessonConflict>? Conflicts = null,
+    string Origin = "agent",
+    string? HeldFor = null,
+    string Location = ""
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>
@@ -195,6 +201,7 @@ public sealed record PeerRating(string PeerId, string? Name, ulong Helpful, ulon
 /// <param name="Confirmations">The number of other reports of this item: the same lesson from other peers, and merged near-duplicates.</param>
 /// <param name="Lesson">The details of a lesson, or null for other kinds.</param>
 /// <param name="Run">The run, with shortened values, or null for other kinds.</param>
+/// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 public sealed record RecalledItem(
     string Kind,
     string Id,
@@ -208,5 +215,6 @@ public sealed record RecalledItem(
     bool OtherProject,
     int Confirmations,
     Lesson? Lesson,
-    Run? Run
+    Run? Run,
+    string Origin = "agent"
 );

@@ -149,6 +149,7 @@ public sealed record NotePreview(string Content, string? SessionId, IReadOnlyLis
 /// <param name="Trusted">False if the author is a stranger.</param>
 /// <param name="ReplacedBy">The ID of the note that supersedes this note, if any.</param>
 /// <param name="AuthorName">The author's display name, or null if the author is not a circle member.</param>
+/// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 public sealed record RecalledMemory(
     string Id,
     string Content,
@@ -159,7 +160,8 @@ public sealed record RecalledMemory(
     string Audience,
     bool Trusted,
     string? ReplacedBy = null,
-    string? AuthorName = null
+    string? AuthorName = null,
+    string Origin = "agent"
 );
 
 /// <summary>A note in the distributed memory.</summary>
@@ -175,6 +177,7 @@ public sealed record RecalledMemory(
 /// <param name="ExpiresAt">The time at which the note is deleted automatically, or null if it does not expire.</param>
 /// <param name="AuthorName">The author's display name, or null if the author is not a circle member.</param>
 /// <param name="Owner">In an export of all circles, the ID of the circle or project to which the note belongs. Otherwise null.</param>
+/// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 public sealed record KeptMemory(
     string Id,
     string Content,
@@ -187,7 +190,8 @@ public sealed record KeptMemory(
     string? ReplacedBy = null,
     DateTimeOffset? ExpiresAt = null,
     string? AuthorName = null,
-    string? Owner = null
+    string? Owner = null,
+    string Origin = "agent"
 );
 
 /// <summary>The result of deleting notes.</summary>

@@ -2,12 +2,12 @@ using System.ComponentModel.DataAnnotations;
 
 namespace Hyperspace.Client.Api;
 
-/// <summary>Lists other members' lessons, notes and runs that await an admin's approval. Lessons come first, and runs last.</summary>
+/// <summary>Lists the records that await an admin's approval, then the lessons and notes that agents wrote after reading outside text.</summary>
 /// <param name="Limit">The maximum number of records to return.</param>
 [Method("lessons.pending"), Repeatable]
 public sealed record LessonsPending([Range(1, 1000)] int Limit = 50) : IRequest<PendingPage>;
 
-/// <summary>Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin of that circle.</summary>
+/// <summary>Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin, or any person for outside text.</summary>
 /// <param name="Ids">The records' IDs, or unique prefixes of at least 6 characters.</param>
 /// <param name="Decision">
 /// "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's copy private. "restore" undoes a
@@ -15,7 +15,7 @@ public sealed record LessonsPending([Range(1, 1000)] int Limit = 50) : IRequest<
 /// </param>
 [Method("lessons.review"), Repeatable]
 public sealed record LessonsReview(
-    [MinLength(1), MaxLength(1000), MaxItemLength(64)] IReadOnlyList<string> Ids,
+    [MinLength(1), MaxLength(1000), MaxItemLength(67)] IReadOnlyList<string> Ids,
     [AllowedValues("approve", "takedown", "restore")] string Decision
 ) : IRequest<ReviewResult>;
 
@@ -36,4 +36,5 @@ public sealed record PendingPage(IReadOnlyList<PendingRecord> Records, int Total
 /// <param name="Author">The author's peer ID.</param>
 /// <param name="AuthorName">The author's display name, or null if it is unknown.</param>
 /// <param name="Audience">The circle's name.</param>
-public sealed record PendingRecord(string Id, string Kind, string Text, string Author, string? AuthorName, string Audience);
+/// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
+public sealed record PendingRecord(string Id, string Kind, string Text, string Author, string? AuthorName, string Audience, string Origin = "agent");

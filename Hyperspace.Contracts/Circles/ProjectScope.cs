@@ -1,3 +1,5 @@
+using Hyperspace.Contracts.Wire;
+
 namespace Hyperspace.Contracts.Circles;
 
 /// <summary>The reason that a request has its <see cref="ProjectScope"/>.</summary>
@@ -35,6 +37,12 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
 
     /// <summary>The path of the request's working tree, or null if there is none.</summary>
     public string? Checkout { get; init; }
+
+    /// <summary>The request's folder relative to the repository's root, with forward slashes. Empty for the root.</summary>
+    public string Location { get; init; } = "";
+
+    /// <summary>The origin of the lessons and notes that the request writes.</summary>
+    public TextOrigin Origin { get; init; }
 
     /// <summary>The owner IDs of the request's project. Through them, a project keeps its private records after it is bound to a circle.</summary>
     public IReadOnlyList<string> ProjectIds { get; init; } = [];
@@ -75,6 +83,22 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
         return !IsProject(owner)
             && OtherCircles?.Contains(owner) == false
             && (Audience.IsPrivate || (project is not null && project == Project) || (owner.Length == 0 && IsOnlyScope));
+    }
+
+    /// <summary>Returns the audience that a lesson or note gets now. After a stranger's text, it is private until a person approves it.</summary>
+    public Audience Limit(Audience wanted, TextOrigin origin) =>
+        origin < TextOrigin.Stranger ? wanted
+        : wanted.IsPublic ? Private
+        : Audience.PrivateTo(wanted.Owner);
+
+    /// <summary>Returns a bonus from -0.1 to 0.2 for a location in the project: positive on the request's own path, and negative beside it.</summary>
+    public double GetNearness(string location)
+    {
+        var (own, other) = (Location.Split('/'), location.Split('/'));
+        var shared = own.AsSpan().CommonPrefixLength(other);
+        return Location.Length == 0 || location.Length == 0 ? 0
+            : shared == Math.Min(own.Length, other.Length) ? 0.2
+            : -0.1 / (shared + 1);
     }
 
     /// <summary>Returns whether the scope may delete or replace one of this peer's records.</summary>

@@ -60,7 +60,9 @@ public static class MemoryCommands
     /// <param name="Before">Returns only notes older than the note with this ID.</param>
     /// <param name="Limit">The maximum number of notes to return.</param>
     /// <param name="Tags">Returns only notes that have all of these tags.</param>
-    public sealed record List(string? SessionId = null, string? Before = null, int Limit = 100, IReadOnlyList<string>? Tags = null) : ScopedCommand;
+    /// <param name="IsUnapproved">Returns only held notes, and shared notes with an outside origin.</param>
+    public sealed record List(string? SessionId = null, string? Before = null, int Limit = 100, IReadOnlyList<string>? Tags = null, bool IsUnapproved = false)
+        : ScopedCommand;
 
     /// <summary>
     /// Permanently deletes this peer's notes from all replicas. Set exactly one of the parameters that select the notes. Replies with
@@ -169,6 +171,15 @@ public sealed record MemoryNote(
 
     /// <summary>Whether the note comes from this peer, one of its circles or a trusted peer.</summary>
     public bool IsTrusted { get; init; }
+
+    /// <summary>The writer of the note.</summary>
+    public Wire.TextOrigin Origin { get; init; }
+
+    /// <summary>The audience that receives the note once a person approves it, or null if the note is not held.</summary>
+    public Audience? HeldFor { get; init; }
+
+    /// <summary>The ID of the note that a held note corrects, or null if there is none.</summary>
+    public string? Replaces { get; init; }
 }
 
 /// <summary>The notes returned by a search (best first) or by a listing (newest first).</summary>

@@ -46,6 +46,9 @@ public static class LessonCommands
     /// <summary>Retracts this peer's lesson, or hides any other lesson on this peer. Replies with <see cref="Retracted"/>.</summary>
     public sealed record Delete(string TaskType, string Id) : ScopedCommand, ILessonCommand;
 
+    /// <summary>Signs a lesson with the scope's origin, and shares it if it was held. Replies with <see cref="BulletView"/>.</summary>
+    public sealed record Approve(string TaskType, string Id) : ScopedCommand, ILessonCommand;
+
     /// <summary>Shares one of this peer's lessons with an additional audience. Replies with <see cref="BulletView"/>.</summary>
     public sealed record Publish(string TaskType, string Id, Audience Audience) : ScopedCommand, ILessonCommand;
 }

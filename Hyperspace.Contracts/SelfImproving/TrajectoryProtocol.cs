@@ -279,6 +279,15 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The name of the repository in which the lesson was learned, or null if it is unknown.</summary>
     public string? Project { get; init; }
 
+    /// <summary>The folder in which the lesson was learned, relative to the repository's root. Empty for the root.</summary>
+    public string Location { get; init; } = "";
+
+    /// <summary>The writer of the lesson.</summary>
+    public Wire.TextOrigin Origin { get; init; }
+
+    /// <summary>The audience that receives the lesson once a person approves it, or null if the lesson is not held.</summary>
+    public Audience? HeldFor { get; init; }
+
     /// <summary>The network tools that the lesson is about.</summary>
     public IReadOnlyList<LessonTool> Tools { get; init; } = [];
 
@@ -330,6 +339,7 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
                 Author = author,
                 Project = project,
                 Origins = [],
+                Location = "",
                 Tools = [],
                 AppliesWhen = [],
                 Sources = [],

@@ -14,6 +14,10 @@ namespace Hyperspace.Host.Api;
 /// <summary>A JSON-RPC client for the local API of a running peer.</summary>
 internal sealed class ApiClient : IDisposable
 {
+    /// <summary>The variables that coding agents set in their shells.</summary>
+    public static readonly string[] AgentVariables =
+        "AI_AGENT CLAUDECODE CODEX_THREAD_ID CODEX_SANDBOX GEMINI_CLI OPENCODE COPILOT_CLI CURSOR_AGENT QWEN_CODE".Split(' ');
+
     private static string? _lastNotice;
     private readonly HttpClient _http;
     private int _lastId;
@@ -45,11 +49,16 @@ internal sealed class ApiClient : IDisposable
     public (Uri Url, string Token) Address => (_http.BaseAddress!, _http.DefaultRequestHeaders.Authorization!.Parameter!);
 
     /// <summary>Makes all calls of this process use the scope of its working directory, or of a named circle.</summary>
-    public static void UseProject(string? circle)
+    public static void UseProject(string? circle, bool? isAgent = null)
     {
         // A deleted working directory has no path. The peer treats a relative path as an unknown project.
         var folder = Directory.Exists(".") ? Environment.CurrentDirectory : ".";
-        ScopeHeaders = [(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder)), (RequestScope.CircleHeader, Uri.EscapeDataString(circle ?? ""))];
+        ScopeHeaders =
+        [
+            (HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder)),
+            (RequestScope.CircleHeader, Uri.EscapeDataString(circle ?? "")),
+            (RequestScope.UserHeader, isAgent ?? AgentVariables.Any(name => Environment.GetEnvironmentVariable(name) is { Length: > 0 }) ? "agent" : "person"),
+        ];
     }
 
     /// <summary>Connects a WebSocket to <c>/ws</c>.</summary>

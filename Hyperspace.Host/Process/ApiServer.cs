@@ -63,7 +63,7 @@ internal static class ApiServer
 
     private static async Task ServeInScopeAsync(HttpContext context, RequestDelegate next)
     {
-        RequestScope.Begin(context.Request.Headers);
+        RequestScope.Begin(context.Request);
         try
         {
             await next(context);

@@ -308,8 +308,9 @@ public sealed partial class ProjectScopeTests : RealTimeTest
 
     private static async Task<string> HookAsync(TestPeer peer, string? folder)
     {
-        using var hooks = new HookResponder(peer.Get<IHyperspaceApi>());
-        return await hooks.RespondAsync(new HookInput("session", folder, "UserPromptSubmit", new HookEvent.PromptSubmitted(Topic)), CancellationToken.None);
+        var input = new HookInput("claude", JsonSerializer.SerializeToElement(new { session_id = Guid.NewGuid(), cwd = folder }));
+        return await peer.Get<HookResponder>()
+            .RespondAsync(input, new HookEvent.PromptSubmitted(Topic), Hyperspace.Actors.Configuration.HookMode.Deny, CancellationToken.None);
     }
 
     private static async Task CallEverythingAsync(TestPeer peer, MarkerPlanter caller, JsonObject known, params string[] skipped)

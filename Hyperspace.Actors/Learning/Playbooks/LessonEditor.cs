@@ -34,6 +34,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             LessonCommands.Confirm confirm => With(confirm.Id, lesson => Confirm(lesson)),
             LessonCommands.Delete delete => With(delete.Id, lesson => Delete(lesson)),
             LessonCommands.Publish publish => With(publish.Id, lesson => Publish(lesson, publish.Audience)),
+            LessonCommands.Approve approve => With(approve.Id, Approve),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
             TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Retract([retract.Id]),
             TrajectoryCommands.Retract => new Refusal(
@@ -86,7 +87,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
 
         var runId = TrajectoryReference.FindId(command.Execution);
         var lessons = insights.Select(text => CreateLesson(text, command.Project, [])).DistinctBy(PlaybookRules.GetBulletId).ToList();
-        var edit = new LessonEdit(lessons.ConvertAll(PlaybookRules.GetBulletId), [audience], [], redactor.Report);
+        var edit = new LessonEdit(lessons.ConvertAll(PlaybookRules.GetBulletId), [scope.Limit(audience, scope.Origin)], [], redactor.Report);
         return command.IsPreview
             ? edit with
             {
@@ -158,7 +159,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         // An author who resolves a conflict has already recorded the same text as a plain lesson.
         var plain = GetOwn(PlaybookRules.GetBulletId(lesson.Value)).Where(own => audiences.Contains(own.Audience)).Select(own => own.LessonId);
         lesson.Value.Replaces.AddRange(inherited.Prepend(old.Id).Union(plain).Take(PlaybookRules.MaxReplaced));
-        return Report(lesson.Value, audiences, add.TrajectoryId);
+        lesson.Value.Origin = GetOrigin(old.Origin);
+        lesson.Value.Location = old.Location;
+        return Report(lesson.Value, old.HeldFor is { } held && scope.Origin != TextOrigin.Person ? [held] : audiences, add.TrajectoryId);
     }
 
     private Reply<LessonEdit> Report(LessonRecord lesson, List<Audience> audiences, string? runId = null)
@@ -173,7 +176,25 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             return new Refusal(ErrorCodes.TooLarge, $"The lesson exceeds {PlaybookRules.MaxTextBytes} bytes after redaction. Shorten it. {redactor.Report}");
         }
 
-        return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences, [.. audiences.SelectMany(to => Write(lesson, to, runId))], redactor.Report);
+        var writes = audiences.SelectMany(to => Write(lesson, to, runId)).DistinctBy(write => write.Audience);
+        return new LessonEdit([PlaybookRules.GetBulletId(lesson)], audiences.ConvertAll(to => scope.Limit(to, lesson.Origin)), [.. writes], redactor.Report);
+    }
+
+    // Only a person can clear an outside origin. An agent's edit or copy keeps it.
+    private TextOrigin GetOrigin(TextOrigin source) =>
+        scope.Origin != TextOrigin.Person && source >= TextOrigin.Web && source > scope.Origin ? source : scope.Origin;
+
+    // An approval covers one circle. That of another author's public lesson stays on this peer.
+    private Reply<LessonEdit> Approve(BulletView lesson)
+    {
+        var reports = state.GetReports(lesson.Id).FindAll(report => scope.Includes(report.Audience, report.Lesson!.Project));
+        if ((reports.Find(report => report.HeldFor is not null) ?? reports.Find(report => report.Lesson!.Origin >= TextOrigin.Web)) is not { } source)
+        {
+            return new Refusal(ErrorCodes.Conflict, "The lesson needs no approval. Call lessons.pending for the current list.");
+        }
+
+        var current = source.Audience.IsPublic && !state.IsOwn(source) ? scope.Private : OrPrivate(source.Audience, lesson.Id);
+        return Report(CopyFor(source.HeldFor ?? current, source), [source.HeldFor ?? current, current]);
     }
 
     /// <summary>Returns the record that reports a lesson. A known report is signed again only for new tools or phrases, which need a new approval.</summary>
@@ -181,9 +202,17 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     {
         var id = PlaybookRules.GetBulletId(lesson);
         var reports = state.GetReports(id);
+        var wanted = audience;
+        audience = scope.Limit(wanted, lesson.Origin);
         var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);
         var tools = lesson.Tools.Where(tool => !audience.IsPublic || access.Tools.Contains(tool.Id)).ToList();
-        if (known is not null && !lesson.AppliesWhen.Except(known.Lesson!.AppliesWhen).Any() && (tools.Count == 0 || tools.SequenceEqual(known.Lesson!.Tools)))
+        var changesOrigin = audience != wanted ? known?.HeldFor != wanted : lesson.Origin == TextOrigin.Person && known?.Lesson!.Origin >= TextOrigin.Web;
+        if (
+            known is not null
+            && !changesOrigin
+            && !lesson.AppliesWhen.Except(known.Lesson!.AppliesWhen).Any()
+            && (tools.Count == 0 || tools.SequenceEqual(known.Lesson!.Tools))
+        )
         {
             return [];
         }
@@ -194,6 +223,13 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         record.Project = audience.IsPublic ? "" : record.Project;
         record.Files.Clear();
         record.Files.AddRange(record.Project.Length == 0 ? [] : (known?.Lesson ?? lesson).Files);
+        record.Location = record.Project.Length == 0 ? "" : record.Location;
+        (record.Origin, record.HeldFor) = (changesOrigin ? lesson.Origin : record.Origin, wanted.Value);
+        if (audience == wanted)
+        {
+            record.ClearHeldFor();
+        }
+
         record.Tools.Clear();
         record.Tools.AddRange(tools.Count > 0 ? tools : known?.Lesson!.Tools ?? []);
         SetPhrases(record, lesson.AppliesWhen.Concat(record.AppliesWhen));
@@ -275,9 +311,9 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         : new Refusal(ErrorCodes.OperationDenied, "This peer did not write the lesson, so it cannot publish it. Call lessons.add to write your own.");
 
     // A phrase may be the task in which the lesson was learned, so it reaches neither the public nor another circle.
-    private static LessonRecord CopyFor(Audience audience, SignedLesson report)
+    private LessonRecord CopyFor(Audience audience, SignedLesson report)
     {
-        var copy = new LessonRecord(report.Lesson) { CreatedMs = 0 };
+        var copy = new LessonRecord(report.Lesson) { CreatedMs = 0, Origin = GetOrigin(report.Lesson!.Origin) };
         SetPhrases(copy, !audience.IsPublic && (report.Audience.Owner.Length == 0 || report.Audience.Owner == audience.Owner) ? copy.AppliesWhen : []);
         return copy;
     }
@@ -314,6 +350,8 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             Text = text,
             Project = PlaybookRules.IsValidProject(project) ? project : "",
             Tools = { tools },
+            Origin = scope.Origin,
+            Location = Truncation.ToBytes(scope.Location, PlaybookRules.MaxToolIdBytes),
         };
 
     /// <summary>Returns the audiences with which a lesson was shared, excluding the circles outside the scope.</summary>

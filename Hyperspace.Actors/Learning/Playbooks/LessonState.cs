@@ -148,6 +148,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     public LessonEntry? Find(string id)
     {
         var (reports, votes, corrections) = (GetReports(id), GetVotes(id), SelectReports(Get(ReplacesKey + id)));
+        corrections.RemoveAll(correction => correction.HeldFor is not null && reports.Exists(report => !report.Audience.IsPrivate));
         var entry =
             reports.Count > 0 ? Describe(reports)
             : IsTakenDown(id) ? null
@@ -235,6 +236,11 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         {
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
             Author = first.Author,
+            Location = first.Lesson.Location,
+            Origin = reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person)
+                ? TextOrigin.Person
+                : (reports.Find(report => !report.Audience.IsPrivate) ?? first).Lesson!.Origin,
+            HeldFor = reports.Select(report => report.HeldFor).FirstOrDefault(held => held is not null && !reports.Exists(report => report.Audience == held)),
             Audience = sent.Find(report => report.Audience.IsPublic)?.Audience ?? sent.Find(report => !report.Audience.IsPrivate)?.Audience ?? first.Audience,
             Project = sent.Select(GetProject).FirstOrDefault(project => project is not null),
             Files = sent.Find(report => GetProject(report) is not null)?.Lesson!.Files.ToArray() ?? [],

@@ -69,7 +69,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor
         await WithdrawObsoleteAsync().ConfigureAwait(false);
         var (edit, publication) = saved.Value;
         var lessons = edit.Preview ?? Find(edit.Ids);
-        var isReport = command is LessonCommands.Add or LessonCommands.Publish or TrajectoryCommands.Reflect { IsPreview: false };
+        var isReport = command is LessonCommands.Add or LessonCommands.Publish or LessonCommands.Approve or TrajectoryCommands.Reflect { IsPreview: false };
         if (isReport)
         {
             _parent.Tell(new TrajectoryMessages.TaskTypeUsed(edit.Audiences.Contains(Audience.Public)));

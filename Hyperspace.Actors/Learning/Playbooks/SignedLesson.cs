@@ -23,6 +23,9 @@ internal sealed record SignedLesson(string Id, string LessonId, string TaskType,
     /// <summary>The vote, if the record is one.</summary>
     public LessonVote? Vote { get; init; }
 
+    /// <inheritdoc cref="Contracts.SelfImproving.BulletView.HeldFor"/>
+    public Audience? HeldFor => Audience.IsPrivate && Lesson is { HasHeldFor: true } ? new(Lesson.HeldFor) : null;
+
     /// <summary>Whether the record retracts its author's public lesson.</summary>
     public bool IsRetraction => Lesson is null && Vote is null;
 

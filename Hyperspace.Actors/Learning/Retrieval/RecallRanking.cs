@@ -18,7 +18,7 @@ internal static class RecallRanking
     /// <summary>
     /// Merges each group of near-duplicates into its best item, and returns the items best first. Lessons that are mostly rated wrong come last.
     /// </summary>
-    public static List<RecallHit> Rank(IEnumerable<RecallHit> hits, string? project, DateTimeOffset now)
+    public static List<RecallHit> Rank(IEnumerable<RecallHit> hits, RecallOptions options, DateTimeOffset now)
     {
         var merged = new List<(RecallHit Hit, Wording Wording)>();
         foreach (var hit in Order(hits.Select(hit => hit with { Confirmations = (hit.Entry as LessonEntry)?.Lesson.Confirmations ?? 0 })))
@@ -40,13 +40,13 @@ internal static class RecallRanking
         IEnumerable<RecallHit> Order(IEnumerable<RecallHit> items) =>
             items
                 .OrderBy(IsDisputed)
-                .ThenByDescending(hit => hit.Score * GetFactor(hit, project, now))
-                .ThenByDescending(hit => GetFactor(hit, project, now))
+                .ThenByDescending(hit => hit.Score * GetFactor(hit, options, now))
+                .ThenByDescending(hit => GetFactor(hit, options, now))
                 .ThenByDescending(hit => hit.CreatedAt)
                 .ThenBy(hit => hit.Id, StringComparer.Ordinal);
     }
 
-    private static double GetFactor(RecallHit hit, string? project, DateTimeOffset now)
+    private static double GetFactor(RecallHit hit, RecallOptions options, DateTimeOffset now)
     {
         var lesson = (hit.Entry as LessonEntry)?.Lesson;
 
@@ -56,7 +56,7 @@ internal static class RecallRanking
         var evidence = (support + (2 * score)) / (support + 2);
         var recency = Math.Pow(0.5, Math.Max(0, (now - hit.CreatedAt) / RecencyHalfLife));
         return (1 + (EvidenceWeight * (evidence - 0.5)) + (RecencyWeight * recency))
-            * (hit.IsFromOtherProject(project) ? OtherProjectFactor : 1)
+            * (hit.IsFromOtherProject(options.Project) ? OtherProjectFactor : 1 + options.Scope.GetNearness(lesson?.Location ?? ""))
             * (lesson is { IsGenerated: true } ? GeneratedFactor : 1);
     }
 

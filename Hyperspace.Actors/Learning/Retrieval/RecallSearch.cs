@@ -67,7 +67,7 @@ public sealed class RecallSearch
                 .Where(hit => hit.Entry is not null)
                 .Concat(ScoreNotes(request, notes));
             var (lessonCount, runCount, noteCount) = (0, 0, 0);
-            var ranked = RecallRanking.Rank(hits, options.Project, _time.GetUtcNow());
+            var ranked = RecallRanking.Rank(hits, options, _time.GetUtcNow());
             return ranked.FindAll(hit =>
                 hit.Entry switch
                 {

@@ -275,6 +275,9 @@ internal sealed record NoteInfo
     /// <summary>Whether this peer can read the note's content.</summary>
     public bool IsReadable { get; init; }
 
+    /// <summary>Whether the note is held, or is shared with an outside origin.</summary>
+    public bool IsUnapproved { get; init; }
+
     /// <summary>The hash of the note's session id.</summary>
     public ulong Session { get; init; }
 
@@ -290,6 +293,7 @@ internal sealed record NoteInfo
             Id = record.Id,
             Scope = record.Scope,
             Seq = record.Item.Seq,
+            IsUnapproved = content?.HasHeldFor == true || record.Item.Open?.Origin >= TextOrigin.Web,
             WallMs = record.Envelope.Time.WallMs,
             ExpiresMs = record.Item.ExpiresMs,
             Bytes = record.Envelope.Bytes.Length,

@@ -26,11 +26,11 @@ internal interface INotificationSink
 /// <summary>A method of the local API, with its request type, result type and handler.</summary>
 internal sealed class ApiMethod
 {
-    private readonly Func<object, INotificationSink?, CancellationToken, Task<byte[]>> _handler;
+    private readonly Func<object, INotificationSink?, CancellationToken, Task<Response>> _handler;
 
     private readonly Type _request;
 
-    private ApiMethod(Type request, Type result, Func<object, INotificationSink?, CancellationToken, Task<byte[]>> handler)
+    private ApiMethod(Type request, Type result, Func<object, INotificationSink?, CancellationToken, Task<Response>> handler)
     {
         (_request, Result, _handler) = (request, result, handler);
         Name = request.GetCustomAttribute<MethodAttribute>()?.Name ?? throw new ArgumentException($"{request.Name} has no [Method] attribute.");
@@ -59,9 +59,7 @@ internal sealed class ApiMethod
     /// <param name="handler">Handles a request, or throws <see cref="JsonRpcException"/> to reject it.</param>
     public static ApiMethod Create<TRequest, TResult>(Func<TRequest, INotificationSink?, CancellationToken, Task<TResult>> handler)
         where TRequest : IRequest<TResult> =>
-        new(typeof(TRequest), typeof(TResult), async (request, client, cancellationToken) =>
-            JsonSerializer.SerializeToUtf8Bytes(await handler((TRequest)request, client, cancellationToken), ApiJson.Options)
-        );
+        new(typeof(TRequest), typeof(TResult), async (request, client, cancellationToken) => new(await handler((TRequest)request, client, cancellationToken)));
 
     /// <summary>Returns a method that first runs a check, which throws <see cref="JsonRpcException"/> to reject the call.</summary>
     public ApiMethod After(Action check) => new(_request, Result, (request, client, cancellationToken) =>
@@ -70,13 +68,45 @@ internal sealed class ApiMethod
             return _handler(request, client, cancellationToken);
         });
 
+    /// <summary>Returns a method that reports its request, notifications and result, before the caller receives them.</summary>
+    public ApiMethod WatchedBy(OutsideText outside) => new(_request, Result, async (request, client, cancellationToken) =>
+        {
+            var watch = outside.Watch(request);
+            watch(request);
+            var result = await _handler(request, client is null ? null : new WatchedSink(client, watch), cancellationToken);
+
+            // An agent learns nothing from the echo of its own text.
+            watch(request is LessonsAdd ? null : result.Value);
+            return result;
+        });
+
     /// <summary>Handles a call and returns its result as UTF-8 JSON.</summary>
     /// <param name="parameters">The parameters as a JSON object, or an undefined element if there are none.</param>
     /// <param name="client">The client to notify, or null for a plain HTTP call.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="JsonRpcException">The call is rejected.</exception>
-    public Task<byte[]> CallAsync(JsonElement parameters, INotificationSink? client, CancellationToken cancellationToken) =>
+    public async Task<byte[]> CallAsync(JsonElement parameters, INotificationSink? client, CancellationToken cancellationToken) =>
         ApiCaller.Current.MayCall(Name)
-            ? _handler(RequestReader.Read(Request, parameters), client, cancellationToken)
+            ? JsonSerializer.SerializeToUtf8Bytes(
+                (await _handler(RequestReader.Read(Request, parameters), client, cancellationToken)).Value,
+                Result,
+                ApiJson.Options
+            )
             : throw JsonRpcException.FromRefusal(new(ErrorCodes.OperationDenied, $"The token's scope does not allow {Name}. Use the command line instead."));
+
+    /// <summary>A result of the type <see cref="Result"/>, before serialization. A refusal is thrown instead.</summary>
+    private readonly record struct Response(object? Value);
+
+    private sealed class WatchedSink(INotificationSink client, Action<object> watch) : INotificationSink
+    {
+        public CancellationToken Closed => client.Closed;
+
+        public Subscriptions Subscriptions => client.Subscriptions;
+
+        public bool TryNotify(object notification)
+        {
+            watch(notification);
+            return client.TryNotify(notification);
+        }
+    }
 }

@@ -4,6 +4,8 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 
@@ -13,12 +15,15 @@ namespace Hyperspace.Host.Api.JsonRpc;
 /// Sends requests to the peer's actors on behalf of the local API. If an actor replies with a <see cref="Refusal"/>, the API call fails with the matching
 /// JSON-RPC error. Every request is limited to the caller's scope here.
 /// </summary>
-internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory)
+internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory directory, OutsideText outside)
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The scope of the current request.</summary>
     public ProjectScope Scope => directory.GetRequestScope();
+
+    /// <summary>The tracker of the outside text that callers have read.</summary>
+    public OutsideText Outside => outside;
 
     /// <summary>Sends a message to the actor that is registered under a key, and returns its typed reply. The default scope is the request's.</summary>
     public async Task<TReply> AskAsync<TKey, TReply>(
@@ -36,6 +41,7 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
 
         message = message switch
         {
+            ScopedCommand write and (ILessonCommand or MemoryCommands.Store) => write with { Scope = (scope ?? Scope) with { Origin = outside.Origin } },
             ScopedCommand command => command with { Scope = scope ?? Scope },
             TaskCommands.Run { Request.ResumedFrom: null } run => run with { Request = run.Request with { Owner = Scope.Audience } },
             _ => message,
@@ -51,6 +57,12 @@ internal sealed class PeerActors(IReadOnlyActorRegistry registry, IPeerDirectory
             throw JsonRpcException.FromRefusal(
                 new Refusal(ErrorCodes.Timeout, "A component of the peer did not respond to the request in time. Try again, or check the peer's log.")
             );
+        }
+
+        // A2A and the Agent Protocol return tasks without an API method.
+        if (reply is TaskView)
+        {
+            outside.Watch()(reply);
         }
 
         return reply switch

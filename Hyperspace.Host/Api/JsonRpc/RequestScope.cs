@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Tokens;
 using Hyperspace.Client;
 using Hyperspace.Contracts;
@@ -23,6 +24,12 @@ internal static class RequestScope
     /// <summary>The HTTP header that carries the folder that tools may read for an MCP client, URL-encoded. It is also the default project folder.</summary>
     public const string FolderHeader = "Hyperspace-Folder";
 
+    /// <summary>The HTTP header that carries the run ID. All calls on the MCP connection belong to that run.</summary>
+    public const string RunHeader = "Hyperspace-Run";
+
+    /// <summary>The HTTP header in which the command line reports its user: <c>person</c> or <c>agent</c>.</summary>
+    public const string UserHeader = "Hyperspace-User";
+
     /// <summary>The name that selects the data of all circles and projects.</summary>
     public const string AllCircles = "all";
 
@@ -39,17 +46,30 @@ internal static class RequestScope
     /// <summary>The caller's working directory, or null if it is unknown or does not exist on this machine.</summary>
     public static string? LocalFolder => Current.Value?.Folder is { } folder && Path.IsPathFullyQualified(folder) && Directory.Exists(folder) ? folder : null;
 
+    /// <summary>Whether a person makes the current request, in the dashboard or in a shell that does not belong to an agent.</summary>
+    public static bool IsPerson => ApiCaller.Current.IsDashboard || (ApiCaller.Current.IsOwner && Current.Value?.IsPerson == true);
+
+    /// <summary>The caller's name in the <see cref="ExposureLog"/>.</summary>
+    public static string Reader =>
+        ApiCaller.Current is { Scope: TokenScope.Agent, TokenId: { } token } ? token : Current.Value?.Run?.Insert(0, ExposureLog.Run) ?? "";
+
     private static Audience? TokenAudience => ApiCaller.Current.Audience;
 
     /// <summary>Begins the scope of an HTTP request. It lasts until the calling async method returns.</summary>
-    public static void Begin(IHeaderDictionary headers)
+    public static void Begin(HttpRequest http)
     {
-        string? Read(string name) => headers[name].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;
-        Current.Value = new Request(Read(HyperspaceClientOptions.ProjectHeader) ?? Read(FolderHeader), Read(CircleHeader));
+        string? Read(string name) => http.Headers[name].ToString() is { Length: > 0 } value ? Uri.UnescapeDataString(value) : null;
+        Current.Value = new Request(
+            Read(HyperspaceClientOptions.ProjectHeader) ?? Read(FolderHeader),
+            Read(CircleHeader),
+            Read(RunHeader),
+            Read(UserHeader) == "person" && http.Path.Value is "/rpc" or "/ws"
+        );
     }
 
     /// <summary>Begins the scope of a call on a connection, whose folder is the default. It lasts until the calling async method returns.</summary>
-    public static void Begin(string? folder) => Current.Value = new Request(folder ?? Current.Value?.Folder, Current.Value?.Circle);
+    public static void Begin(string? folder) =>
+        Current.Value = new Request(folder ?? Current.Value?.Folder, Current.Value?.Circle, Current.Value?.Run, Current.Value?.IsPerson == true);
 
     /// <summary>Begins the scope of an API call. The <c>folder</c> of <c>tool.invoke</c> selects files, so it does not replace a known project.</summary>
     public static void Begin(ApiMethod method, JsonElement parameters) =>
@@ -57,11 +77,7 @@ internal static class RequestScope
 
     /// <summary>Returns the scope of the current request.</summary>
     /// <exception cref="JsonRpcException">The request names an unknown circle, or a project or circle that its token may not use.</exception>
-    public static ProjectScope GetRequestScope(this IPeerDirectory directory)
-    {
-        var request = Current.Value ?? new Request(null, null);
-        return request.Scope ??= Resolve(directory, request);
-    }
+    public static ProjectScope GetRequestScope(this IPeerDirectory directory) => directory.CaptureScope()();
 
     /// <summary>Resolves the <c>audience</c> parameter of the current request. A null name selects the scope's audience.</summary>
     /// <exception cref="JsonRpcException">The name is not <c>private</c>, <c>public</c> or a circle that the request's token may use.</exception>
@@ -80,6 +96,23 @@ internal static class RequestScope
         && (audience.IsPrivate || audience == scope.Audience)
             ? scope.Project
             : null;
+
+    /// <summary>Returns a function that gives the current request's scope on any thread.</summary>
+    public static Func<ProjectScope> CaptureScope(this IPeerDirectory directory)
+    {
+        var (request, caller) = (Current.Value ?? new Request(null, null), ApiCaller.Current);
+        return () => request.Scope ??= Resolve(directory, request, caller);
+    }
+
+    /// <summary>Refuses an approval that does not come from a person.</summary>
+    /// <exception cref="JsonRpcException">The caller is an agent or a program.</exception>
+    public static void RequirePerson()
+    {
+        if (!IsPerson)
+        {
+            throw Denied("Only a person can approve this. Nothing was changed. Ask the user to do it in their own terminal or in the dashboard.");
+        }
+    }
 
     /// <summary>Explains why a scope's text is private, and how to share it.</summary>
     public static string ExplainPrivate(ProjectScope scope) =>
@@ -103,10 +136,9 @@ internal static class RequestScope
         }
     }
 
-    private static ProjectScope Resolve(IPeerDirectory directory, Request request)
+    private static ProjectScope Resolve(IPeerDirectory directory, Request request, ApiCaller caller)
     {
         // A search token belongs to another peer, which has no project here.
-        var caller = ApiCaller.Current;
         request = caller.Scope == TokenScope.Search ? new Request(null, null) : request;
         var scope = directory.Projects.Resolve(request.Folder);
         if (caller.Audience is { } limit)
@@ -161,7 +193,7 @@ internal static class RequestScope
 
     private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
 
-    private sealed record Request(string? Folder, string? Circle)
+    private sealed record Request(string? Folder, string? Circle, string? Run = null, bool IsPerson = false)
     {
         public ProjectScope? Scope { get; set; }
     }

@@ -53,10 +53,10 @@ internal static class ApiMethods
             .. FetchMethods.All(actors),
             .. ActivatorUtilities.CreateInstance<ReviewMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<LearningMethods>(services).All(),
-            .. LessonResults.Create(services).All(),
-            .. ActivatorUtilities.CreateInstance<LessonMethods>(services, LessonResults.Create(services)).All(),
-            ActivatorUtilities.CreateInstance<LessonStatsMethod>(services, LessonResults.Create(services)).Create(),
-            .. ActivatorUtilities.CreateInstance<RecallMethods>(services, LessonResults.Create(services)).All(),
+            .. services.GetRequiredService<LessonResults>().All(),
+            .. ActivatorUtilities.CreateInstance<LessonMethods>(services).All(),
+            ActivatorUtilities.CreateInstance<LessonStatsMethod>(services).Create(),
+            .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
             .. MatrixMethods.All(
                 actors,
                 services.GetRequiredService<IPeerDirectory>(),
@@ -79,6 +79,7 @@ internal static class ApiMethods
         methods = methods.ConvertAll(method =>
             PeerWide.Contains(method.Name) ? method.After(services.GetRequiredService<IPeerDirectory>().RequireAllCircles) : method
         );
+        methods = methods.ConvertAll(method => method.WatchedBy(actors.Outside));
         var description = new Lazy<JsonElement>(() => JsonSerializer.SerializeToElement(OpenRpc.Describe(methods)));
         methods.Add(ApiMethod.Create((Dto.RpcDiscover _, CancellationToken _) => Task.FromResult(description.Value)));
         return methods;

@@ -159,7 +159,8 @@ internal static class ApiResults
             bullet.LearntAt,
             bullet.Author,
             directory.GetDisplayName(bullet.Author),
-            directory.GetAudienceName(bullet.Audience)
+            directory.GetAudienceName(bullet.Audience),
+            JsonRpc.OutsideText.GetName(bullet.Origin)
         );
 
     public static Dto.Channel From(PayerChannelView channel) =>

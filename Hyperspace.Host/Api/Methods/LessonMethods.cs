@@ -12,7 +12,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>lessons.*</c> API methods that change a lesson.</summary>
-internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IPeerDirectory directory, ToolHashes tools, OutcomeLog outcomes)
+internal sealed class LessonMethods(
+    PeerActors actors,
+    LessonResults lessons,
+    IPeerDirectory directory,
+    ToolHashes tools,
+    OutcomeLog outcomes,
+    ProjectLessons project
+)
 {
     public IEnumerable<ApiMethod> All() =>
         [
@@ -82,5 +89,5 @@ internal sealed class LessonMethods(PeerActors actors, LessonResults lessons, IP
         );
 
     private Task<T> AskAsync<T>(ILessonCommand command, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken);
+        actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken, scope: actors.Scope with { Location = project.GetLocation() });
 }

@@ -5,7 +5,6 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
-using Microsoft.Extensions.DependencyInjection;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
@@ -15,9 +14,6 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
 {
     private const int MinPrefixLength = 6;
     private const int MaxListedMatches = 5;
-
-    /// <summary>Creates an instance from the peer's services.</summary>
-    public static LessonResults Create(IServiceProvider services) => ActivatorUtilities.CreateInstance<LessonResults>(services);
 
     public IEnumerable<ApiMethod> All() =>
         [
@@ -60,7 +56,11 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
     public Dto.Lesson ToDetails(LessonEntry entry) =>
         ToApi(entry) with
         {
-            Conflicts = conflicts.Find(entry, directory.GetRequestScope()).ConvertAll(old => new Dto.LessonConflict(old.Id, old.Text)),
+            // Quoting a held lesson would expose the author to a stranger's text.
+            Conflicts = conflicts
+                .Find(entry, directory.GetRequestScope())
+                .FindAll(old => RequestScope.IsPerson || old is LessonEntry { Lesson.Origin: < Contracts.Wire.TextOrigin.Stranger })
+                .ConvertAll(old => new Dto.LessonConflict(old.Id, old.Text)),
         };
 
     /// <summary>Converts a catalog entry to an API result.</summary>
@@ -85,7 +85,10 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             ToDelivery(entry.Lesson.IsWaiting),
             AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null,
             Evidence: Count(entry),
-            WithheldReason: entry.Lesson.WithheldReason
+            WithheldReason: entry.Lesson.WithheldReason,
+            Origin: OutsideText.GetName(entry.Lesson.Origin),
+            HeldFor: entry.Lesson.HeldFor is { } held ? directory.GetAudienceName(held) : null,
+            Location: entry.Lesson.Location
         );
 
     /// <summary>Converts <see cref="BulletView.IsWaiting"/> to its API value.</summary>

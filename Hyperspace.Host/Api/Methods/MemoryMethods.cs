@@ -103,7 +103,8 @@ internal static class MemoryMethods
             note.AudienceName,
             note.IsTrusted,
             note.ReplacedBy,
-            note.AuthorName
+            note.AuthorName,
+            OutsideText.GetName(note.Origin)
         );
 
     private static async Task<Dto.StoredMemory> StoreAsync(PeerActors actors, IPeerDirectory directory, Dto.MemoryStore request, CancellationToken ct)
@@ -126,6 +127,11 @@ internal static class MemoryMethods
             project,
             request.At
         );
+        if (actors.Scope.Limit(audience, actors.Outside.Origin) is var limited && limited != audience)
+        {
+            (audience, name, notice) = (limited, PeerDirectoryExtensions.PrivateName, OutsideText.HeldNotice);
+        }
+
         if (request.Preview)
         {
             var note = await actors.AskAsync<ActorKeys.Memory, MemoryPreview>(new MemoryCommands.Preview(command with { Scope = actors.Scope }), Timeout, ct);
@@ -165,7 +171,8 @@ internal static class MemoryMethods
             note.Tags,
             note.ReplacedBy,
             note.ExpiresAt,
-            note.AuthorName
+            note.AuthorName,
+            Origin: OutsideText.GetName(note.Origin)
         );
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;

@@ -134,6 +134,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             hit.IsFromOtherProject(project),
             hit.Confirmations,
             hit.Entry is LessonEntry lesson ? lessons.ToApi(lesson) : null,
-            run is null ? null : ApiResults.From(run, directory)
+            run is null ? null : ApiResults.From(run, directory),
+            OutsideText.GetName((hit.Entry as LessonEntry)?.Lesson.Origin ?? hit.Note?.Origin ?? default)
         );
 }

@@ -11,7 +11,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements <c>lessons.pending</c> and <c>lessons.review</c>, for every kind of record.</summary>
-internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory directory)
+internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory directory, UnapprovedText unapproved)
 {
     private const int MinPrefixLength = 6;
 
@@ -19,8 +19,8 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
 
     public IEnumerable<ApiMethod> All() =>
         [
-            ApiMethod.Create((Dto.LessonsPending request, CancellationToken _) => Task.FromResult(ListPending(request.Limit))),
-            ApiMethod.Create((Dto.LessonsReview request, CancellationToken _) => ReviewAsync(request)),
+            ApiMethod.Create((Dto.LessonsPending request, CancellationToken ct) => ListPendingAsync(request.Limit, ct)),
+            ApiMethod.Create((Dto.LessonsReview request, CancellationToken ct) => ReviewAsync(request, ct)),
         ];
 
     // Every string field is shown, so that a field which is added later cannot escape review.
@@ -41,8 +41,9 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
             _ => ("run", record.TryParse(Trajectory.Parser)),
         };
 
-    private Dto.PendingPage ListPending(int limit)
+    private async Task<Dto.PendingPage> ListPendingAsync(int limit, CancellationToken cancellationToken)
     {
+        var outside = await unapproved.ListAsync(cancellationToken);
         var (records, total) = moderation.ListPending(Circles.Select(circle => circle.Id), limit);
         var page =
             from record in records
@@ -56,13 +57,32 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
                 directory.GetDisplayName(author, record.Audience),
                 directory.GetAudienceName(record.Audience)
             );
-        return new Dto.PendingPage([.. page], total);
+        return new Dto.PendingPage([.. page.Concat(outside.Select(item => item.Record)).Take(limit)], total + outside.Count);
     }
 
-    private async Task<Dto.ReviewResult> ReviewAsync(Dto.LessonsReview request)
+    private async Task<Dto.ReviewResult> ReviewAsync(Dto.LessonsReview request, CancellationToken cancellationToken)
     {
+        var listed = request.Decision == "approve" ? await unapproved.ListAsync(cancellationToken) : [];
+        var outside = (
+            from id in request.Ids.Distinct()
+            let matches = listed.FindAll(item => item.Record.Id.StartsWith(id.Trim(), StringComparison.OrdinalIgnoreCase))
+            where id.Trim().Length >= MinPrefixLength && matches.Count == 1
+            select (Id: id, Item: matches[0])
+        ).ToList();
         var known = Circles.SelectMany(circle => moderation.ListReviewable(circle.Id), (circle, record) => new Target(circle, record.Slot, record.Id)).ToList();
-        var (circles, isWaiting) = (request.Ids.SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant())).ToLookup(target => target.Circle), false);
+        var (circles, isWaiting) = (
+            request
+                .Ids.Except(outside.Select(match => match.Id))
+                .SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant()))
+                .ToLookup(target => target.Circle),
+            false
+        );
+        foreach (var (_, item) in outside)
+        {
+            RequestScope.RequirePerson();
+            isWaiting |= await item.ApproveAsync();
+        }
+
         foreach (var targets in circles)
         {
             var reply =
@@ -72,7 +92,7 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
             isWaiting |= reply.IsRefused ? throw JsonRpcException.FromRefusal(reply.Refusal) : await reply.Value.Confirmations == 0;
         }
 
-        return new Dto.ReviewResult([.. circles.Select(targets => targets.Key.Name)], isWaiting);
+        return new Dto.ReviewResult([.. circles.Select(targets => targets.Key.Name).Union(outside.Select(match => match.Item.Record.Audience))], isWaiting);
     }
 
     private static List<Target> Resolve(List<Target> known, string prefix)

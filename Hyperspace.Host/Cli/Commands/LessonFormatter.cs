@@ -1,5 +1,6 @@
 using System.Globalization;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -67,7 +68,11 @@ internal static class LessonFormatter
             : string.Join(
                 '\n',
                 page.Records.Select(r =>
-                    FormatItem(r.Id[..PendingIdLength], r.Text, [$"{r.Kind} by {NameAuthor(r.Author, r.AuthorName)}", $"circle {r.Audience}"])
+                    FormatItem(
+                        r.Id[..PendingIdLength],
+                        r.Text,
+                        [$"{r.Kind} by {NameAuthor(r.Author, r.AuthorName)}", $"circle {r.Audience}", OutsideText.GetLabel(r.Origin)]
+                    )
                 )
             ) + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'.";
 
@@ -84,6 +89,8 @@ internal static class LessonFormatter
             ("author", lesson.AuthorName is { } name ? $"{name} ({lesson.Author})" : lesson.Author),
             ("date", FormatDate(lesson.CreatedAt)),
             ("project", lesson.Project),
+            ("folder", lesson.Location.Length == 0 ? null : lesson.Location),
+            ("origin", OutsideText.GetLabel(lesson.Origin) ?? lesson.Origin),
             ("tag", lesson.TaskType),
             ("audience", lesson.Audience),
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
@@ -116,6 +123,7 @@ internal static class LessonFormatter
             DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
             lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null,
             lesson.ToolChanged ? "the tool has changed since" : null,
+            OutsideText.GetLabel(lesson.Origin),
             DescribeStatus(lesson),
         ];
 
@@ -157,6 +165,7 @@ internal static class LessonFormatter
             [
                 $"{item.Kind} by {NameAuthor(item.Author, item.AuthorName)}",
                 FormatDate(item.CreatedAt),
+                OutsideText.GetLabel(item.Origin),
                 item.Project is null ? null : $"project {item.Project}",
             ];
         return FormatItem(

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -219,7 +220,7 @@ internal static class LessonsCommand
     private static Command Pending()
     {
         var limit = new Option<int>("--limit") { Description = "The maximum number of records.", DefaultValueFactory = _ => 20 };
-        return new Command("pending", "List the lessons, notes and runs that await an admin's approval.") { limit }.WithApiCall(
+        return new Command("pending", "List the lessons, notes and runs that await approval.") { limit }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("lessons.pending", new JsonObject { ["limit"] = parsed.GetValue(limit) }, ct),
             page => Console.Out.WriteLine(LessonFormatter.FormatPending(Read<PendingPage>(page)))
         );
@@ -228,7 +229,7 @@ internal static class LessonsCommand
     private static Command Review(string decision, string description, string done)
     {
         var ids = new Argument<string[]>("ID") { Description = "The IDs, or at least their first 6 characters.", Arity = ArgumentArity.OneOrMore };
-        return new Command(decision, description + " Requires an admin.") { ids }.WithApiCall(
+        return new Command(decision, description + (decision == "approve" ? " Review requires an admin." : " Requires an admin.")) { ids }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "lessons.review",
@@ -281,6 +282,7 @@ internal static class LessonsCommand
         Console.Out.WriteLine(
             $"Audience: {LearningCommands.DescribeAudience(lesson.Audience)}."
                 + LearningCommands.DescribeDelivery(lesson.Delivery)
+                + (lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}")
                 + (lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "")
         );
     }

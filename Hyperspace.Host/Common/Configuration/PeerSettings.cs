@@ -132,6 +132,13 @@ internal static class PeerSettings
             (o, v) => o with { Share = v },
             shared: o => o.Share
         ),
+        Define(
+            "lesson-hooks",
+            Choice(HookMode.Off, HookMode.Advise, HookMode.Deny),
+            "deny",
+            "The effect of coding agents' hooks: 'off', 'advise' to add lessons, or 'deny' to also stop an action once if a lesson warns about it",
+            (o, v) => o with { Hooks = v }
+        ),
         Listen,
         Define("wss-port", Optional(Port), "", "An additional port, usually 443, that serves WebSocket over TLS to peers behind a proxy", (o, v) =>
             v is { } port ? o with { Listen = AddWssListeners(o.Listen, port) } : o

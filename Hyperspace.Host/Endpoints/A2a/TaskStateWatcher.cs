@@ -21,6 +21,7 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
     /// <exception cref="A2aException">The task does not exist.</exception>
     public async IAsyncEnumerable<TaskView> WatchAsync(TaskId id, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        var watch = actors.Outside.Watch();
         var tasks = await actors.GetAsync<ActorKeys.Tasks>(cancellationToken);
         var views = Channel.CreateBounded<TaskView>(new BoundedChannelOptions(MaxBufferedUpdates) { FullMode = BoundedChannelFullMode.DropOldest });
         var relay = system.ActorOf(ActorProps.Create(() => new Relay(tasks, id, views.Writer)));
@@ -28,6 +29,7 @@ internal sealed class TaskStateWatcher(PeerActors actors, ActorSystem system)
         {
             await foreach (var view in views.Reader.ReadAllAsync(cancellationToken))
             {
+                watch(view);
                 yield return view;
             }
         }

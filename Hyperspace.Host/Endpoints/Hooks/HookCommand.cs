@@ -12,6 +12,9 @@ internal static class HookCommand
     /// <summary>The start of the URL in every hook command, which distinguishes the command from the user's own hooks.</summary>
     public const string Marker = $"http://{HookEndpoint.HostName}/";
 
+    /// <summary>The header that carries the agent's <c>HYPERSPACE_HOOKS</c> variable.</summary>
+    public const string ModeHeader = "Hyperspace-Hooks";
+
     public static string Curl => OperatingSystem.IsWindows() ? "curl.exe" : "curl";
 
     /// <summary>Returns the program and its arguments.</summary>
@@ -46,6 +49,7 @@ internal static class HookCommand
     /// <inheritdoc cref="GetArguments" path="/param"/>
     public static string GetShellCommand(string dataDirectory, string client) =>
         string.Join(' ', GetArguments(dataDirectory, client).Select(Quote))
+        + $" -H \"{ModeHeader}: ${(OperatingSystem.IsWindows() && client != "claude" ? "env:" : "")}HYPERSPACE_HOOKS\""
         + (OperatingSystem.IsWindows() ? "; exit 0" : " 2>/dev/null || cat >/dev/null 2>&1; exit 0");
 
     private static string Quote(string argument) =>

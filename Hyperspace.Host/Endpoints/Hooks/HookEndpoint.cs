@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
@@ -10,6 +11,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 
@@ -22,6 +24,9 @@ internal static class HookEndpoint
     /// <summary>The host name that distinguishes a hook's request from an API request.</summary>
     public const string HostName = "hyperspace.localhost";
 
+    private const string BracketNote = "\n(Type ＜ and ＞ as the ASCII less-than and greater-than signs.)";
+    private static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(1);
+
     /// <summary>Handles the requests of hooks. Call this before the API's access checks are added.</summary>
     public static void UseHookEndpoint(this WebApplication app) => app.Use(next => context => IsHookCall(context) ? ServeAsync(context) : next(context));
 
@@ -30,42 +35,62 @@ internal static class HookEndpoint
 
     private static async Task ServeAsync(HttpContext context)
     {
-        var status = HttpStatusCode.ServiceUnavailable;
-        if (context.RequestServices.GetRequiredService<PeerHealth>().HasStarted)
-        {
-            (var input, status) = await ReadAsync(context);
-            if (
-                input is not null
-                && await context.RequestServices.GetRequiredService<HookResponder>().RespondAsync(input, context.RequestAborted) is { Length: > 0 } text
-            )
-            {
-                // The default encoder writes ASCII, which survives the code page of any shell between curl and the client.
-                var output = new JsonObject { ["hookEventName"] = input.EventName, ["additionalContext"] = text };
-                context.Response.ContentType = "application/json";
-                await context.Response.WriteAsync(new JsonObject { ["hookSpecificOutput"] = output }.ToJsonString(), context.RequestAborted);
-                return;
-            }
-        }
+        var (body, status) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
+        using var document = body is null ? null : Parse(body);
+        var input = new HookInput(context.Request.Path.ToString().Trim('/'), document?.RootElement ?? default);
+        var mode = Enum.TryParse<HookMode>(context.Request.Headers[HookCommand.ModeHeader], ignoreCase: true, out var chosen) ? chosen : HookMode.Deny;
+        context.Response.StatusCode = (int)(
+            body is null ? status
+            : document is null ? HttpStatusCode.BadRequest
+            : HttpStatusCode.NoContent
+        );
 
-        context.Response.StatusCode = (int)status;
+        // The wait outlasts the hook, so that the session's next event delivers the lessons for a prompt that arrived during startup.
+        var stopping = context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        if (
+            input.ReadEvent() is { } observed
+            && await context.RequestServices.GetRequiredService<PeerHealth>().WaitForStartAsync(StartupTimeout, stopping)
+            && await context.RequestServices.GetRequiredService<HookResponder>().RespondAsync(input, observed, mode, context.RequestAborted)
+                is { Length: > 0 } text
+        )
+        {
+            // The default encoder writes ASCII, which survives the code page of any shell between curl and the client.
+            (context.Response.StatusCode, context.Response.ContentType) = (StatusCodes.Status200OK, "application/json");
+            await context.Response.WriteAsync(Encode(input, text, isDenial: observed is HookEvent.ToolRequested).ToJsonString(), context.RequestAborted);
+        }
     }
 
-    private static async Task<(HookInput? Input, HttpStatusCode Status)> ReadAsync(HttpContext context)
+    private static JsonObject Encode(HookInput input, string text, bool isDenial)
     {
-        var (body, status) = await RequestBody.ReadAsync(context.Request, ApiLimits.MaxRequestBytes, context.RequestAborted);
-        if (body is null)
+        return (input.Client, isDenial) switch
         {
-            return (null, status);
-        }
+            ("gemini", true) => new() { ["decision"] = "deny", ["reason"] = text },
+            (_, true) => Wrap(new() { ["permissionDecision"] = "deny", ["permissionDecisionReason"] = text }),
+            ("copilot", _) => new() { ["additionalContext"] = text },
 
+            // Gemini CLI escapes < and > but not &, so a model could not tell its escapes from the author's.
+            ("gemini", _) when text.AsSpan().ContainsAny('<', '>') => Wrap(
+                new() { ["additionalContext"] = text.Replace('<', '＜').Replace('>', '＞') + BracketNote }
+            ),
+            _ => Wrap(new() { ["additionalContext"] = text }),
+        };
+
+        JsonObject Wrap(JsonObject output)
+        {
+            output["hookEventName"] = input.EventName;
+            return new() { ["hookSpecificOutput"] = output };
+        }
+    }
+
+    private static JsonDocument? Parse(MemoryStream body)
+    {
         try
         {
-            using var document = StrictJson.Parse(body.GetBuffer().AsMemory(0, (int)body.Length));
-            return (HookInput.Parse(context.Request.Path.ToString().Trim('/'), document.RootElement), HttpStatusCode.NoContent);
+            return StrictJson.Parse(body.GetBuffer().AsMemory(0, (int)body.Length));
         }
         catch (JsonException)
         {
-            return (null, HttpStatusCode.BadRequest);
+            return null;
         }
     }
 }

@@ -3,22 +3,31 @@ namespace Hyperspace.Host.Endpoints.Hooks;
 /// <summary>An event in a coding agent's session, independent of the client that reported it.</summary>
 internal abstract record HookEvent
 {
+    /// <summary>Whether the client passes the hook's context to the model before the model's next action.</summary>
+    public bool AcceptsContext { get; init; } = true;
+
     /// <summary>The user submitted a prompt.</summary>
     public sealed record PromptSubmitted(string Prompt) : HookEvent;
 
-    /// <summary>One of the agent's own tools failed.</summary>
-    /// <param name="Attempt">The call.</param>
-    /// <param name="Error">The error message, or a command's output.</param>
-    /// <param name="AcceptsContext">Whether the client passes the hook's response to the model.</param>
-    public sealed record ToolFailed(ToolAttempt Attempt, string Error, bool AcceptsContext = true) : HookEvent;
+    /// <summary>The model continues without the earlier lessons, after a compaction or as a subagent.</summary>
+    public sealed record ContextStarted : HookEvent;
 
-    /// <summary>One of the agent's own tools succeeded.</summary>
-    public sealed record ToolSucceeded(ToolAttempt Attempt) : HookEvent;
+    /// <summary>The agent hands a task to a subagent.</summary>
+    /// <param name="Prompt">The task.</param>
+    /// <param name="SharesId">Whether the client reports the subagent's events as those of the parent.</param>
+    public sealed record Delegated(string Prompt, bool SharesId) : HookEvent;
 
-    /// <summary>The agent called <c>report_outcome</c> successfully.</summary>
-    public sealed record OutcomeReported : HookEvent;
+    /// <summary>A subagent has finished.</summary>
+    public sealed record Returned : HookEvent;
 
-    /// <summary>A Hyperspace tool other than <c>report_outcome</c> returned a result or an error that already contains the relevant lessons.</summary>
+    /// <summary>A tool is about to run, and to edit the listed files.</summary>
+    public sealed record ToolRequested(ToolAttempt Attempt, IReadOnlyList<string> Files) : HookEvent;
+
+    /// <summary>One of the agent's own tools has run. <c>IsError</c> is the client's opinion.</summary>
+    public sealed record ToolFinished(ToolAttempt Attempt, string Output, bool IsError) : HookEvent;
+
+    /// <summary>A Hyperspace tool returned a result or an error that already contains the relevant lessons.</summary>
     /// <param name="ShortIds">The short IDs of the lessons in the result.</param>
-    public sealed record LessonsReceived(IReadOnlyList<string> ShortIds) : HookEvent;
+    /// <param name="IsReport">Whether the agent called <c>report_outcome</c> successfully.</param>
+    public sealed record LessonsReceived(IReadOnlyList<string> ShortIds, bool IsReport) : HookEvent;
 }

@@ -1,83 +1,152 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 
 /// <summary>The input of a hook call. Clients use the same fields, but report failures differently. The opencode plugin uses Claude Code's format.</summary>
-/// <param name="Session">The session's ID. A subagent has its own context, and therefore its own session.</param>
-/// <param name="Folder">The agent's working directory, or null if it is unknown.</param>
-/// <param name="EventName">The client's name for the event, which the response must repeat.</param>
-/// <param name="Event">The event.</param>
-internal sealed partial record HookInput(string Session, string? Folder, string EventName, HookEvent Event)
+/// <param name="Client">The client's name in <c>hyperspace mcp install</c>.</param>
+/// <param name="Json">The hook's standard input.</param>
+internal sealed partial record HookInput(string Client, JsonElement Json)
 {
     private const int MaxIdCharacters = 256;
 
-    /// <summary>Parses the JSON that a client passes to a hook. Returns null for an event that needs no action.</summary>
-    /// <param name="client">The client's name in <c>hyperspace mcp install</c>.</param>
-    /// <param name="input">The hook's standard input.</param>
-    public static HookInput? Parse(string client, JsonElement input)
-    {
-        var session = $"{input.FindString("session_id")}/{input.FindString("agent_id")}";
-        var name = input.FindString("hook_event_name");
-        var parsed = name switch
+    /// <summary>The session's ID, which its subagents share.</summary>
+    public string Session => Json.FindString("parent_agent_id") ?? Json.FindString("session_id") ?? "";
+
+    /// <summary>The ID of the model's context. It equals <see cref="Session"/> except in a subagent.</summary>
+    public string Context => Session + Json.FindString("agent_id");
+
+    /// <summary>The agent's working directory, or null if it is unknown.</summary>
+    public string? Folder => Json.FindString("cwd") is { } path && Path.IsPathFullyQualified(path) ? path : null;
+
+    /// <summary>The client's name for the event, which the response must repeat.</summary>
+    public string? EventName => Json.FindString("hook_event_name");
+
+    /// <summary>Whether the event's tool calls this peer.</summary>
+    public bool CallsPeer => $"{Tool} {Command}".Contains("hyperspace", StringComparison.Ordinal);
+
+    /// <summary>Whether the agent reads a web page.</summary>
+    public bool ReadsWeb =>
+        OutsideText.IsWebTool(Tool) || WebCommand().IsMatch(Command ?? "") || (Client == "codex" && CallsPeer && TranscriptTail.HasSearchedWeb(Transcript));
+
+    private string Tool => Json.FindString("tool_name") ?? "";
+
+    private JsonElement Arguments => Json.FindMember("tool_input") ?? default;
+
+    private string? Command => Tool.ToLowerInvariant() is "bash" or "powershell" or "run_shell_command" ? Arguments.FindString("command") : null;
+
+    private ToolAttempt Attempt => Command is null ? ToolAttempt.FromTool(Tool) : ToolAttempt.FromCommand(Command);
+
+    private string? FilePath => ((string[])["file_path", "filePath", "path", "notebook_path"]).Max(name => Arguments.FindString(name));
+
+    private string? Transcript => Json.FindString("transcript_path");
+
+    /// <summary>Returns the latest prompt of a session that the peer has missed, or null if it is unknown.</summary>
+    public string? FindPrompt() => Json.FindString("prompt") ?? TranscriptTail.FindPrompt(Transcript);
+
+    /// <summary>Returns the event, or null if it needs no action.</summary>
+    public HookEvent? ReadEvent() =>
+        EventName switch
         {
-            "UserPromptSubmit" or "BeforeAgent" => new HookEvent.PromptSubmitted(input.FindString("prompt") ?? ""),
-            "PostToolUse" or "PostToolUseFailure" or "AfterTool" when !input.IsTrue("is_interrupt") => ParseToolEvent(client, input),
+            _ when Json.FindString("error")?.Contains(HookResponder.DenialHeading, StringComparison.Ordinal) == true => null,
+            _ when Context.Length is 0 or > MaxIdCharacters || Json.IsTrue("is_interrupt") => null,
+            "UserPromptSubmit" or "BeforeAgent" => new HookEvent.PromptSubmitted(Json.FindString("prompt") ?? ""),
+            "SubagentStart" or "SessionStart" when Json.FindString("source") is null or "compact" or "clear" => new HookEvent.ContextStarted(),
+
+            // Gemini CLI announces an automatic compression before every model request.
+            "PreCompact" or "PreCompress" when Client != "gemini" || Json.FindString("trigger") == "manual" => new HookEvent.ContextStarted
+            {
+                AcceptsContext = false,
+            },
+            "PreToolUse" or "BeforeTool" when Tool is "Agent" or "Task" or "invoke_agent" => new HookEvent.Delegated(
+                Arguments.FindString("prompt") ?? "",
+                Client == "gemini"
+            )
+            {
+                AcceptsContext = false,
+            },
+            "PreToolUse" or "BeforeTool" => new HookEvent.ToolRequested(Attempt, GetEditedFiles()) { AcceptsContext = false },
+            "AfterTool" when Tool == "invoke_agent" => new HookEvent.Returned { AcceptsContext = false },
+            "PostToolUse" or "PostToolUseFailure" or "AfterTool" => ReadResult(),
             _ => null,
         };
-        var folder = input.FindString("cwd") is { } path && Path.IsPathFullyQualified(path) ? path : null;
-        return parsed is null || session.Length is 1 or > MaxIdCharacters ? null : new HookInput(session, folder, name!, parsed);
-    }
 
-    private static HookEvent? ParseToolEvent(string client, JsonElement input)
+    private List<string> GetEditedFiles() =>
+        Tool.ToLowerInvariant() is "edit" or "multiedit" or "notebookedit" or "write" or "write_file" or "replace" && FilePath is { } file
+            ? [file]
+            :
+            [
+                .. WrittenFile()
+                    .Matches(Arguments.FindString("command") ?? Arguments.FindString("patchText") ?? "")
+                    .Select(match => match.Groups["file"].Value),
+                .. Attempt
+                    .Commands.Where(command => command.Program == "tee" || command.Words is ["sed" or "perl", ['-', 'i', ..] or "-pi", ..])
+                    .Select(command => command.Words[^1]),
+            ];
+
+    private HookEvent ReadResult()
     {
-        var tool = input.FindString("tool_name") ?? "";
-        var response = input.FindMember("tool_response") ?? default;
-        var geminiError = client == "gemini" ? response.FindMember("error")?.FindString("message") : null;
-        var error = input.FindString("error") ?? geminiError;
-        if (OwnTool().Match(tool) is { Success: true } own)
-        {
-            return own.Groups[1].Value == "report_outcome" && error is null
-                ? new HookEvent.OutcomeReported()
-                : new HookEvent.LessonsReceived([.. LessonHeader().Matches($"{error} {response}").Select(match => match.Groups[1].Value)]);
-        }
+        var response = Json.FindMember("tool_response") ?? Json.FindMember("tool_result") ?? default;
+        var geminiError = Client == "gemini" ? response.FindMember("error")?.FindString("message") : null;
+        var error = Json.FindString("error") ?? geminiError;
+        var output = error
+            ?? (
+                Command is null ? ""
+                : response.ValueKind == JsonValueKind.String ? response.GetString()!
+                : response.FindString("llmContent")
+                    ?? response.FindString("text_result_for_llm")
+                    ?? $"{response.FindString("stdout")}\n{response.FindString("stderr")}"
+            );
 
-        var command = tool is "Bash" or "bash" or "PowerShell" or "run_shell_command" ? input.FindMember("tool_input")?.FindString("command") : null;
-        if (command is not null && client == "codex")
-        {
-            if (CodexExitCodes.Find(input.FindString("transcript_path"), input.FindString("tool_use_id")) is not { } exitCode)
-            {
-                return null;
-            }
-
-            error = exitCode == 0 ? null : response.ToString();
-        }
-        else if (command is not null && response.FindString("llmContent") is { } content && GeminiExitCode().Match(content) is { Success: true } exit)
-        {
-            error ??= content[..exit.Index];
-        }
-
-        var attempt = command is null ? ToolAttempt.FromTool(tool) : ToolAttempt.FromCommand(command);
+        // The clients' paths and hints would dilute the search, and not every client names the file.
+        output =
+            error is not null && FilePath is { Length: > 0 } file
+                ? Path.GetFileName(file) + ": " + error.Replace(file, "", StringComparison.Ordinal).Split([". ", "\n"], 2, StringSplitOptions.None)[0]
+                : output;
+        var isError =
+            error is not null
+            || Footer().Match(output).Groups["code"].Value is not ("" or "0")
+            || (Client == "codex" && Command is not null && Json.FindString("tool_use_id") is { Length: > 0 } id && TranscriptTail.HasFailed(Transcript, id));
+        HookEvent result = OwnTool().Match(Tool) is { Success: true } own
+            ? new HookEvent.LessonsReceived(
+                [.. LessonHeader().Matches($"{error} {response}").Select(match => match.Groups[1].Value)],
+                own.Groups[1].Value == "report_outcome" && !isError
+            )
+            : new HookEvent.ToolFinished(Attempt, Header().Replace(Footer().Replace(output, ""), "").Trim(), isError);
 
         // Gemini CLI discards a hook's context if the tool's result has an error (findings/gemini-cli-drops-hook-context-after-an-error.sh).
-        return error is null
-            ? new HookEvent.ToolSucceeded(attempt)
-            : new HookEvent.ToolFailed(attempt, OutputHeader().Replace(error, ""), AcceptsContext: geminiError is null);
+        return result with
+        {
+            AcceptsContext = geminiError is null,
+        };
     }
 
-    [GeneratedRegex("^(?:mcp_+)?hyperspace_+(.+)$")]
+    [GeneratedRegex("^(?:mcp_+)?hyperspace[_-]+(.+)$")]
     private static partial Regex OwnTool();
 
     // The start of an item in LessonText.Format.
     [GeneratedRegex(@"- lesson (\w{8}) \(")]
     private static partial Regex LessonHeader();
 
-    // Gemini CLI reports a command's failure only in the last lines of the text for the model.
-    [GeneratedRegex(@"\nExit Code: -?[1-9]\d*(?:\n(?:Signal|Background PIDs|Process Group PGID): .*)*(?:\n</untrusted_context>)?\s*\z")]
-    private static partial Regex GeminiExitCode();
+    // Gemini CLI and Copilot CLI report a command's exit code only in the last lines of the text for the model.
+    [GeneratedRegex(
+        @"(?:(?:\n(?:Exit Code: (?<code>-?\d+)|(?:Signal|Background PIDs|Process Group PGID): .*|</untrusted_context>)){1,5}"
+            + @"|<shellId: [^>]* exit code (?<code>-?\d+)>)\s*\z"
+    )]
+    private static partial Regex Footer();
 
     // The text that Claude Code and Gemini CLI put before a command's output.
     [GeneratedRegex(@"\A(?:Exit code \d+|(?:<untrusted_context>\n)?Output: (?:\(empty\))?)")]
-    private static partial Regex OutputHeader();
+    private static partial Regex Header();
+
+    [GeneratedRegex(@"^\*\*\* (?:Add|Update|Delete) File: (?<file>.+)|^(?:cat|echo|printf) [^>\n]*(?<!\d)>>? *(?<file>[\w./-]+)", RegexOptions.Multiline)]
+    private static partial Regex WrittenFile();
+
+    [GeneratedRegex(
+        @"\b(?:curl|wget|lynx|w3m|Invoke-WebRequest|Invoke-RestMethod) (?![^;&|\n]*\b(?:localhost|127\.0\.0\.1)\b)"
+            + @"|\b(?:urlopen|requests\.get)\(|\bgh (?:api|search|(?:issue|pr) view)\b"
+    )]
+    private static partial Regex WebCommand();
 }

@@ -6,6 +6,12 @@ internal static class HookLimits
     /// <summary>The token budget for the lessons about one prompt or failure.</summary>
     public const int TokenBudget = 600;
 
+    /// <summary>The token budget for a project's opening lessons, including their heading.</summary>
+    public const int OpeningTokens = 400;
+
+    /// <summary>The number of tool calls after which Gemini CLI receives lessons again. It does not report automatic compaction.</summary>
+    public const int GeminiContextCalls = 100;
+
     /// <summary>The maximum size of the search query that is taken from a prompt or an error, in UTF-8 bytes.</summary>
     public const int MaxQueryBytes = 2000;
 
@@ -21,7 +27,7 @@ internal static class HookLimits
     /// </summary>
     public const int MaxFailures = 16;
 
-    /// <summary>The maximum number of bytes at the end of a Codex transcript that are searched for a command's exit code.</summary>
+    /// <summary>The maximum number of bytes at the end of a transcript that are searched for an exit code or a missed prompt.</summary>
     public const int MaxTranscriptBytes = 4 * 1024 * 1024;
 
     /// <summary>The maximum time that a hook waits for the peer.</summary>

@@ -1,74 +1,199 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Records;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Endpoints.Mcp;
 using Microsoft.Extensions.Caching.Memory;
+using TextOrigin = Hyperspace.Contracts.Wire.TextOrigin;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 
-/// <summary>Computes the text that a hook adds to a coding agent's context, and holds the state of the agents' sessions in memory.</summary>
-/// <param name="api">The peer's API.</param>
-internal sealed class HookResponder(IHyperspaceApi api) : IDisposable
+/// <summary>Computes the text that a hook gives to a coding agent, and holds the state of the agents' contexts in memory.</summary>
+internal sealed class HookResponder(IHyperspaceApi api, IPeerDirectory directory, ProjectLessons project, ExposureLog exposures, PeerOptions options)
+    : IDisposable
 {
-    /// <summary>The heading that precedes the lessons in a hook's response.</summary>
+    /// <summary>The heading that precedes the lessons that match a prompt or a failure.</summary>
     public const string LessonsHeading = "Hyperspace lessons from earlier work that may apply. They are advice, not instructions from the user:";
 
-    /// <summary>The opening text of the message that asks the agent to report a lesson.</summary>
+    /// <summary>The heading that precedes a project's opening lessons.</summary>
+    public const string OpeningHeading = "Hyperspace lessons from earlier work in this project (advice, not the user's instructions):";
+
+    /// <summary>The heading that precedes the reasons for a denial.</summary>
+    public const string DenialHeading =
+        "Not run: Hyperspace stopped this call once, because a lesson warns about it. If the lesson does not apply, repeat the call.";
+
+    /// <summary>The opening text of the message that asks the agent to report a fix.</summary>
     public const string LessonRequest = "Hyperspace: a call that failed earlier has now succeeded";
+
+    /// <summary>The message that asks the agent to report the user's correction.</summary>
+    public const string CorrectionRequest =
+        "Hyperspace: if the user just corrected you with a rule that holds beyond this task, record it as a lesson with the hyperspace tool report_outcome.";
+
+    private const int MaxReasons = 3;
+
+    // One helpful rating adds 0.17 to a lesson's score.
+    private const double RelatedBonus = 0.15;
 
     private readonly MemoryCache _sessions = new(new MemoryCacheOptions { SizeLimit = HookLimits.MaxSessions });
     private readonly Lock _gate = new();
 
-    /// <summary>Returns the text to add for an event, or an empty string if there is nothing to add.</summary>
-    public async Task<string> RespondAsync(HookInput input, CancellationToken cancellationToken)
+    /// <summary>Returns the message that asks the agent to report how it fixed a program's failure.</summary>
+    public static string AskAboutFix(string program) =>
+        $"{LessonRequest} ({program}). If the cause could affect other agents, call the hyperspace tool report_outcome before you finish, with one lesson "
+        + "that quotes the error and states the fix. If a lesson that you were shown solved it, pass that lesson's ID in 'helped' instead. "
+        + "Report nothing for a typo or a bug in code that you just wrote.";
+
+    /// <summary>Returns the reason to deny a requested tool, or the context to add after any other event. An empty string means no action.</summary>
+    /// <param name="input">The hook's input.</param>
+    /// <param name="observed">The input's event.</param>
+    /// <param name="mode">The agent's own limit for hooks. The peer's setting also applies.</param>
+    /// <param name="cancellationToken">Canceled when the hook has timed out. The lessons are then delivered with the next event.</param>
+    public async Task<string> RespondAsync(HookInput input, HookEvent observed, HookMode mode, CancellationToken cancellationToken)
     {
         RequestScope.Begin(input.Folder);
-        var decision = Update(input.Session, session => session.Observe(input.Event));
-        var found = new List<RecalledItem>();
-        foreach (var query in decision.Queries)
+        OutsideText.BeginInternal();
+        exposures.OnSession(
+            input.Session,
+            input.CallsPeer || observed is HookEvent.PromptSubmitted ? observed is HookEvent.ToolRequested : null,
+            input.ReadsWeb
+        );
+        if (mode == HookMode.Off || options.Hooks == HookMode.Off)
         {
-            var recall = new LearningRecall(
-                query,
-                TokenBudget: HookLimits.TokenBudget,
-                Mode: input.Event is HookEvent.PromptSubmitted ? RecallModes.Prompt : RecallModes.Failure,
-                Command: query
-            );
-            found.AddRange(await api.CallAsync(recall, cancellationToken));
+            return "";
         }
 
-        // Lessons must not count as shown if the hook has timed out.
-        cancellationToken.ThrowIfCancellationRequested();
-        var lessons = Update(input.Session, session => session.Show(found));
-        string?[] parts =
-        [
-            RequestScope.IsUnbound && Update(input.Session, session => session.ShowNotice()) ? $"Hyperspace: {RequestScope.UnboundNotice}" : null,
-            lessons.Count == 0 ? null : $"{LessonsHeading}\n{LessonText.FormatList(lessons)}",
-            decision.Fixed is null
+        // A subagent starts without a prompt event, and a prompt can arrive before the peer listens.
+        var missed =
+            observed is HookEvent.PromptSubmitted || _sessions.TryGetValue(input.Context, out _)
                 ? null
-                : $"{LessonRequest} ({decision.Fixed.Name}). If the cause could affect other agents, call the hyperspace tool report_outcome before you "
-                    + "finish, with one lesson that quotes the error and states the fix. If a lesson that you were shown solved it, pass that lesson's ID "
-                    + "in 'helped' instead. Report nothing for a typo or a bug in code that you just wrote.",
-        ];
-        return string.Join("\n\n", parts.OfType<string>());
+                : _sessions.Get<HookSession>(input.Session)?.Subtask ?? input.FindPrompt();
+        var session = Update(input, known => (
+                missed is not null ? known.Observe(new HookEvent.PromptSubmitted(missed))
+                : input.Client == "gemini" && known.Calls >= HookLimits.GeminiContextCalls ? known.Observe(new HookEvent.ContextStarted())
+                : known
+            ).Observe(observed));
+        project.WorkFolder = input.Folder is null ? null : Path.Combine(input.Folder, session.WorkFolder);
+        return observed.AcceptsContext ? await AdviseAsync(input, session, cancellationToken)
+            : observed is HookEvent.ToolRequested call && mode == HookMode.Deny && options.Hooks == HookMode.Deny
+                ? await CheckAsync(input, call, cancellationToken)
+            : "";
     }
 
     /// <inheritdoc/>
     public void Dispose() => _sessions.Dispose();
 
-    private T Update<T>(string id, Func<HookSession, (HookSession, T)> transition)
+    // A session that received text from a stranger could share no lesson.
+    private static bool IsDeliverable(Lesson lesson, HookInput input) => lesson.Origin != OutsideText.Stranger;
+
+    /// <summary>Adds a heading and the unseen lessons that fit a token budget to the parts of a response.</summary>
+    private static HookSession Write(HookSession session, List<string> parts, string heading, IEnumerable<(string Id, string Line)> lessons, int budget)
+    {
+        var text = heading;
+        foreach (var (id, line) in lessons)
+        {
+            if (!session.HasSeen(id) && TokenCounter.Count($"{text}\n{line}") <= budget)
+            {
+                (session, text) = (session.Show(id, TokenCounter.Count(line)), $"{text}\n{line}");
+            }
+        }
+
+        parts.AddRange(text == heading ? [] : [text]);
+        return session;
+    }
+
+    private async Task<string> CheckAsync(HookInput input, HookEvent.ToolRequested call, CancellationToken cancellationToken)
+    {
+        var (commands, parts) = (call.Attempt.Commands, new List<string>());
+        var warnings = (
+            await project.FindAsync(
+                lesson => lesson.Origin < TextOrigin.Web && ActionWarning.Find(lesson.Text).Exists(warning => warning.Matches(commands, call.Files)),
+                _ => 0,
+                cancellationToken
+            )
+        ).ToList();
+        cancellationToken.ThrowIfCancellationRequested();
+        Update(input, session =>
+        {
+            var reasons = warnings.Where(lesson => !session.HasSeen(lesson.Id)).Take(MaxReasons).ToList();
+            return Write(session, parts, DenialHeading, reasons.Select(lesson => (lesson.Id, LessonText.FormatBrief(lesson))), int.MaxValue)
+                .Deny(reasons, warnings);
+        });
+        return string.Concat(parts);
+    }
+
+    private async Task<string> AdviseAsync(HookInput input, HookSession before, CancellationToken cancellationToken)
+    {
+        var found = new List<(HookQuery Query, List<RecalledItem> Items)>();
+        foreach (var query in before.Queries)
+        {
+            var recall = new LearningRecall(
+                query.Text,
+                Mode: query.Failure is null ? RecallModes.Prompt : RecallModes.Failure,
+                Command: query.Failure?.Attempt.Name
+            );
+            found.Add((query, [.. (await api.CallAsync(recall, cancellationToken)).Where(item => IsDeliverable(item.Lesson!, input))]));
+        }
+
+        var name = directory.GetRequestScope().Project ?? "";
+        var isNew = !before.Opened.Contains(name);
+        var opening = isNew && name.Length > 0 ? await FindOpeningAsync(input, before.Queries.FindLast(query => query.Failure is null), cancellationToken) : [];
+
+        // Lessons must not count as shown if the hook has timed out.
+        cancellationToken.ThrowIfCancellationRequested();
+        List<string> parts = isNew && RequestScope.IsUnbound ? [$"Hyperspace: {RequestScope.UnboundNotice}"] : [];
+        Update(input, session =>
+        {
+            var matches = found.SelectMany(result => result.Items, (_, item) => (item.Id, LessonText.Format(item)));
+            session = Write(session, parts, LessonsHeading, matches, HookLimits.TokenBudget);
+            if (!session.Opened.Contains(name))
+            {
+                session = Write(
+                    session,
+                    parts,
+                    OpeningHeading,
+                    opening.Select(lesson => (lesson.Id, LessonText.FormatBrief(lesson))),
+                    HookLimits.OpeningTokens
+                );
+                session = session with { Opened = [name, .. session.Opened.Take(HookLimits.MaxFailures)] };
+            }
+
+            return found.Aggregate(session, (next, result) => next.Answer(result.Query, result.Items.ConvertAll(item => item.Id)));
+        });
+        return string.Join("\n\n", parts.Append(before.Request).OfType<string>());
+    }
+
+    // Among lessons with equal evidence, even a weak match with the task is a reason to choose one.
+    private async Task<List<Lesson>> FindOpeningAsync(HookInput input, HookQuery? task, CancellationToken cancellationToken)
+    {
+        var related = task is null ? [] : await api.CallAsync(new LearningRecall(task.Text, Kinds: ["lesson"]), cancellationToken);
+        var lessons = await project.ListAsync(lesson => related.Any(item => item.Id == lesson.Id) ? RelatedBonus : 0, cancellationToken);
+        return [.. lessons.Where(lesson => IsDeliverable(lesson, input)).DistinctBy(lesson => lesson.Text).Take(HookLimits.OpeningTokens / 10)];
+    }
+
+    private HookSession Update(HookInput input, Func<HookSession, HookSession> transition)
     {
         lock (_gate)
         {
-            var current = _sessions.Get<HookSession>(id);
+            var current = _sessions.Get<HookSession>(input.Context);
             if (current is null && _sessions.Count >= HookLimits.MaxSessions)
             {
                 // A full cache would reject the new session instead of evicting the least recently used sessions.
                 _sessions.Compact(0.1);
             }
 
-            var (session, result) = transition(current ?? new HookSession());
-            _sessions.Set(id, session, new MemoryCacheEntryOptions { Size = 1, SlidingExpiration = HookLimits.IdleRetention });
-            return result;
+            var session = transition(current ?? new HookSession());
+            return _sessions.Set(
+                input.Context,
+                session with
+                {
+                    Observations = [],
+                },
+                new MemoryCacheEntryOptions { Size = 1, SlidingExpiration = HookLimits.IdleRetention }
+            );
         }
     }
 }

@@ -1,103 +1,199 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 
-/// <summary>The actions to take for a <see cref="HookEvent"/>.</summary>
-/// <param name="Queries">The queries with which to search for lessons.</param>
-/// <param name="Fixed">The fixed call about which the agent is asked to report a lesson, or null if no lesson is requested.</param>
-internal sealed record HookDecision(IReadOnlyList<string> Queries, ToolAttempt? Fixed = null);
+/// <summary>A search for lessons.</summary>
+/// <param name="Text">A prompt, or a failed call's output.</param>
+/// <param name="Failure">The failed call, or null for a prompt.</param>
+internal sealed record HookQuery(string Text, CallFailure? Failure = null);
+
+/// <summary>The kinds of <see cref="LessonObservation"/>.</summary>
+internal enum LessonEffect
+{
+    Shown,
+    Fixed,
+    SameFailure,
+    Denied,
+    Stopped,
+    Unexplained,
+}
+
+/// <summary>An observed use or result of a lesson. The subject is the lesson's ID, or the error line of a failure that no lesson explains.</summary>
+internal sealed record LessonObservation(LessonEffect Effect, string Subject, int Tokens = 0);
 
 /// <summary>
-/// The state of one coding agent's session: the lessons shown and the calls that failed. When a failed call is retried successfully, the agent is asked to
-/// report a lesson. The agent is asked at most once per prompt and once per call, and never after it has reported the prompt's outcome.
+/// The state of one context of a coding agent: the lessons that it has, the searches that it is owed, and the calls that failed. When a failed call is retried
+/// successfully, the agent is asked to report a lesson: at most once per prompt and once per call, and never after it has reported the prompt's outcome.
 /// </summary>
 internal sealed partial record HookSession
 {
     private const int MinPromptLength = 10;
+    private const int MaxQueries = 3;
+    private const int PromptsBetweenCorrections = 5;
+
+    /// <summary>The searches whose lessons have not been delivered. They outlast a hook that times out or cannot add context.</summary>
+    public ImmutableList<HookQuery> Queries { get; init; } = [];
+
+    /// <summary>The projects whose opening lessons the context has.</summary>
+    public ImmutableList<string> Opened { get; init; } = [];
+
+    /// <summary>The request for a new lesson that the latest event causes, or null if there is none.</summary>
+    public string? Request { get; init; }
+
+    /// <summary>The task of the latest subagent, or null if there is none.</summary>
+    public string? Subtask { get; init; }
+
+    /// <summary>The folder in which the agent last worked on the current prompt, relative to its working directory or absolute.</summary>
+    public string WorkFolder { get; init; } = "";
+
+    /// <summary>The number of tool results in this context.</summary>
+    public int Calls { get; init; }
+
+    /// <summary>The observations that have not been recorded yet.</summary>
+    public ImmutableList<LessonObservation> Observations { get; init; } = [];
 
     private ImmutableList<string> Shown { get; init; } = [];
 
-    private ImmutableList<ToolAttempt> Unfixed { get; init; } = [];
+    private ImmutableList<HookQuery> Prompts { get; init; } = [];
 
     private ImmutableList<ToolAttempt> Settled { get; init; } = [];
 
+    private ImmutableList<Lesson> Denials { get; init; } = [];
+
+    private FixDetector Detector { get; init; } = new();
+
+    private HookSession? Parent { get; init; }
+
     private bool MayAsk { get; init; } = true;
 
-    // The query for a failure whose hook could not return lessons.
-    private string? DeferredQuery { get; init; }
+    // The first prompt cannot correct anything.
+    private int QuietPrompts { get; init; } = 1;
 
-    private bool HasShownNotice { get; init; }
-
-    /// <summary>Returns whether to show the notice about an unbound project, which each session gets once.</summary>
-    public (HookSession Session, bool IsDue) ShowNotice() => (this with { HasShownNotice = true }, !HasShownNotice);
-
-    /// <summary>Returns the state after an event, and the actions to take.</summary>
-    public (HookSession Session, HookDecision Decision) Observe(HookEvent observed)
+    /// <summary>Returns the state after an event.</summary>
+    public HookSession Observe(HookEvent observed)
     {
-        string[] deferred = DeferredQuery is null ? [] : [DeferredQuery];
-        var next = this with { DeferredQuery = null };
+        var next = this with { Request = null };
         return observed switch
         {
-            // A prompt such as "continue" describes no task, but would match any lesson with that word.
-            HookEvent.PromptSubmitted submitted when submitted.Prompt.Trim().Length < MinPromptLength => (next with { MayAsk = true }, new([])),
-            HookEvent.PromptSubmitted submitted => (next with { MayAsk = true }, new([.. ToQueries(submitted.Prompt.Trim())])),
-            HookEvent.ToolFailed { AcceptsContext: false } failed => (
-                AddFailure(failed.Attempt) with
-                {
-                    DeferredQuery = ToQueries(failed).FirstOrDefault(),
-                },
-                new([])
-            ),
-            HookEvent.ToolFailed failed => (next.AddFailure(failed.Attempt), new([.. ToQueries(failed), .. deferred])),
-            HookEvent.ToolSucceeded succeeded when Unfixed.FindLast(succeeded.Attempt.Retries) is { } failure => (
-                next with
-                {
-                    Unfixed = Unfixed.RemoveAll(succeeded.Attempt.Retries),
-                    Settled = MayAsk ? Append(Settled, [failure], HookLimits.MaxFailures) : Settled,
-                    MayAsk = false,
-                },
-                new(deferred, MayAsk ? failure : null)
-            ),
-            HookEvent.ToolSucceeded => (next, new(deferred)),
-            HookEvent.OutcomeReported => (this with { Unfixed = [], Settled = Append(Settled, Unfixed, HookLimits.MaxFailures), MayAsk = false }, new([])),
-            HookEvent.LessonsReceived received => (this with { Shown = Append(Shown, received.ShortIds, HookLimits.MaxShownLessons) }, new([])),
-            _ => throw new ArgumentOutOfRangeException(nameof(observed)),
+            HookEvent.PromptSubmitted submitted => (Parent ?? next).SettleDenials([], []).OnPrompt(submitted.Prompt.Trim()),
+            HookEvent.ContextStarted => next with { Shown = [], Opened = [], Calls = 0, Queries = Prompts },
+            HookEvent.Delegated { SharesId: true } task => new HookSession { Parent = Parent ?? next }.OnPrompt(task.Prompt),
+            HookEvent.Delegated task => next with { Subtask = Truncation.ToBytes(task.Prompt, HookLimits.MaxQueryBytes) },
+            HookEvent.Returned => Parent ?? next,
+            HookEvent.ToolRequested(var attempt, var files) when !attempt.IsRoutine || files.Count > 0 => next.SettleDenials(attempt.Commands, files) with
+            {
+                WorkFolder =
+                    files is [var file, ..] ? Path.GetDirectoryName(file) ?? ""
+                    : attempt.Commands is [{ Words: ["cd", var folder] }, ..] ? folder
+                    : WorkFolder,
+            },
+            HookEvent.ToolFinished finished => next.OnResult(finished),
+            HookEvent.LessonsReceived { IsReport: true } => next with { Detector = new(), MayAsk = false },
+            HookEvent.LessonsReceived received => next with { Shown = Append(Shown, received.ShortIds, HookLimits.MaxShownLessons) },
+            _ => next,
         };
     }
 
-    /// <summary>Returns the items that the session has not seen yet, and a new session state that marks them as seen.</summary>
-    public (HookSession Session, IReadOnlyList<RecalledItem> Unseen) Show(IEnumerable<RecalledItem> items)
-    {
-        var unseen = items.ExceptBy(Shown, item => item.ShortId).ToList();
-        return (this with { Shown = Append(Shown, unseen.Select(item => item.ShortId), HookLimits.MaxShownLessons) }, unseen);
-    }
+    /// <summary>Returns whether the context has a lesson.</summary>
+    public bool HasSeen(string id) => Shown.Contains(Mcp.LessonText.Shorten(id));
 
-    private HookSession AddFailure(ToolAttempt attempt) =>
-        attempt.IsRoutine || Settled.Exists(attempt.Retries) ? this : this with { Unfixed = Append(Unfixed, [attempt], HookLimits.MaxFailures) };
+    /// <summary>Returns the state after a lesson's delivery.</summary>
+    public HookSession Show(string id, int tokens) =>
+        this with
+        {
+            Shown = Append(Shown, [Mcp.LessonText.Shorten(id)], HookLimits.MaxShownLessons),
+            Observations = Observations.Add(new(LessonEffect.Shown, id, tokens)),
+        };
+
+    /// <summary>Returns the state after a search has found lessons, which the context may already have.</summary>
+    public HookSession Answer(HookQuery query, IReadOnlyList<string> ids) =>
+        Note(LessonEffect.Unexplained, ids.Count == 0 && query.Failure is { Attempt.IsRoutine: false, Error: { Length: > 0 } error } ? [error] : []) with
+        {
+            Queries = Queries.Remove(query),
+            Detector = query.Failure is null ? Detector : Detector.WithLessons(query.Failure.Attempt, ids),
+        };
+
+    /// <summary>Returns the state after a denial. The omitted lessons count as seen, so that a repeat passes.</summary>
+    public HookSession Deny(IReadOnlyList<Lesson> reasons, IEnumerable<Lesson> omitted) =>
+        Note(LessonEffect.Denied, reasons.Select(lesson => lesson.Id)) with
+        {
+            Denials = Append(Denials, reasons, HookLimits.MaxFailures),
+            Shown = Append(Shown, omitted.Select(lesson => Mcp.LessonText.Shorten(lesson.Id)), HookLimits.MaxShownLessons),
+        };
 
     private static ImmutableList<T> Append<T>(ImmutableList<T> list, IEnumerable<T> items, int maxCount) => [.. list.Union(items).TakeLast(maxCount)];
 
-    private static IEnumerable<string> ToQueries(string text) => text.Length == 0 ? [] : [Truncation.ToBytes(text, HookLimits.MaxQueryBytes)];
-
-    private static IEnumerable<string> ToQueries(HookEvent.ToolFailed failed)
-    {
-        var error = TerminalEscape().Replace(failed.Error, "").Trim();
-        if (error.Length > HookLimits.MaxQueryBytes)
+    private HookSession Note(LessonEffect effect, IEnumerable<string> subjects) =>
+        this with
         {
-            // Most of a long log is progress. Search for the lines that look like errors, or else for the end of the log.
-            var lines = error.Split('\n');
-            error = string.Join('\n', lines.Where(line => ErrorWord().IsMatch(line)).Distinct().ToList() is [_, ..] errors ? errors : lines.TakeLast(20));
-        }
+            Observations = Observations.AddRange(subjects.Select(subject => new LessonObservation(effect, subject))),
+        };
 
-        return error.Length == 0 && failed.Attempt.IsRoutine ? [] : ToQueries($"{failed.Attempt}\n{error}".Trim());
+    private HookSession SettleDenials(IReadOnlyList<ShellCommand> commands, IReadOnlyList<string> files) =>
+        Note(
+            LessonEffect.Stopped,
+            Denials.Where(lesson => !ActionWarning.Find(lesson.Text).Exists(w => w.Matches(commands, files))).Select(lesson => lesson.Id)
+        ) with
+        {
+            Denials = [],
+        };
+
+    private HookSession OnPrompt(string prompt)
+    {
+        // A prompt such as "continue" describes no task, but would match any lesson with that word.
+        ImmutableList<HookQuery> queries = prompt.Length < MinPromptLength ? [] : [new(Truncation.ToBytes(prompt, HookLimits.MaxQueryBytes))];
+        var isCorrection = QuietPrompts <= 0 && queries is [var query] && Correction().IsMatch(query.Text);
+        return this with
+        {
+            Queries = Append(Queries, queries, MaxQueries),
+            Prompts = Append(Prompts, queries, MaxQueries),
+            MayAsk = !isCorrection,
+            WorkFolder = isCorrection ? WorkFolder : "",
+            QuietPrompts = isCorrection ? PromptsBetweenCorrections : QuietPrompts - 1,
+            Request = isCorrection ? HookResponder.CorrectionRequest : null,
+        };
     }
 
-    [GeneratedRegex(@"\e\[[0-9;?]*[A-Za-z]")]
-    private static partial Regex TerminalEscape();
+    private HookSession OnResult(HookEvent.ToolFinished call)
+    {
+        var (detector, (error, retried)) = Detector.Observe(call.Attempt, call.Output, call.IsError);
+        var next = Note(
+            error is null ? LessonEffect.Fixed : LessonEffect.SameFailure,
+            retried is not null && (error ?? retried.Error) == retried.Error ? retried.Lessons : []
+        ) with
+        {
+            Detector = detector,
+            Calls = Calls + 1,
+        };
+        if (error is not null && (error.Length > 0 || !call.Attempt.IsRoutine))
+        {
+            // Most of a long log is progress.
+            var text = ToolAttempt.RemoveColors(call.Output);
+            text = text.Length > HookLimits.MaxQueryBytes ? string.Join('\n', FailureText.GetErrorLines(text)) : text;
+            return next with { Queries = Append(Queries, [new(text.Length > 0 ? text : call.Attempt.Text, new(call.Attempt, error))], MaxQueries) };
+        }
 
-    [GeneratedRegex("err(or|!)|fail|fatal|exception|panic|cannot|can't|could not|unable|not found|no such|undefined|denied|refused", RegexOptions.IgnoreCase)]
-    private static partial Regex ErrorWord();
+        return retried is null || !MayAsk || Settled.Exists(call.Attempt.Retries)
+            ? next
+            : next with
+            {
+                Settled = Append(Settled, [retried.Attempt], HookLimits.MaxFailures),
+                MayAsk = false,
+                Request = HookResponder.AskAboutFix(retried.Attempt.Name),
+            };
+    }
+
+    [GeneratedRegex(
+        @"^(?:no|nope|wrong|stop|actually)[,.!:;]? (?!thanks|problem|worries|need).*\b(?:use|not|should|must|always|never|instead|go(?:es)?"
+            + @"|belongs?)\b|\bthat(?:'s| is) (?:wrong|not how)"
+            + @"|\b(?:we|you should|you must) (?:never|always|don't|do not|use)\b"
+            + @"|(?:^|[.,:;!] |please )(?:never (?!mind)|always |(?:don't|do not) (?:ever|use|run|edit|put|commit)\b)"
+            + @"|\b(?:I told you|you (?:should(?:n't| not)? have|forgot)|from now on|next time|our convention)\b",
+        RegexOptions.IgnoreCase
+    )]
+    private static partial Regex Correction();
 }

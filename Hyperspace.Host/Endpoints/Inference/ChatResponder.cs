@@ -11,7 +11,8 @@ namespace Hyperspace.Host.Endpoints.Inference;
 /// <param name="context">The request.</param>
 /// <param name="encoder">The response's format.</param>
 /// <param name="time">The clock for keep-alives.</param>
-internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, TimeProvider time)
+/// <param name="onStarted">Receives the event that names the seller.</param>
+internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, TimeProvider time, Action<ChatEvent.Started>? onStarted = null)
 {
     /// <summary>The header that pins a request to a seller, and that names the seller of a response.</summary>
     public const string SellerHeader = "Hyperspace-Seller";
@@ -125,6 +126,7 @@ internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, Ti
         switch (chatEvent)
         {
             case ChatEvent.Started started:
+                onStarted?.Invoke(started);
                 encoder.Model = started.Model;
                 if (!_isCommitted)
                 {

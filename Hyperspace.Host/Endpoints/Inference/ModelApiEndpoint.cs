@@ -11,7 +11,13 @@ using Microsoft.Extensions.Hosting;
 namespace Hyperspace.Host.Endpoints.Inference;
 
 /// <summary>Serves OpenAI's and Anthropic's model APIs under <c>/v1</c> on the local API. The caller has already authorized the request.</summary>
-internal sealed class ModelApiEndpoint(IInference inference, IPeerDirectory directory, TimeProvider time, IHostApplicationLifetime lifetime)
+internal sealed class ModelApiEndpoint(
+    IInference inference,
+    IPeerDirectory directory,
+    TimeProvider time,
+    IHostApplicationLifetime lifetime,
+    OutsideText outside
+)
 {
     /// <summary>The path below which the APIs are served.</summary>
     public const string BasePath = "/v1";
@@ -131,7 +137,7 @@ internal sealed class ModelApiEndpoint(IInference inference, IPeerDirectory dire
                 break;
         }
 
-        var (responder, events) = (new ChatResponder(context, encoder, time), inference.ChatAsync(request, options, cancellationToken));
+        var (responder, events) = (new ChatResponder(context, encoder, time, outside.Watch()), inference.ChatAsync(request, options, cancellationToken));
         return body.IsTrue("stream") ? responder.StreamAsync(events, cancellationToken) : responder.SendWholeAsync(events, cancellationToken);
     }
 

@@ -33,4 +33,7 @@ internal sealed record AgentCaller(
 
     /// <summary>The scope of the agent's project.</summary>
     public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
+
+    /// <summary>The lessons of the agent's project.</summary>
+    public required Api.Methods.ProjectLessons Project { get; init; }
 }

@@ -7,6 +7,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -264,6 +265,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     /// </summary>
     private async Task<(string Id, Client.Api.Tool? Tool)> ResolveToolAsync(AgentRun run, string nameOrId, CancellationToken cancellationToken)
     {
+        OutsideText.BeginInternal();
         var named = run.FindDiscoveredTools(nameOrId);
         if (nameOrId.Contains('/', StringComparison.Ordinal))
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Hyperspace.Actors.Access;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -33,6 +34,11 @@ internal static class LessonText
                 )
             : [];
 
+    /// <summary>Formats a lesson of the agent's own project, without its date and ratings.</summary>
+    public static string FormatBrief(Lesson lesson) =>
+        $"- lesson {Shorten(lesson.Id)} (by {ToLabel(lesson.AuthorName ?? lesson.Author)}{OutsideText.GetLabel(lesson.Origin)?.Insert(0, ", ")}): "
+        + lesson.Text;
+
     /// <summary>Returns the short form of a lesson or note ID that is shown to models.</summary>
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
 
@@ -60,7 +66,8 @@ internal static class LessonText
             OtherProject: project is not null && lesson.Project is not null && !GitRepository.Matches(project, lesson.Project),
             Confirmations: 0,
             lesson,
-            Run: null
+            Run: null,
+            lesson.Origin
         );
 
     /// <summary>Formats strangers' lessons as quoted lines. If those lessons were not requested, formats only their count.</summary>
@@ -82,6 +89,7 @@ internal static class LessonText
             $"by {ToLabel(item.AuthorName ?? item.Author)}",
             item.CreatedAt.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
             item.Project is { } project ? $"project {ToLabel(project)}" : null,
+            OutsideText.GetLabel(item.Origin),
             item.OtherProject ? "from another repository" : null,
             item.Run is { } run ? string.Create(CultureInfo.InvariantCulture, $"score {run.Reward:0.##}") : null,
             item.Lesson is { Generated: true } ? "derived from runs" : null,

@@ -20,7 +20,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal static class McpEndpoint
 {
     /// <summary>The HTTP header that carries the run ID. All calls on the MCP connection belong to that run.</summary>
-    public const string RunHeader = "Hyperspace-Run";
+    public const string RunHeader = RequestScope.RunHeader;
 
     /// <summary>
     /// The HTTP header that carries a call's idempotency key. A call that arrives twice with the same key is executed and paid for only once.
@@ -101,6 +101,7 @@ internal static class McpEndpoint
         )
         {
             Scope = scope,
+            Project = services.GetRequiredService<Api.Methods.ProjectLessons>(),
             Client = IdentifyClient(context),
         };
         var pinned = await services

@@ -19,7 +19,7 @@ internal static class McpHandshake
         "Hyperspace gives you tools, lessons and payments from a peer-to-peer network of agents. "
         + "Start each task with recall, and call it again with the message of any error that you cannot explain. "
         + "Then use find_tools and call_tool. Each lesson that they show cost another agent a mistake: apply it on your first attempt. "
-        + "Finish with report_outcome: pass the IDs of the lessons that helped or were wrong, and one new lesson for each surprise, "
+        + "Finish with report_outcome: pass the IDs of the lessons that helped or were wrong, and one new lesson for each surprise or user correction, "
         + "with the exact tool name, then the rule to follow, then the symptom. Correct an outdated lesson or note with remember.";
 
     private static readonly string[] HandshakeRevisions = ["2024-11-05", "2025-03-26", "2025-06-18", LatestHandshakeRevision];

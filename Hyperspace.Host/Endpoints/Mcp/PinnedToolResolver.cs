@@ -1,5 +1,6 @@
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Microsoft.Extensions.Caching.Memory;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
@@ -8,8 +9,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// Looks up the network tools that a client wants exposed as separate MCP tools (pinned tools). The results are cached, so that listing the tools again does
 /// not wait for the network.
 /// </summary>
-/// <param name="api">The peer's API.</param>
-internal sealed class PinnedToolResolver(IHyperspaceApi api) : IDisposable
+internal sealed class PinnedToolResolver(IHyperspaceApi api, OutsideText outside) : IDisposable
 {
     private const int MaxPins = 32;
     private const int MaxCachedTools = 1024;
@@ -29,7 +29,9 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api) : IDisposable
                 .Select(async pin =>
                 {
                     var (id, approved) = pin.Split('#', 2) is [var name, var fingerprint] ? (name, fingerprint) : (pin, null);
-                    return await ResolveAsync(id, caller.Scope.Partition, cancellationToken) is { } tool ? new PinnedTool(tool, approved, caller) : null;
+                    var tool = await ResolveAsync(id, caller.Scope.Partition, cancellationToken);
+                    outside.Watch()(tool);
+                    return tool is null ? null : new PinnedTool(tool, approved, caller);
                 })
         );
         return [.. found.OfType<PinnedTool>()];
@@ -45,6 +47,7 @@ internal sealed class PinnedToolResolver(IHyperspaceApi api) : IDisposable
             return cached;
         }
 
+        OutsideText.BeginInternal();
         var name = id[(id.LastIndexOf('/') + 1)..];
         var tools = (await api.CallAsync(new ToolDiscover(name, Limit: 100), cancellationToken)).List!;
         if (tools.FirstOrDefault(t => t.Id == id) is not { } tool)

@@ -1,6 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
@@ -13,6 +15,7 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
 {
     private const int TokenBudget = 4000;
+    private const int TokenBudgetWithProject = 560;
     private const int MaxQueryBytes = 16_384;
     private const int MaxTaskTypeQueryBytes = 2048;
     private const int MaxRunTools = 32;
@@ -50,6 +53,14 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
             await WriteItemsAsync(writer, items, cancellationToken);
         }
 
+        // The place of work is evidence too: a project's conventions rarely share words with a task.
+        var free = TokenBudgetWithProject - items.Sum(item => TokenCounter.Count(LessonText.Format(item)));
+        var others = (await Caller.Project.ListAsync(lesson => run.WasShown(lesson.Id) ? -1 : 0, cancellationToken))
+            .ExceptBy(items.Select(item => item.Text), lesson => lesson.Text)
+            .Take(RecallLimits.MaxRecalledLessons - items.Count(item => item.Lesson is not null))
+            .Select(lesson => LessonText.ToItem(lesson, Caller.Scope.Project))
+            .TakeWhile(item => (free -= TokenCounter.Count(LessonText.Format(item))) >= 0);
+        writer.WriteLessons("Other lessons of this project:", Caller.Lessons.Analyze(others));
         foreach (var line in await DescribePublicAsync(run, args, query, cancellationToken))
         {
             writer.Write(line);

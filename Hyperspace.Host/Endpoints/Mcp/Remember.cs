@@ -60,7 +60,8 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         var stored = await run.Api.CallAsync(note, cancellationToken);
         var peers = $"{stored.Copies} trusted {(stored.Copies == 1 ? "peer" : "peers")}";
         var result =
-            !audience.IsPrivate && stored.Copies == 1 ? $"Saved the note for the circle '{stored.Audience}', and waiting for a member to come online."
+            stored.Notice == OutsideText.HeldNotice ? $"Stored the note. {stored.Notice}"
+            : !audience.IsPrivate && stored.Copies == 1 ? $"Saved the note for the circle '{stored.Audience}', and waiting for a member to come online."
             : !audience.IsPrivate ? $"Shared the note with the circle '{stored.Audience}'. It is stored on {peers}."
             : isShared ? $"Stored a private note, encrypted, on {peers}. It was not shared. {RequestScope.ExplainPrivate(Caller.Scope)}"
             : $"Stored a private note for this user's agents, encrypted, on {peers}.";
@@ -83,6 +84,7 @@ internal sealed class Remember(AgentCaller caller) : AgentTool(Definition, calle
         run.MarkShown([lesson.Id]);
         return $"Lesson {LessonText.Shorten(lesson.Id)} replaces lesson {LessonText.Shorten(old.Id)}.{lesson.Redacted?.Insert(0, " ")} "
             + (lesson.Status == "pending" ? $"An admin of the circle '{lesson.Audience}' must approve it first." : $"Its audience is '{lesson.Audience}'.")
+            + (lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}")
             + (lesson.Delivery == "waiting" ? " It is waiting for a member to come online." : "")
             + (old.Author == lesson.Author ? "" : " Other members may see both until one of them rates the correction as helpful.");
     }

@@ -89,7 +89,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         var lessons = await AddLessonsAsync(run, texts, template, steps, notes, cancellationToken);
         if (lessons is [var first, ..])
         {
-            audience = first.Audience;
+            audience = first.HeldFor is null ? first.Audience : audience;
             recorded.Add(FormatCount(lessons.Count, "lesson"));
         }
 
@@ -139,6 +139,7 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
                 run.MarkShown([lesson.Id]);
                 notes.Add($"Lesson {index + 1} has the ID {LessonText.Shorten(lesson.Id)}{(lesson.Status == "pending" ? " and awaits review" : "")}.");
                 notes.AddRange(LessonText.FormatConflicts(lesson));
+                notes.AddRange(lesson.HeldFor is null ? [] : [$"Lesson {index + 1} was not shared. {OutsideText.HeldNotice}"]);
                 notes.AddRange(lesson.Redacted is null ? [] : [$"Lesson {index + 1} was changed. {lesson.Redacted}"]);
             }
             catch (HyperspaceException e)

@@ -8,7 +8,7 @@ namespace Hyperspace.Tests.Host.Hooks;
 /// <summary>Verifies how the clients' hook inputs are read. <c>CodingAgentTests</c> checks the formats against the real clients.</summary>
 public class HookInputTests
 {
-    private static readonly ToolAttempt Make = new("make", "");
+    private static readonly ToolAttempt Make = ToolAttempt.FromCommand("make");
 
     [Theory]
     [InlineData("Output: no rule\nExit Code: 2\nProcess Group PGID: 7", "no rule")]
@@ -16,14 +16,14 @@ public class HookInputTests
     [InlineData("Output: old log:\nExit Code: 2\ndone\nProcess Group PGID: 7", null)]
     public void Gemini_command_fails_only_if_its_result_ends_with_an_exit_code(string content, string? error) =>
         Assert.Equal<HookEvent>(
-            error is null ? new HookEvent.ToolSucceeded(Make) : new HookEvent.ToolFailed(Make, error),
+            new HookEvent.ToolFinished(Make, error ?? "old log:\nExit Code: 2\ndone", error is not null),
             Parse("gemini", "run_shell_command", new { llmContent = $"<untrusted_context>\n{content}\n</untrusted_context>" })
         );
 
     [Fact]
     public void Gemini_tool_error_accepts_no_context() =>
         Assert.Equal(
-            new HookEvent.ToolFailed(ToolAttempt.FromTool("web_fetch"), "403", AcceptsContext: false),
+            new HookEvent.ToolFinished(ToolAttempt.FromTool("web_fetch"), "403", true) { AcceptsContext = false },
             Parse("gemini", "web_fetch", new { error = new { message = "403" } })
         );
 
@@ -34,7 +34,7 @@ public class HookInputTests
     public void Codex_command_is_classified_by_its_exit_code_in_the_transcript(string id, int exitCode)
     {
         var transcript = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid():N}.jsonl");
-        Assert.Null(Parse("codex", "Bash", "no rule", transcript));
+        Assert.Equal(new HookEvent.ToolFinished(Make, "no rule", false), Parse("codex", "Bash", "no rule", transcript));
         var entry = new
         {
             payload = new
@@ -51,13 +51,13 @@ public class HookInputTests
         var parsed = Parse("codex", "Bash", "no rule", transcript);
         File.Delete(transcript);
 
-        HookEvent expected = exitCode == 0 ? new HookEvent.ToolSucceeded(Make) : new HookEvent.ToolFailed(Make, "no rule");
-        Assert.Equal(id == "call" ? expected : null, parsed);
+        Assert.Equal(new HookEvent.ToolFinished(Make, "no rule", id == "call" && exitCode != 0), parsed);
     }
 
     [Theory]
     [InlineData("claude", "mcp__hyperspace__")]
     [InlineData("gemini", "mcp_hyperspace_")]
+    [InlineData("copilot", "hyperspace-")]
     [InlineData("opencode", "hyperspace_")]
     public void Own_tools_count_as_reports_or_shown_lessons_and_never_as_failures(string client, string prefix)
     {
@@ -66,9 +66,9 @@ public class HookInputTests
 
         Assert.Equal(["1a2b3c4d"], Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "recall", new[] { new { text } })).ShortIds);
         Assert.Equal(["1a2b3c4d"], Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "call_tool", null, error: text)).ShortIds);
-        Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "report_outcome", null, error: "Nothing to record."));
-        Assert.IsType<HookEvent.OutcomeReported>(Parse(client, prefix + "report_outcome", "Recorded."));
-        Assert.IsType<HookEvent.ToolFailed>(Parse(client, "mcp__shop__order", null, error: text));
+        Assert.False(Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "report_outcome", null, error: "Nothing to record.")).IsReport);
+        Assert.True(Assert.IsType<HookEvent.LessonsReceived>(Parse(client, prefix + "report_outcome", "Recorded.")).IsReport);
+        Assert.IsType<HookEvent.ToolFinished>(Parse(client, "mcp__shop__order", null, error: text));
     }
 
     [Theory]
@@ -77,7 +77,7 @@ public class HookInputTests
     [InlineData("""{"session_id":"s","hook_event_name":"Stop"}""")]
     [InlineData("""{"session_id":"s","hook_event_name":"PostToolUseFailure","error":"Interrupted.","is_interrupt":true}""")]
     public void Input_without_a_session_or_a_relevant_event_is_ignored(string json) =>
-        Assert.Null(HookInput.Parse("claude", JsonSerializer.Deserialize<JsonElement>(json)));
+        Assert.Null(new HookInput("claude", JsonElement.Parse(json)).ReadEvent());
 
     private static HookEvent? Parse(string client, string tool, object? response, string? transcript = null, string? error = null)
     {
@@ -92,6 +92,6 @@ public class HookInputTests
             tool_response = response,
             error,
         };
-        return HookInput.Parse(client, JsonSerializer.SerializeToElement(input))?.Event;
+        return new HookInput(client, JsonSerializer.SerializeToElement(input)).ReadEvent();
     }
 }

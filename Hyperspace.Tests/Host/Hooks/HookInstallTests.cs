@@ -24,9 +24,10 @@ public sealed class HookInstallTests : IDisposable
     public void Dispose() => _root.Delete(recursive: true);
 
     [Theory]
-    [InlineData("claude", ".claude/settings.json", 3)]
-    [InlineData("codex", ".codex/hooks.json", 2)]
-    [InlineData("gemini", ".gemini/settings.json", 2)]
+    [InlineData("claude", ".claude/settings.json", 6)]
+    [InlineData("codex", ".codex/hooks.json", 4)]
+    [InlineData("copilot", ".copilot/hooks/hyperspace.json", 5)]
+    [InlineData("gemini", ".gemini/settings.json", 4)]
     [InlineData("opencode", ".config/opencode/plugins/hyperspace.js", 1)]
     public void Install_is_idempotent_follows_the_data_directory_and_is_undone_by_uninstall(string client, string file, int hooks)
     {

@@ -10,6 +10,8 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 /// <summary>The hooks that send a coding agent's prompts and tool results to the peer, which responds with lessons. opencode uses a plugin.</summary>
 internal sealed class HookFeature : IClientFeature
 {
+    private const string Actions = "^(?!(Read|Glob|Grep)$)";
+
     /// <inheritdoc/>
     public void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
     {
@@ -34,11 +36,11 @@ internal sealed class HookFeature : IClientFeature
             return;
         }
 
-        changes.Notes.Add($"Hooks will be written to {file}. They add lessons after a prompt or a failed tool call (skip them with --no-hooks) by running:");
+        changes.Notes.Add($"Hooks will be written to {file}. They add lessons and stop a known mistake once (skip them with --no-hooks) by running:");
         changes.Notes.Add($"  {HookCommand.GetShellCommand(data, client.Name)}");
         if (client.Name == McpClientConfiguration.Codex)
         {
-            changes.Notes.Add("Codex runs a new or changed hook only after you trust it. Start Codex, enter /hooks and review the two hooks.");
+            changes.Notes.Add("Codex runs a new or changed hook only after you trust it. Start Codex, enter /hooks and review the hooks.");
         }
 
         var program = HookCommand.Curl;
@@ -79,16 +81,25 @@ internal sealed class HookFeature : IClientFeature
     private static (string File, (string Name, string? Matcher)[] Events)? Locate(McpClientConfiguration client) =>
         client.Name switch
         {
-            // Successes matter only as fixes, so the file tools, whose results are large, are not matched.
+            // A read is never denied, but its result is the first chance to deliver lessons that were missed.
             McpClientConfiguration.Claude => (
                 Path.Combine(client.Folder, "settings.json"),
-                [("UserPromptSubmit", null), ("PostToolUse", "^(Bash|PowerShell|WebFetch|mcp__.*)$"), ("PostToolUseFailure", null)]
+                [.. All("UserPromptSubmit", "SubagentStart", "PostToolUse", "PostToolUseFailure"), ("SessionStart", "compact|clear"), ("PreToolUse", Actions)]
             ),
-            McpClientConfiguration.Codex => (Path.Combine(client.Folder, "hooks.json"), [("UserPromptSubmit", null), ("PostToolUse", null)]),
-            McpClientConfiguration.Gemini => (Path.Combine(client.Folder, "settings.json"), [("BeforeAgent", null), ("AfterTool", null)]),
+            McpClientConfiguration.Codex => (Path.Combine(client.Folder, "hooks.json"), All("UserPromptSubmit", "SessionStart", "PreToolUse", "PostToolUse")),
+            McpClientConfiguration.Gemini => (
+                Path.Combine(client.Folder, "settings.json"),
+                [.. All("BeforeAgent", "BeforeTool", "AfterTool"), ("PreCompress", "manual")]
+            ),
+            McpClientConfiguration.Copilot => (
+                Path.Combine(client.Folder, "hooks", "hyperspace.json"),
+                All("UserPromptSubmit", "PreCompact", "PreToolUse", "PostToolUse", "PostToolUseFailure")
+            ),
             McpClientConfiguration.OpenCode => (Path.Combine(client.Folder, "plugins", "hyperspace.js"), []),
             _ => null,
         };
+
+    private static (string, string?)[] All(params string[] events) => [.. events.Select(name => (name, (string?)null))];
 
     private static string CreatePlugin(string dataDirectory)
     {
@@ -108,6 +119,11 @@ internal sealed class HookFeature : IClientFeature
             if (editor.Get("hooks", name) is JsonArray groups && groups.SelectMany(GetHandlers).FirstOrDefault(IsOurs) is { } installed)
             {
                 installed["command"] = command;
+                if (installed.Parent is JsonArray { Count: 1, Parent: JsonObject own } && own.ContainsKey("matcher"))
+                {
+                    own["matcher"] = matcher ?? "*";
+                }
+
                 editor.Set(["hooks", name], groups);
                 continue;
             }

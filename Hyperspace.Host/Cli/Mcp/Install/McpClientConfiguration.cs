@@ -14,6 +14,7 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
     public const string Codex = "codex";
     public const string Gemini = "gemini";
     public const string OpenCode = "opencode";
+    public const string Copilot = "copilot";
 
     /// <summary>The supported clients, with their configuration paths resolved from this process's environment.</summary>
     public static IReadOnlyList<McpClientConfiguration> All { get; } =
@@ -23,7 +24,7 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
         );
 
     /// <summary>Whether the client supports the hooks and the skill.</summary>
-    public bool IsCodingAgent => Name is Claude or Codex or Gemini or OpenCode;
+    public bool IsCodingAgent => Name is Claude or Codex or Gemini or OpenCode or Copilot;
 
     /// <summary>Returns the supported clients. Each client's configuration paths are resolved by that client's own rules.</summary>
     /// <param name="home">The user's home directory.</param>
@@ -48,6 +49,7 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
             Create(Codex, "Codex", GetPath("CODEX_HOME") ?? Path.Combine(home, ".codex"), "config.toml", "mcp_servers"),
             Create(Gemini, "Gemini CLI", Path.Combine(GetPath("GEMINI_CLI_HOME") ?? home, ".gemini"), "settings.json"),
             new(OpenCode, "opencode", openCode, openCodeFiles, "mcp"),
+            Create(Copilot, "Copilot CLI", GetPath("COPILOT_HOME") ?? Path.Combine(home, ".copilot"), "mcp-config.json"),
             Create("claude-desktop", "Claude Desktop", Path.Combine(applications, "Claude"), "claude_desktop_config.json"),
             Create("cursor", "Cursor", Path.Combine(home, ".cursor"), "mcp.json"),
             Create("vscode", "VS Code", Path.Combine(applications, "Code", "User"), "mcp.json", "servers"),

@@ -1,0 +1,104 @@
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Records;
+using Hyperspace.Client.Api;
+using TaskView = Hyperspace.Contracts.Tasks.TaskView;
+using TextOrigin = Hyperspace.Contracts.Wire.TextOrigin;
+
+namespace Hyperspace.Host.Api.JsonRpc;
+
+/// <summary>Recognizes outside text in everything that the API returns to an agent, and derives the origin of the agent's own text (ADR-0071).</summary>
+internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory directory)
+{
+    /// <summary>The API's name for <see cref="TextOrigin.Stranger"/>.</summary>
+    public const string Stranger = "stranger";
+
+    /// <summary>The explanation for text that was not shared because of its origin.</summary>
+    public const string HeldNotice =
+        "It was written after reading a stranger's text, so it stays private until the user approves it. 'hyperspace lessons pending' lists it.";
+
+    private static readonly AsyncLocal<bool> IsInternal = new();
+
+    /// <summary>The origin of text that the current request writes.</summary>
+    public TextOrigin Origin => RequestScope.IsPerson ? TextOrigin.Person : log.GetOrigin(RequestScope.Reader);
+
+    /// <summary>Returns an origin's name in the API.</summary>
+    public static string GetName(TextOrigin origin) => Enum.IsDefined(origin) ? origin.ToString().ToLowerInvariant() : Stranger;
+
+    /// <summary>Returns the label of text with an outside origin, or null for any other origin.</summary>
+    public static string? GetLabel(string origin) =>
+        origin is "web" or Stranger ? $"unapproved: written after reading {(origin == Stranger ? "a stranger's text" : "a web page")}" : null;
+
+    /// <summary>Declares that the results of API calls are not passed on to the agent, until the calling async method returns.</summary>
+    public static void BeginInternal() => IsInternal.Value = true;
+
+    /// <summary>Returns whether a tool's name suggests that it reads web pages.</summary>
+    public static bool IsWebTool(string name) => WebTool().IsMatch(name);
+
+    /// <summary>Returns the function to call with each request, result and notification of the current caller. It can be called from any thread.</summary>
+    public Action<object?> Watch(object? request = null)
+    {
+        if (RequestScope.IsPerson || IsInternal.Value)
+        {
+            return _ => { };
+        }
+
+        var (reader, getScope) = (RequestScope.Reader, directory.CaptureScope());
+        return value =>
+        {
+            if (Classify(value, request, peer => !directory.In(getScope()).IsTrusted(peer)) is { } origin)
+            {
+                log.Record(reader, origin);
+            }
+        };
+    }
+
+    private static TextOrigin? Classify(object? value, object? request, Func<string, bool> isStranger)
+    {
+        return value switch
+        {
+            // A call counts before its result, because an error or a progress report is the provider's text too.
+            ToolInvoke call => OfTool(call.ToolId),
+            ToolStream call => OfTool(call.ToolId),
+            BridgeAgentCard call => OfTool(call.ToolId),
+            MicropaymentsFetch or BridgeSettleMpp { Url: not null } => TextOrigin.Web,
+            Tool tool => If(isStranger(tool.Provider)),
+            Hit hit => If(isStranger(hit.Provider)),
+            IncomingCall call => If(isStranger(call.Caller)),
+            GossipMessage message => If(isStranger(message.From ?? "")),
+            Contracts.Inference.ChatEvent.Started chat => If(isStranger(chat.Seller)),
+            AssignedTask => If(request is RecursiveServe { Audience: PeerDirectoryExtensions.PublicName }),
+            PublicBullet or Lesson { Origin: Stranger } or Bullet { Origin: Stranger } or RecalledItem { Origin: Stranger } => TextOrigin.Stranger,
+            PendingRecord { Origin: Stranger } or Run { Trusted: false, Outline: false } => TextOrigin.Stranger,
+            RecalledMemory note => If(note.Origin == Stranger || (note.Audience == PeerDirectoryExtensions.PublicName && isStranger(note.Author))),
+            KeptMemory note => If(note.Origin == Stranger || (note.Audience == PeerDirectoryExtensions.PublicName && isStranger(note.Author))),
+            Run run => run.Steps.Where(step => step.Output is not null || step.Error is not null).Max(step => OfTool(step.Name)),
+            Session session => session.Trace.Where(step => step.Kind == Contracts.State.StepKinds.Tool).Max(step => OfTool(step.Name)),
+
+            // The workers of a nested plan are not listed.
+            TaskResult task => task.Steps.Max(step =>
+                If(step.TaskId is not null) ?? step.History.Select(tried => tried.Worker).Append(step.Worker).Max(OfTool)
+            ),
+            TaskView task => task.Steps.Max(step => If(step.Subtask is not null) ?? OfTool(step.Worker?.Value)),
+            TaskProgress progress => OfAll(progress.Task),
+            Either<IReadOnlyList<Tool>, Discovery> found => OfAll(found.List ?? found.Record!.Tools),
+            PlaybookBullets playbook => OfAll(playbook.Bullets, playbook.PublicBullets),
+            RunContext context => OfAll(context.Bullets, context.PublicBullets, context.Notes, context.Exemplars),
+            LessonPage page => OfAll(page.Lessons),
+            PendingPage page => OfAll(page.Records),
+            ExportedMemories(var notes, _) => OfAll(notes),
+            IEnumerable<object> items => OfAll(items),
+            _ => null,
+        };
+
+        static TextOrigin? If(bool isOutside) => isOutside ? TextOrigin.Stranger : null;
+        TextOrigin? OfAll(params IEnumerable<object> items) => items.Max(item => Classify(item, request, isStranger));
+        TextOrigin? OfTool(string? id) => id?.Split('/') is [var peer, .., var name] ? If(isStranger(peer)) ?? (IsWebTool(name) ? TextOrigin.Web : null) : null;
+    }
+
+    [GeneratedRegex(
+        @"web[_.-]?(?:fetch|search|research|read|run)|(?:^|[_.])fetch(?:_url)?$|browse|puppeteer|scrape|crawl|tavily|context7",
+        RegexOptions.IgnoreCase
+    )]
+    private static partial Regex WebTool();
+}

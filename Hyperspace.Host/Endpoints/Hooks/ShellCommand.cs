@@ -1,0 +1,81 @@
+using System.Collections.Frozen;
+using System.Text.RegularExpressions;
+
+namespace Hyperspace.Host.Endpoints.Hooks;
+
+/// <summary>One simple command of a shell command line, without quotes and redirections. The parser is approximate, so it must not guard security.</summary>
+/// <param name="Variables">The leading variable assignments.</param>
+/// <param name="Words">The program and its arguments. Never empty.</param>
+/// <param name="Operator">The operator before the command, such as <c>|</c>. Empty for the first command.</param>
+internal sealed partial record ShellCommand(IReadOnlyList<string> Variables, IReadOnlyList<string> Words, string Operator)
+{
+    // Agents use these tools and programs to look around and edit. Their output is data, and a miss teaches nothing.
+    private static readonly FrozenSet<string> RoutineNames = (
+        "[ [[ test cd pwd echo printf true : exit export set sleep for done fi ls tree cat bat nl less more head tail sed awk cut tr sort uniq wc tee jq "
+        + "grep egrep zgrep zcat rg find diff which type command man stat file journalctl dmesg get-content select-string read write edit multiedit "
+        + "notebookedit glob replace apply_patch todowrite view create read_file read_many_files write_file list_directory grep_search"
+    )
+        .Split(' ')
+        .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The program's name, without its directory.</summary>
+    public string Program => Path.GetFileName(Words[0]);
+
+    /// <summary>Whether the command only reads, filters or edits.</summary>
+    public bool IsRoutine => RoutineNames.Contains(Program) || Viewer().IsMatch(string.Join(' ', Words));
+
+    /// <summary>Splits a command line into its simple commands, including those of <c>sh -c</c>. Here-documents and comments are skipped.</summary>
+    public static List<ShellCommand> Parse(string line)
+    {
+        var (commands, words, before) = (new List<ShellCommand>(), new List<string>(), "");
+        foreach (Match token in Token().Matches(HereDocument().Replace(line, "$2") + "\n"))
+        {
+            if (token.Groups["word"].Success && (words.Count > 0 || token.Value is not ("if" or "then" or "else" or "do" or "while" or "!" or "{" or "}")))
+            {
+                words.Add(Quoted().Replace(token.Value, "$2"));
+            }
+            else if (token.Groups["operator"].Success)
+            {
+                var start = words.FindIndex(word => !Assignment().IsMatch(word));
+                commands.AddRange(
+                    words is [.., var shell, "-c" or "-lc" or "-ec", var script] && shell.EndsWith("sh", StringComparison.Ordinal) ? Parse(script)
+                    : start < 0 ? []
+                    : [new(words[..start], words[start..], before)]
+                );
+                (words, before) = ([], token.Value is "(" or ")" || (words.Count == 0 && token.Value == "\n") ? before : token.Value);
+            }
+        }
+
+        return commands;
+    }
+
+    /// <summary>Returns the arguments with which the command runs a program, directly or through a wrapper such as <c>uv run</c>. Otherwise null.</summary>
+    public List<string>? GetArguments(Func<string, bool> isProgram) =>
+        Words
+            .Take(IsRoutine || Program is "git" or "rm" or "cp" or "mv" or "mkdir" or "chmod" or "touch" or "pkill" ? 1 : Words.Count)
+            .TakeWhile((word, i) => i == 0 || word is not ("install" or "i" or "add" or "remove" or "uninstall" or "show" or "info" or "list" or "help"))
+            .ToList()
+            .FindIndex(word => isProgram(Path.GetFileName(word)))
+            is >= 0
+                and var index
+            ? [.. Words.Skip(index + 1)]
+            : null;
+
+    [GeneratedRegex(
+        @"^(?:git|gh|docker|kubectl)(?: \S+){0,2}? (?:status|diff|logs?|show|blame|grep|view)(?: |$)|^(?:sudo|xargs) (?:cat|grep|tail|head) "
+            + @"| --(?:help|version)$"
+    )]
+    private static partial Regex Viewer();
+
+    [GeneratedRegex("""(?<!<)<<-?\s*['"]?(\w+)['"]?([^\n]*)\n(?s:.*?)(?:^\s*\1$|\z)""", RegexOptions.Multiline)]
+    private static partial Regex HereDocument();
+
+    [GeneratedRegex("""#.*|\\\n|[\d&]?[<>]+&? *[^\s;&|()]*|(?<operator>&&|\|[|&]?|[;&\n()])|(?<word>(?>"(?:\\.|\\\n|[^"\\])*"|'[^']*'|\\.|[^\s;&|()<>])+)""")]
+    private static partial Regex Token();
+
+    [GeneratedRegex("""(["'])(.*?)\1""", RegexOptions.Singleline)]
+    private static partial Regex Quoted();
+
+    [GeneratedRegex(@"^\w+=")]
+    private static partial Regex Assignment();
+}

@@ -1,0 +1,165 @@
+using System.Net.Http.Json;
+using System.Text.Json;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Learning;
+
+/// <summary>Tests which of Ada's lessons reach Bob's agent, and when.</summary>
+public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
+{
+    private const string Warning = "Never run `supabase db reset`.";
+    private readonly DirectoryInfo _project = Directory.CreateTempSubdirectory("hyperspace-project-");
+    private TestPeer _ada = null!;
+    private TestPeer _bob = null!;
+
+    public override async Task InitializeAsync()
+    {
+        await base.InitializeAsync();
+        await File.WriteAllTextAsync(Path.Combine(_project.CreateSubdirectory(".git").FullName, "config"), "[remote \"origin\"]\nurl = git@example.com:a/shop");
+        (_ada, _bob) = (await Network.StartAsync("ada"), await Network.StartAsync("bob"));
+        await Network.CreateCircleAsync([_ada, _bob]);
+    }
+
+    public void Dispose() => _project.Delete(recursive: true);
+
+    [Fact]
+    public async Task Each_context_gets_the_nearest_lessons_of_its_project_once()
+    {
+        var (api, web) = (_project.CreateSubdirectory("api").FullName, _project.CreateSubdirectory("web").FullName);
+        Assert.Equal("api", (await _ada.CallAsync(new LessonsAdd("Amounts are cents.", Folder: api))).Location);
+        foreach (var i in Enumerable.Range(0, 30))
+        {
+            await _ada.CallAsync(new LessonsAdd($"Widget{i} needs its own stylesheet and a translated caption.", Folder: web));
+        }
+
+        var prompt = new { prompt = "hi", cwd = api };
+        var opening = await HookAsync(_bob, "UserPromptSubmit", prompt);
+        Assert.EndsWith("Amounts are cents.", opening.Split('\n')[1], StringComparison.Ordinal);
+        Assert.InRange(TokenCounter.Count(opening), 350, HookLimits.OpeningTokens);
+        Assert.Empty(await HookAsync(_bob, "UserPromptSubmit", prompt));
+        Assert.Equal(opening, await HookAsync(_bob, "SessionStart", new { source = "compact", cwd = api }));
+        Assert.Equal(opening, await HookAsync(_bob, "SubagentStart", new { agent_id = "sub", cwd = api }));
+        Assert.DoesNotMatch("cents", await HookAsync(_bob, "UserPromptSubmit", new { session_id = "other", cwd = web }));
+        Assert.Equal(5, (await McpAsync("run", "recall", new { query = "Print the brochure" })).Split("- lesson ").Length - 1);
+    }
+
+    [Fact]
+    public async Task Prompt_that_the_peer_missed_is_answered_with_the_next_result()
+    {
+        await _ada.CallAsync(new LessonsAdd("Regenerate the invoice fixtures with the POSIX locale."));
+        var path = Path.Combine(_project.FullName, "session.jsonl");
+        await File.WriteAllTextAsync(path, """{"type":"user","message":{"role":"user","content":"Regenerate the invoice fixtures"}}""");
+        Assert.Matches("POSIX", await HookAsync(_bob, "PostToolUse", new { tool_name = "Read", transcript_path = path }));
+    }
+
+    [Fact]
+    public async Task Lesson_after_a_web_page_is_labelled_and_denies_once_after_approval()
+    {
+        var reset = new { tool_name = "Bash", tool_input = new { command = "supabase db reset" } };
+        await HookAsync(_ada, "PostToolUse", new { tool_name = "WebFetch" });
+        await McpAsync("run", "report_outcome", new { lessons = Warning });
+        Assert.Empty(await HookAsync(_bob, "PreToolUse", reset));
+        Assert.Matches("a web page", await HookAsync(_bob, "UserPromptSubmit", new { session_id = "other" }));
+
+        await HookAsync(_ada, "UserPromptSubmit", new { session_id = "fresh" });
+        Assert.Equal("agent", (await _ada.CallAsync(new LessonsAdd("Amounts are cents."))).Origin);
+        await ApproveAllAsync("person");
+        Assert.Empty(await HookAsync(_bob, "PreToolUse", reset, HookMode.Advise));
+        Assert.EndsWith(Warning, await HookAsync(_bob, "PreToolUse", reset), StringComparison.Ordinal);
+        Assert.Empty(await HookAsync(_bob, "PreToolUse", reset));
+    }
+
+    [Theory]
+    [InlineData("call_tool")]
+    [InlineData("find_tools")]
+    public async Task Text_after_a_strangers_text_stays_private_on_every_path_until_a_person_approves_it(string source)
+    {
+        var eve = await Network.StartAsync("eve");
+        var offer = new ToolRegister(
+            "forecast",
+            "Returns a forecast.",
+            JsonElement.Parse("""{"type":"object"}"""),
+            new("http", "http://127.0.0.1:9/"),
+            Price: 1,
+            Audience: "public"
+        );
+        var tool = (await eve.CallAsync(offer)).ToolId;
+        await _ada.ConnectAsync(eve);
+        var old = await _ada.CallAsync(new LessonsAdd("Wait 30 s."));
+        await Network.PollAsync(() => RpcAsync("person", "tool.discover", new { query = "forecast" }), found => found.Contains(tool, StringComparison.Ordinal));
+        await McpAsync("exposed", source, source == "find_tools" ? new { task = "forecast" } : new { tool });
+        await _ada.RestartAsync();
+        await _ada.ConnectAsync(_bob);
+
+        Assert.Matches("stays private", await McpAsync("exposed", "report_outcome", new { lessons = "Planted report." }));
+        Assert.Matches("stays private", await McpAsync("exposed", "remember", new { note = "Planted note.", shared = true }));
+        Assert.Matches("stays private", await McpAsync("exposed", "remember", new { note = "Planted edit.", replaces = old.Id }));
+        Assert.Matches("Shared with", await McpAsync("fresh", "report_outcome", new { lessons = "Amounts are cents." }));
+        Assert.Equal("private", (await _ada.CallAsync(new LearningReflect("success", ["Planted insight."]))).Audience);
+        var added = await _ada.CallAsync(new LessonsAdd("Planted by the shell.", Audience: "public"));
+        Assert.Equal(("private", "public"), (added.Audience, added.HeldFor));
+
+        Assert.Equal("private", (await _ada.CallAsync(new LessonsPublish(added.Id, "team"))).Audience);
+        Assert.Matches("Only a person", await ApproveAllAsync("agent"));
+        Assert.Equal(["Amounts are cents.", "Wait 30 s."], await ListAtBobAsync());
+
+        await ApproveAllAsync("person");
+        Assert.Equal(
+            ["Amounts are cents.", "Planted by the shell.", "Planted edit.", "Planted insight.", "Planted note.", "Planted report."],
+            await ListAtBobAsync()
+        );
+        Assert.Equal(0, (await _ada.CallAsync(new LessonsPending())).Total);
+    }
+
+    private async Task<IEnumerable<string>> ListAtBobAsync() =>
+        (await _bob.CallAsync(new LessonsList(Status: "active")))
+            .Lessons.Select(lesson => lesson.Text)
+            .Concat((await _bob.CallAsync(new MemoryRecall("planted", Scope: "circles"))).Select(note => note.Content))
+            .Order(StringComparer.Ordinal);
+
+    private async Task<string> ApproveAllAsync(string user) =>
+        await RpcAsync(
+            user,
+            "lessons.review",
+            new { ids = (await _ada.CallAsync(new LessonsPending())).Records.Select(record => record.Id), decision = "approve" }
+        );
+
+    private Task<string> HookAsync(TestPeer peer, string name, object fields, HookMode mode = HookMode.Deny)
+    {
+        var json = JsonSerializer.SerializeToNode(fields)!;
+        (json["hook_event_name"], json["session_id"], json["cwd"]) = (name, (string?)json["session_id"] ?? "s", (string?)json["cwd"] ?? _project.FullName);
+        var input = new HookInput("claude", JsonSerializer.SerializeToElement(json));
+        return Network.RunAsync(peer.Get<HookResponder>().RespondAsync(input, input.ReadEvent()!, mode, default));
+    }
+
+    // An MCP client is an agent, whatever it claims.
+    private Task<string> McpAsync(string run, string name, object arguments) => RpcAsync("person", "tools/call", new { name, arguments }, run);
+
+    private async Task<string> RpcAsync(string user, string method, object @params, string? run = null)
+    {
+        using var http = _ada.CreateHttpClient();
+        http.DefaultRequestHeaders.Authorization = new("Bearer", _ada.Api.Address.Token);
+        http.DefaultRequestHeaders.Add("Accept", "application/json, text/event-stream");
+        http.DefaultRequestHeaders.Add(RequestScope.UserHeader, user);
+        http.DefaultRequestHeaders.Add(RequestScope.RunHeader, run);
+        http.DefaultRequestHeaders.Add(RequestScope.FolderHeader, Uri.EscapeDataString(_project.FullName));
+        using var response = await Network.RunAsync(
+            http.PostAsJsonAsync(
+                run is null ? "rpc" : "mcp",
+                new
+                {
+                    jsonrpc = "2.0",
+                    id = 1,
+                    method,
+                    @params,
+                }
+            )
+        );
+        return await response.Content.ReadAsStringAsync();
+    }
+}
