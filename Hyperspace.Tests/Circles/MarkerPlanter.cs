@@ -152,6 +152,9 @@ internal sealed class MarkerPlanter(TestPeer peer)
         using var socket = new ClientWebSocket();
         socket.Options.SetRequestHeader("Authorization", $"Bearer {peer.Api.Address.Token}");
         socket.Options.SetRequestHeader("Hyperspace-Project", Uri.EscapeDataString(Folder ?? ""));
+
+        // An agent's lessons and notes would stay private after a call to a stranger, and could not leak.
+        socket.Options.SetRequestHeader("Hyperspace-User", "person");
         await socket.ConnectAsync(new UriBuilder(peer.Process.Api) { Scheme = "ws", Path = "ws" }.Uri, timeout.Token);
         var request = $$"""{"jsonrpc":"2.0","id":1,"method":"{{method}}","params":{{parameters.ToJsonString()}}}""";
         await socket.SendAsync(Encoding.UTF8.GetBytes(request), WebSocketMessageType.Text, endOfMessage: true, timeout.Token);

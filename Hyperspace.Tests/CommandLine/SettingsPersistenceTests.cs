@@ -262,6 +262,7 @@ public sealed class SettingsPersistenceTests : IDisposable
         {
             "share" => ("none", "public"),
             "network" => ("off", "public"),
+            "lesson-hooks" => ("off", "deny"),
             "profile" => ("light", "relay"),
             "listen" => (Loopback, "/ip4/0.0.0.0/tcp/0"),
             "bootstrap" or "public-bootstrap" or "relay" => (Peer, Peer.Replace("/1/", "/2/", StringComparison.Ordinal)),
