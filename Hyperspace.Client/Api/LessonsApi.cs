@@ -107,6 +107,27 @@ public sealed record LessonsAdd(
 [Method("lessons.rate")]
 public sealed record LessonsRate([MaxLength(64)] string Id, [AllowedValues("helpful", "wrong")] string Rating) : IRequest<Lesson>;
 
+/// <summary>Attaches a test on held-out tasks to a lesson, and sends the counts to the lesson's audience. It replaces this peer's earlier test.</summary>
+/// <param name="Id">The lesson's ID, or a unique prefix.</param>
+/// <param name="Tasks">The number of tasks. Each ran once with the lesson and once without it.</param>
+/// <param name="PassedWith">The number of tasks that passed with the lesson.</param>
+/// <param name="PassedWithout">The number of tasks that passed without the lesson.</param>
+[Method("lessons.recordTest"), Repeatable]
+public sealed record LessonsRecordTest(
+    [MaxLength(64)] string Id,
+    [Range(1, 10_000)] int Tasks,
+    [Range(0, 10_000)] int PassedWith,
+    [Range(0, 10_000)] int PassedWithout
+) : IRequest<Lesson>;
+
+/// <summary>One person's test of a lesson on held-out tasks, as that person's peer reported it.</summary>
+/// <param name="PeerId">The peer's ID.</param>
+/// <param name="Name">The peer's display name, or null if it is unknown.</param>
+/// <param name="Tasks">The number of tasks.</param>
+/// <param name="PassedWith">The number of tasks that passed with the lesson.</param>
+/// <param name="PassedWithout">The number of tasks that passed without the lesson.</param>
+public sealed record PeerTest(string PeerId, string? Name, int Tasks, int PassedWith, int PassedWithout);
+
 /// <summary>Deletes a lesson. This peer's own lesson is retracted from its audience. Any other lesson is hidden on this peer only.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 [Method("lessons.delete")]
@@ -138,6 +159,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Tools">The IDs of the network tools that the lesson is about.</param>
 /// <param name="ToolChanged">Whether the definition of one of those tools has changed since the lesson was recorded.</param>
 /// <param name="Ratings">The latest rating of each person who used the lesson, except its authors.</param>
+/// <param name="Tests">The tests of the lesson on held-out tasks, one for each person.</param>
 /// <param name="Redacted">A message for the author that lists the redactions that this call made. Absent if there are none.</param>
 /// <param name="Disputed">Whether the lesson ranks last because it was rated as wrong.</param>
 /// <param name="Delivery">
@@ -166,6 +188,7 @@ public sealed record Lesson(
     IReadOnlyList<string> Tools,
     bool ToolChanged,
     IReadOnlyList<PeerRating> Ratings,
+    IReadOnlyList<PeerTest> Tests,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Redacted = null,
     bool Disputed = false,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Delivery = null,

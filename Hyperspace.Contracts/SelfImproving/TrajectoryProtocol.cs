@@ -318,6 +318,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The ratings of the lesson, one for each person who is not one of its authors.</summary>
     public IReadOnlyList<LessonRating> Ratings { get; init; } = [];
 
+    /// <summary>The tests of the lesson on held-out tasks, one for each person.</summary>
+    public IReadOnlyList<LessonTest> Tests { get; init; } = [];
+
     /// <summary>The number of other peers that reported the same lesson.</summary>
     public int Confirmations { get; init; }
 
@@ -345,6 +348,7 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
                 Sources = [],
                 Ratings = [],
                 Files = project == Project ? Files : [],
+                Tests = [],
                 Confirmations = 0,
             }
         : null;
@@ -379,6 +383,9 @@ public sealed record LessonTool(string Id, string DefinitionHash);
 
 /// <summary>One person's latest rating of a lesson. One of the two numbers is 1, and the other is 0.</summary>
 public sealed record LessonRating(string PeerId, ulong Helpful, ulong Wrong);
+
+/// <summary>The number of tasks on which a peer tested a lesson, and the numbers that passed with and without the lesson.</summary>
+public sealed record LessonTest(string PeerId, int Tasks, int With, int Without);
 
 /// <summary>The playbook entries that were added or reinforced after a run was analyzed.</summary>
 public sealed record BulletsReflected(IReadOnlyList<BulletView> Bullets, Audience Audience, string? Redacted = null)

@@ -1,9 +1,11 @@
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Net.WebSockets;
+using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
@@ -90,12 +92,12 @@ internal sealed class ApiClient : IDisposable
 
     /// <summary>Creates a client for the running peer that uses the given data directory.</summary>
     /// <exception cref="CommandException">No peer is running on the directory, or its address and token files cannot be read.</exception>
-    public static ApiClient ForDataDirectory(string dataDirectory)
+    public static ApiClient ForDataDirectory(string dataDirectory, TimeSpan? timeout = null)
     {
         try
         {
             return PeerLocation.Read(dataDirectory) is { } peer
-                ? new ApiClient(peer.Url, peer.Token, dataDirectory: dataDirectory)
+                ? new ApiClient(peer.Url, peer.Token, timeout, dataDirectory)
                 : throw new CommandException(
                     $"No peer is running on {dataDirectory}. Start one with 'hyperspace start --data {dataDirectory}', or specify another directory "
                         + $"with --data."
@@ -108,6 +110,15 @@ internal sealed class ApiClient : IDisposable
                     + $"{e.Message}"
             );
         }
+    }
+
+    /// <summary>Calls the API method of a request record.</summary>
+    /// <exception cref="CommandException">The peer is unreachable or returned an error.</exception>
+    public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default)
+    {
+        var parameters = JsonSerializer.SerializeToNode(request, request.GetType(), ApiJson.Options)!.AsObject();
+        var result = await CallAsync(request.GetType().GetCustomAttribute<MethodAttribute>()!.Name, parameters, cancellationToken);
+        return result.Deserialize<TResult>(ApiJson.Options)!;
     }
 
     /// <summary>Calls an API method with named parameters. A null parameter counts as omitted.</summary>

@@ -4,6 +4,7 @@ using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Cli.Practice;
 
 namespace Hyperspace.Host.Cli;
 
@@ -15,6 +16,7 @@ internal static class CommandRegistration
         root.Subcommands.Add(StartCommand.Create());
         root.Subcommands.Add(DashboardCommand.Create());
         root.Subcommands.Add(DemoCommand.Create());
+        root.Subcommands.Add(PracticeCommand.Create());
         root.Subcommands.Add(DoctorCommand.Create());
         root.Subcommands.Add(ConfigCommand.Create());
         root.Subcommands.Add(NetworkCommand.Create());

@@ -21,6 +21,9 @@ internal static class HostFiles
     /// <summary>The name of the folder that holds the patches with which <c>hyperspace mcp uninstall</c> restores a file's original formatting.</summary>
     public const string InstallPatches = "mcp-install";
 
+    /// <summary>The name of the folder with the run counters of unfinished practice sessions.</summary>
+    public const string Practice = "practice";
+
     /// <summary>The name of the file that writers of the settings lock. It is empty until the settings are first written.</summary>
     public const string ConfigurationLock = "config.lock";
 
@@ -36,6 +39,7 @@ internal static class HostFiles
             new DataFile(ImportedRuns, DataFileUses.Backup),
             new DataFile(NetworkNotice),
             new DataFile(PeerLocation.SocketFileName),
+            new DataFile(Practice, Kind: DataFileKind.Folder),
             new DataFile(InstallPatches, Kind: DataFileKind.Folder),
             new DataFile(DataDirectoryLock.FileName),
             new DataFile(PeerLocation.UrlFileName),

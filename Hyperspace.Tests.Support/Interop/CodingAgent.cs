@@ -81,6 +81,9 @@ internal sealed class CodingAgent : IDisposable
     /// <summary>The agent's environment variables. A null value is not set.</summary>
     public Dictionary<string, string?> Variables { get; }
 
+    /// <summary>Maps the agent's command line to that of a program that starts the agent.</summary>
+    public Func<string[], string[]> Launcher { get; set; } = command => command;
+
     /// <summary>Installs the agents if needed and creates an empty home and project. Skips the test if the agents cannot be installed.</summary>
     public static async Task<CodingAgent> CreateAsync(CodingAgentKind kind)
     {
@@ -123,7 +126,7 @@ internal sealed class CodingAgent : IDisposable
     {
         using var deadline = new CancellationTokenSource(Timeout);
         var (command, variables) = GetCommand(url);
-        using var agent = Start([.. command, .. arguments], variables);
+        using var agent = Start(Launcher([.. command, .. arguments]), variables);
         await using var kill = deadline.Token.Register(() => agent.Kill(entireProcessTree: true));
         var (output, errors) = (agent.StandardOutput.ReadToEndAsync(deadline.Token), agent.StandardError.ReadToEndAsync(deadline.Token));
         await agent.StandardInput.WriteAsync(input);

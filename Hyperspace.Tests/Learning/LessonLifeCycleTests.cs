@@ -278,6 +278,18 @@ public sealed class LessonLifeCycleTests : IDisposable
     }
 
     [Fact]
+    public async Task Test_result_follows_a_lesson_that_is_shared_later()
+    {
+        var id = await _ada.RunAsync(new LessonCommands.Add(Tag, Old) { Audience = Audience.Private });
+        Assert.Equal(ErrorCodes.InvalidParams, _ada.Refuse(new LessonCommands.RecordTest(Tag, id, 8, 9, 2)));
+        await _ada.RunAsync(new LessonCommands.RecordTest(Tag, id, 8, 7, 2));
+        Assert.Empty(_sent);
+
+        await _ada.RunAsync(new LessonCommands.Publish(Tag, id, Circle));
+        Assert.Equal(new LessonTest(_ada.Id, 8, 7, 2), Assert.Single(_bob.Get(id).Tests));
+    }
+
+    [Fact]
     public async Task Readers_ratings_stay_private()
     {
         var (first, second) = (await _ada.AddAsync("First."), await _ada.AddAsync("Second."));

@@ -119,7 +119,7 @@ public class LessonRecordTests
     {
         foreach (var record in new[] { Runs.Lesson(1, "Ask."), Runs.Vote(1, "Ask.", (LessonVerdict)9) })
         {
-            Assert.NotNull(SignedLesson.Read(record with { Payload = (byte[])[.. record.Payload.Span, 0x78, 1] }));
+            Assert.NotNull(SignedLesson.Read(record with { Payload = (byte[])[.. record.Payload.Span, 0xF8, 0x7F, 1] }));
             Assert.Null(SignedLesson.Read(record with { Slot = new string('a', 32) }));
         }
     }

@@ -5,28 +5,20 @@ using Hyperspace.Contracts.SelfImproving;
 namespace Hyperspace.Actors.Learning.Contexts;
 
 /// <summary>
-/// Selects the goals that an agent should practice next, where a goal is a distinct task input. A goal is selected only if agents sometimes succeed and
+/// Selects the goals that an agent should practice next, where a goal is a set of similar inputs. A goal is selected only if agents sometimes succeed and
 /// sometimes fail at it. Constant success or constant failure teaches nothing. The Agent0 paper (arXiv:2511.16043) calls this the frontier filter. The result
 /// differs between peers, because each peer gives more weight to runs by authors that it trusts.
 /// </summary>
 internal static class Curriculum
 {
-    /// <summary>The lowest success rate (inclusive) of a task suggested for practice.</summary>
-    public const double MinSuccessRate = 0.3;
-
-    /// <summary>The highest success rate (inclusive) of a task suggested for practice.</summary>
-    public const double MaxSuccessRate = 0.8;
-
     /// <summary>
     /// The maximum number of one author's attempts that count toward the success rate for a task input. Larger counts are scaled down, so that no author can
     /// dominate the rate by reporting many attempts.
     /// </summary>
     public const int MaxAttemptsPerAuthor = 64;
 
-    private const double Epsilon = 1e-9;
-
     /// <summary>
-    /// Returns the distinct task inputs (goals) that have both successful and failed runs. Goals with a success rate closest to 50% come first. Ties are broken
+    /// Returns the goals that have both successful and failed runs. Goals with a success rate closest to 50% come first. Ties are broken
     /// by the number of attempts, highest first, and then by the goal's key.
     /// </summary>
     /// <param name="runs">The stored runs, best first.</param>
@@ -35,11 +27,12 @@ internal static class Curriculum
     public static IReadOnlyList<CurriculumGoal> SelectGoals(IReadOnlyList<StoredTrajectory> runs, Func<string, double> getWeight, int limit)
     {
         var repaired = runs.Where(run => run.IsVerifiedRepair && getWeight(run.Author) > 0).Select(run => run.Repairs!).ToHashSet(StringComparer.Ordinal);
+        var goals = runs.Where(run => !run.IsRepair && run.HasInput && getWeight(run.Author) > 0).GroupBy(run => run.Goal, StringComparer.Ordinal);
         return
         [
-            .. runs.Where(run => !run.IsRepair && run.HasInput)
-                .GroupBy(run => run.Goal, StringComparer.Ordinal)
-                .Select(goal => Evaluate(goal.Key, [.. goal.Where(run => getWeight(run.Author) > 0)], getWeight, repaired))
+            .. PracticeRules
+                .GroupSimilar(goals, goal => goal.First().Parse().Input)
+                .Select(similar => Evaluate(similar[0].Key, [.. similar.SelectMany(goal => goal)], getWeight, repaired))
                 .OfType<CurriculumGoal>()
                 .OrderByDescending(goal => goal.Value)
                 .ThenByDescending(goal => goal.Attempts)
@@ -53,14 +46,15 @@ internal static class Curriculum
         var (succeeded, tried, attempts, peers) = (0.0, 0.0, 0L, 0);
         foreach (var author in runs.GroupBy(run => run.Author, StringComparer.Ordinal).OrderBy(author => author.Key, StringComparer.Ordinal))
         {
-            var (tries, successes) = CountAttempts([.. author]);
+            var counts = author.GroupBy(run => run.Goal, StringComparer.Ordinal).Select(same => CountAttempts([.. same])).ToList();
+            var (tries, successes) = (counts.Sum(count => count.Tries), counts.Sum(count => count.Successes));
             var weight = getWeight(author.Key) * Math.Min(1, MaxAttemptsPerAuthor / (double)tries);
             (succeeded, tried) = (succeeded + (weight * successes), tried + (weight * tries));
             (attempts, peers) = (attempts + tries, peers + 1);
         }
 
         var rate = tried > 0 ? succeeded / tried : 0;
-        if (rate < MinSuccessRate - Epsilon || rate > MaxSuccessRate + Epsilon)
+        if (!PracticeRules.IsOnFrontier(rate))
         {
             return null;
         }
@@ -69,7 +63,7 @@ internal static class Curriculum
             CultureInfo.InvariantCulture,
             $"{rate:P0} of {attempts} attempts by {peers} {(peers == 1 ? "peer" : "peers")} succeeded."
         );
-        return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, Math.Round(1 - (2 * Math.Abs(rate - 0.5)), 4), explanation)
+        return new CurriculumGoal(goal, runs[0].Parse().Input, Math.Round(rate, 4), attempts, Math.Round(PracticeRules.GetTaskReward(rate), 4), explanation)
         {
             FailedTrajectoryId = runs.Where(run => run.IsFailure && !repaired.Contains(run.Id))
                 .OrderByDescending(run => run.Time)

@@ -32,9 +32,10 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             LessonCommands.Add add => Add(add),
             LessonCommands.Rate rate => With(rate.Id, lesson => Rate(lesson, rate.IsHelpful)),
             LessonCommands.Confirm confirm => With(confirm.Id, lesson => Confirm(lesson)),
+            LessonCommands.Approve approve => With(approve.Id, lesson => WithOwnTest(Approve(lesson))),
+            LessonCommands.RecordTest test => With(test.Id, lesson => RecordTest(lesson, test)),
             LessonCommands.Delete delete => With(delete.Id, lesson => Delete(lesson)),
-            LessonCommands.Publish publish => With(publish.Id, lesson => Publish(lesson, publish.Audience)),
-            LessonCommands.Approve approve => With(approve.Id, Approve),
+            LessonCommands.Publish publish => With(publish.Id, lesson => WithOwnTest(Publish(lesson, publish.Audience))),
             TrajectoryCommands.Reflect reflect => AddInsights(reflect),
             TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Retract([retract.Id]),
             TrajectoryCommands.Retract => new Refusal(
@@ -267,6 +268,38 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var audience = OrPrivate(GetAudiences(lesson).Find(own => own.CircleId is not null) ?? scope.Private, SignedLesson.GetVoteSlot(lesson.Id));
         return new([lesson.Id], [], [ChangeVote(lesson.Id, audience, vote => vote.IsCompatible = true)]);
     }
+
+    private Reply<LessonEdit> RecordTest(BulletView lesson, LessonCommands.RecordTest command)
+    {
+        var test = new HeldOutTest
+        {
+            Tasks = command.Tasks,
+            PassedWith = command.With,
+            PassedWithout = command.Without,
+        };
+
+        // A public result for another author's lesson would reveal that this peer uses the lesson.
+        var audiences = GetAudiences(lesson)
+            .Where(audience => scope.Includes(audience, lesson.Project))
+            .Select(audience => GetOwn(lesson.Id).Exists(report => report.Audience == audience) ? audience : access.GetFeedbackAudience(audience))
+            .Select(audience => OrPrivate(audience, SignedLesson.GetVoteSlot(lesson.Id)));
+        return PlaybookRules.IsValid(test)
+            ? new LessonEdit([lesson.Id], [], [.. audiences.Distinct().Select(audience => ChangeVote(lesson.Id, audience, vote => vote.Test = test))])
+            : new Refusal(ErrorCodes.InvalidParams, "Invalid test result: 'passedWith' and 'passedWithout' must not exceed 'tasks'.");
+    }
+
+    // This peer's test follows a lesson to a new audience, unless redaction has changed the text.
+    private Reply<LessonEdit> WithOwnTest(Reply<LessonEdit> published) =>
+        published.Value is { Ids: [var id] } edit && state.GetVotes(id).Find(vote => vote.Author == state.Self && vote.Vote!.Test is not null) is { } tested
+            ? edit with
+            {
+                Written =
+                [
+                    .. edit.Written,
+                    .. edit.Written.DistinctBy(write => write.Audience).Select(write => ChangeVote(id, write.Audience, vote => vote.Test = tested.Vote!.Test)),
+                ],
+            }
+            : published;
 
     private LessonWrite ChangeVote(string id, Audience audience, Action<LessonVote> change)
     {

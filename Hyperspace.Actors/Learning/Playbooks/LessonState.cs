@@ -184,6 +184,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Harmful = lesson.Harmful + wrong,
             Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Successes, lesson.Harmful + (isRestored ? 0 : wrong) + observed.Failures),
             Ratings = ratings,
+            Tests = GetTests(GetAudiences(lesson), votes),
             IsDisputed = isOutvoted || (isDoubted && !isRestored),
             IsCompatible = votes.Exists(vote => vote.Vote!.IsCompatible && (vote.Audience.IsPrivate || GetAudiences(lesson).Contains(vote.Audience))),
             ReplacedBy = replacement?.LessonId,
@@ -272,6 +273,17 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                 .OrderBy(rating => rating.PeerId, StringComparer.Ordinal),
         ];
     }
+
+    /// <summary>Returns the largest test of each person in a lesson's audiences.</summary>
+    private LessonTest[] GetTests(List<Audience> audiences, List<SignedLesson> votes) =>
+        [
+            .. votes
+                .Where(vote => PlaybookRules.IsValid(vote.Vote!.Test) && (vote.Audience.IsPrivate || audiences.Contains(vote.Audience)))
+                .OrderByDescending(vote => vote.Vote!.Test.Tasks)
+                .ThenBy(vote => vote.Id, StringComparer.Ordinal)
+                .DistinctBy(IdentifyPeople(audiences))
+                .Select(vote => new LessonTest(vote.Author, vote.Vote!.Test.Tasks, vote.Vote.Test.PassedWith, vote.Vote.Test.PassedWithout)),
+        ];
 
     // A public record names no circle, but its signer's devices may be linked in one.
     private Func<SignedLesson, string> IdentifyPeople(IEnumerable<Audience> audiences)

@@ -119,6 +119,10 @@ public static partial class PlaybookRules
     /// <summary>Returns whether a lesson can name the string as its project.</summary>
     public static bool IsValidProject(string? name) => name?.Length <= GitRepository.MaxNameLength && IsValidText(name);
 
+    /// <summary>Returns whether the counts of a test are consistent.</summary>
+    public static bool IsValid(HeldOutTest? test) =>
+        test is { Tasks: > 0, PassedWith: >= 0, PassedWithout: >= 0 } && Math.Max(test.PassedWith, test.PassedWithout) <= test.Tasks;
+
     /// <summary>Returns whether the content of a lesson is within all limits.</summary>
     public static bool IsValid(LessonRecord lesson) =>
         lesson.Section.Length is >= 1 and <= 32

@@ -33,6 +33,9 @@ internal static class RequestScope
     /// <summary>The name that selects the data of all circles and projects.</summary>
     public const string AllCircles = "all";
 
+    /// <summary>The start of the name of a folder that holds a working copy of <c>hyperspace practice</c>.</summary>
+    public const string PracticeFolderPrefix = "hyperspace-practice-copy-";
+
     /// <summary>The notice for a request whose scope is <see cref="ScopeKind.Unbound"/>.</summary>
     public const string UnboundNotice =
         "This project is not bound to a circle, so its text stays private, and no circle's lessons or tools are available. "
@@ -138,6 +141,12 @@ internal static class RequestScope
 
     private static ProjectScope Resolve(IPeerDirectory directory, Request request, ApiCaller caller)
     {
+        // The copy lacks its project's audience, and a recalled lesson would spoil the comparison.
+        if (request.Folder?.Contains(PracticeFolderPrefix, StringComparison.Ordinal) == true)
+        {
+            throw Denied("Hyperspace is not available during a practice run. Continue without it.");
+        }
+
         // A search token belongs to another peer, which has no project here.
         request = caller.Scope == TokenScope.Search ? new Request(null, null) : request;
         var scope = directory.Projects.Resolve(request.Folder);

@@ -33,6 +33,16 @@ internal sealed class LessonMethods(
                 }
             ),
             ApiMethod.Create(
+                async (Dto.LessonsRecordTest test, CancellationToken ct) =>
+                {
+                    var lesson = await lessons.ResolveAsync(test.Id, ct);
+                    return await AskForLessonAsync(
+                        new LessonCommands.RecordTest(lesson.TaskType, lesson.Id, test.Tasks, test.PassedWith, test.PassedWithout),
+                        ct
+                    );
+                }
+            ),
+            ApiMethod.Create(
                 async (Dto.LessonsDelete request, CancellationToken ct) =>
                 {
                     var lesson = await lessons.ResolveAsync(request.Id, ct);

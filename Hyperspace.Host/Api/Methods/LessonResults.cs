@@ -80,6 +80,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             ApiResults.MapAll(entry.Lesson.Tools, tool => tool.Id),
             entry.Lesson.Tools.Any(tools.HasChanged),
             ApiResults.MapAll(entry.Lesson.Ratings, r => new Dto.PeerRating(r.PeerId, directory.GetDisplayName(r.PeerId), r.Helpful, r.Wrong)),
+            ApiResults.MapAll(entry.Lesson.Tests, t => new Dto.PeerTest(t.PeerId, directory.GetDisplayName(t.PeerId), t.Tasks, t.With, t.Without)),
             entry.Lesson.Redacted,
             entry.Lesson.IsDisputed,
             ToDelivery(entry.Lesson.IsWaiting),

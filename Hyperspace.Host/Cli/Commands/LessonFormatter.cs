@@ -95,6 +95,7 @@ internal static class LessonFormatter
             ("audience", lesson.Audience),
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
             ("status", DescribeStatus(lesson) ?? lesson.Status),
+            .. lesson.Tests.Select(test => ("tested", (string?)$"{DescribeTest(test)} ({NameAuthor(test.PeerId, test.Name)})")),
             ("source", lesson.Generated ? "generated from runs" : null),
             ("tools", lesson.Tools.Count == 0 ? null : string.Join(", ", lesson.Tools) + (lesson.ToolChanged ? " (changed since)" : "")),
         ];
@@ -122,6 +123,7 @@ internal static class LessonFormatter
             lesson.Generated ? "generated from runs" : null,
             DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
             lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null,
+            .. lesson.Tests.Take(1).Select(DescribeTest),
             lesson.ToolChanged ? "the tool has changed since" : null,
             OutsideText.GetLabel(lesson.Origin),
             DescribeStatus(lesson),
@@ -177,6 +179,8 @@ internal static class LessonFormatter
 
     private static string FormatItem(string id, string text, IEnumerable<string?> phrases) =>
         $"{id}  {Print.EscapeLine(text)}\n{new string(' ', id.Length)}  {Join(phrases)}";
+
+    private static string DescribeTest(PeerTest test) => $"{test.PassedWith} of {test.Tasks} held-out tasks passed with it and {test.PassedWithout} without";
 
     private static string DescribeCounts(double helpful, double wrong) =>
         (helpful, wrong) switch

@@ -6,6 +6,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Practice;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -27,6 +28,7 @@ internal static class LessonsCommand
             Publish(),
             Rate(),
             Confirm(),
+            PracticeCommand.CreateLessonTest(CreateIdArgument()),
             Pending(),
             Review("approve", "Approve pending lessons, notes or runs, so that the circle's agents receive them.", "Approved"),
             Review("takedown", "Erase lessons, notes or runs at every member of the circle.", "Taken down"),

@@ -17,7 +17,7 @@ internal static class CommandGroups
             "Memory and learning",
             ["lessons", "playbook", "memory", "learn", "task-types", "follow", "context", "record", "retract", "trajectories", "trajectory", "curriculum"]
         ),
-        ("Tasks", ["task"]),
+        ("Tasks", ["task", "practice"]),
         ("Money", ["session", "fetch", "income", "wallet", "channel", "ledger", "chain"]),
         ("Network", ["network", "peers", "connect", "identity", "reputation", "rate", "net"]),
         ("Operations", ["doctor", "logs", "config", "token", "backup", "restore", "cluster", "akka", "completion"]),

@@ -103,6 +103,7 @@ export const methods = {
   "lessons.pending": true,
   "lessons.publish": true,
   "lessons.rate": false,
+  "lessons.recordTest": true,
   "lessons.review": true,
   "lessons.stats": true,
   "matrix.feedback": false,
@@ -310,6 +311,8 @@ export interface Api {
     publish(params: LessonsPublishParams, options?: CallOptions): Promise<Lesson>
     /** Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author. */
     rate(params: LessonsRateParams, options?: CallOptions): Promise<Lesson>
+    /** Attaches a test on held-out tasks to a lesson, and sends the counts to the lesson's audience. It replaces this peer's earlier test. */
+    recordTest(params: LessonsRecordTestParams, options?: CallOptions): Promise<Lesson>
     /** Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin of that circle. */
     review(params: LessonsReviewParams, options?: CallOptions): Promise<ReviewResult>
     /** Returns the observations about lessons on this peer and in its circles. They show what followed a lesson, not what it caused. */
@@ -1003,6 +1006,18 @@ export interface LessonsRateParams {
   id: string
   /** The rating. */
   rating: "helpful" | "wrong"
+}
+
+/** The parameters of lessons.recordTest. */
+export interface LessonsRecordTestParams {
+  /** The lesson's ID, or a unique prefix. */
+  id: string
+  /** The number of tasks. Each ran once with the lesson and once without it. */
+  tasks: number
+  /** The number of tasks that passed with the lesson. */
+  passedWith: number
+  /** The number of tasks that passed without the lesson. */
+  passedWithout: number
 }
 
 /** The parameters of lessons.review. */
@@ -2707,6 +2722,8 @@ export interface Lesson {
   toolChanged: boolean
   /** The latest rating of each person who used the lesson, except its authors. */
   ratings: PeerRating[]
+  /** The tests of the lesson on held-out tasks, one for each person. */
+  tests: PeerTest[]
   /** A message for the author that lists the redactions that this call made. Absent if there are none. */
   redacted?: string
   /** Whether the lesson ranks last because it was rated as wrong. */
@@ -3057,6 +3074,20 @@ export interface PeerReputation {
   quarantined: boolean
   /** The evidence behind the assessment. Returned only by reputation.explain. */
   reasons?: ReputationReason[]
+}
+
+/** One person's test of a lesson on held-out tasks, as that person's peer reported it. */
+export interface PeerTest {
+  /** The peer's ID. */
+  peerId: string
+  /** The peer's display name, or null if it is unknown. */
+  name: string | null
+  /** The number of tasks. */
+  tasks: number
+  /** The number of tasks that passed with the lesson. */
+  passedWith: number
+  /** The number of tasks that passed without the lesson. */
+  passedWithout: number
 }
 
 /** A page of the records that await review. */

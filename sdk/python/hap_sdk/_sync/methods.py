@@ -851,6 +851,18 @@ class LessonsMethods(Methods):
         params = {"id": id, "rating": rating}
         return self._caller.call("lessons.rate", params, api.Lesson)
 
+    def record_test(self, id: str, tasks: int, passed_with: int, passed_without: int) -> api.Lesson:
+        """Attaches a test on held-out tasks to a lesson, and sends the counts to the lesson's audience. It replaces this peer's earlier
+        test.
+
+        id: The lesson's ID, or a unique prefix.
+        tasks: The number of tasks. Each ran once with the lesson and once without it.
+        passed_with: The number of tasks that passed with the lesson.
+        passed_without: The number of tasks that passed without the lesson.
+        """
+        params = {"id": id, "tasks": tasks, "passedWith": passed_with, "passedWithout": passed_without}
+        return self._caller.call("lessons.recordTest", params, api.Lesson)
+
     def review(self, ids: Sequence[str], decision: Literal["approve", "takedown", "restore"]) -> api.ReviewResult:
         """Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin of that circle.
 

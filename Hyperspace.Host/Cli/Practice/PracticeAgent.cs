@@ -1,0 +1,122 @@
+using System.Diagnostics;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Host.Cli.Practice;
+
+/// <summary>The result of one run of the agent.</summary>
+/// <param name="Answer">The agent's stdout.</param>
+/// <param name="Passed">The check's verdict, or null if the run was not judged.</param>
+/// <param name="Feedback">The end of the check's output.</param>
+internal sealed record AgentResult(string Answer, bool? Passed, string Feedback);
+
+/// <summary>Runs the user's agent, and then the check, in a disposable copy of a folder.</summary>
+/// <param name="Agent">The agent's shell command.</param>
+/// <param name="Check">The check's shell command.</param>
+/// <param name="Folder">The folder to copy.</param>
+/// <param name="Excluded">The absolute paths that are not copied.</param>
+/// <param name="Timeout">The time limit for both commands together.</param>
+internal sealed record PracticeAgent(string Agent, string Check, string Folder, IReadOnlyList<string?> Excluded, TimeSpan Timeout)
+{
+    private const long MaxCopyBytes = 2L << 30;
+    private const int MaxAnswerLength = 32_768;
+    private const int MaxFeedbackLength = 2_000;
+
+    // The exit code with which 'git bisect run' skips a commit.
+    private const int CannotJudge = 125;
+
+    /// <summary>Runs the agent with a prompt. If a task is given, the check judges the result.</summary>
+    /// <exception cref="CommandException">A command failed in a way that says nothing about the task, or the folder is too large.</exception>
+    public async Task<AgentResult> RunAsync(string prompt, PracticeTask? task, CancellationToken cancellationToken)
+    {
+        var copy = Directory.CreateTempSubdirectory(RequestScope.PracticeFolderPrefix).FullName;
+        try
+        {
+            await Task.Run(() => Copy(new DirectoryInfo(Folder), copy, 0, cancellationToken), cancellationToken);
+            using var timeout = new CancellationTokenSource(Timeout, RealTime.Clock);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+            var agent = await ChildProgram.RunAsync(CreateShell(Agent, copy), prompt, stop.Token);
+            ProgramResult? check = null;
+            if (agent.ExitCode == 0 && task is not null)
+            {
+                var input = StrictJson.ParseNode(task.Json)!;
+                input["response"] = agent.Text;
+                var command = OperatingSystem.IsWindows() ? $"({Check}) 2>&1" : $"exec 2>&1\n{Check}";
+                check = await ChildProgram.RunAsync(CreateShell(command, copy), input.ToJsonString(), stop.Token);
+            }
+
+            cancellationToken.ThrowIfCancellationRequested();
+            var feedback = string.Concat((check?.Text ?? "").EnumerateRunes().TakeLast(MaxFeedbackLength));
+            return timeout.IsCancellationRequested ? new AgentResult("", false, $"The run exceeded its time limit of {Timeout.TotalSeconds} seconds.")
+                : agent.ExitCode != 0
+                    ? throw new CommandException($"The --agent command exited with code {agent.ExitCode}. {Truncation.ToLength(agent.Text, 400)}")
+                // The shell's codes for "not executable", "not found" and Ctrl-C.
+                : check?.ExitCode is 126 or 127 or 130 or 9009 ? throw new CommandException($"The --check command could not run. {feedback}")
+                : new AgentResult(
+                    Truncation.ToLength(agent.Text, MaxAnswerLength),
+                    check is null or { ExitCode: CannotJudge } ? null : check.ExitCode == 0,
+                    feedback
+                );
+        }
+        finally
+        {
+            try
+            {
+                Directory.Delete(copy, recursive: true);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                await Console.Error.WriteLineAsync($"Cannot delete the working copy {copy}: {Print.EscapeLine(e.Message)}");
+            }
+        }
+    }
+
+    private static ProcessStartInfo CreateShell(string command, string folder)
+    {
+        var start = OperatingSystem.IsWindows() ? new ProcessStartInfo("cmd.exe", $"/d /s /c \"{command}\"") : new("/bin/sh", ["-c", command]);
+        start.WorkingDirectory = folder;
+        start.Environment["HYPERSPACE_HOOKS"] = "off";
+        return start;
+    }
+
+    /// <summary>Copies a folder's contents, and returns the total number of bytes copied so far.</summary>
+    private long Copy(DirectoryInfo source, string copy, long bytes, CancellationToken cancellationToken)
+    {
+        // With .git, the agent could push, or read the expected results from the history.
+        var entries = source.EnumerateFileSystemInfos().Where(entry => entry.Name != ".git" && !Excluded.Contains(entry.FullName));
+        foreach (var entry in entries.Where(entry => !entry.Name.StartsWith(RequestScope.PracticeFolderPrefix, StringComparison.Ordinal)))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var target = Map(entry.FullName);
+            if (entry.LinkTarget is { } link)
+            {
+                var linked = Map(Path.GetFullPath(link, source.FullName));
+                _ = entry is DirectoryInfo ? Directory.CreateSymbolicLink(target, linked) : File.CreateSymbolicLink(target, linked);
+            }
+            else if (entry is DirectoryInfo folder)
+            {
+                Directory.CreateDirectory(target);
+                bytes = Copy(folder, copy, bytes, cancellationToken);
+            }
+            else if (entry is FileInfo { Length: > 0 } file)
+            {
+                bytes += file.Length;
+                _ = bytes <= MaxCopyBytes ? file.CopyTo(target) : throw new CommandException($"{Folder} exceeds 2 GiB. Practice in a smaller folder.");
+            }
+            else
+            {
+                // Sockets and pipes have no length either, and reading one could block.
+                File.WriteAllBytes(target, []);
+            }
+        }
+
+        return bytes;
+
+        string Map(string path) =>
+            Path.GetRelativePath(Folder, path) is var relative && relative.Split('/', '\\')[0] != ".." ? Path.Combine(copy, relative) : path;
+    }
+}

@@ -1,0 +1,126 @@
+using System.CommandLine;
+using System.Text.Json;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Practice;
+
+/// <summary>The <c>hyperspace practice</c> and <c>hyperspace lessons test</c> commands, which run the user's agent on tasks that a command can judge.</summary>
+internal sealed class PracticeCommand
+{
+    private readonly Option<string> _agent = new("--agent")
+    {
+        Description = "A shell command that reads a prompt from stdin and prints the answer.",
+        Required = true,
+    };
+    private readonly Option<string> _check = new("--check") { Description = "A shell command that exits with code 0 if the task is solved.", Required = true };
+    private readonly Option<FileInfo?> _tasks = new("--tasks") { Description = "A file with one task per line (default: the agent proposes all tasks)." };
+    private readonly Option<int> _maxRuns = CreateNumber("--max-runs", "The maximum number of runs of the agent, across interruptions.", 100, 1, 10_000);
+    private readonly Option<int> _atOnce = CreateNumber("--at-once", "The maximum number of concurrent runs.", 1, 1, 32);
+    private readonly Option<int> _timeout = CreateNumber("--timeout", "The time in seconds after which a run counts as failed.", 600, 1, 86_400);
+    private readonly Option<int> _rounds = CreateNumber("--rounds", "The number of rounds. 0 only measures the held-out tasks.", 2, 0, 100);
+    private readonly Option<int> _samples = CreateNumber("--samples", "The number of attempts at each training task.", 2, 1, 16);
+    private readonly Option<string?> _tag = new("--tag")
+    {
+        Description = "The tag of the lessons and examples to use and extend (default: the folder's name).",
+    };
+    private readonly Option<FileInfo?> _export = new("--export")
+    {
+        Description = "Write rollouts with ADPO advantages to a JSON Lines file for a trainer. Hyperspace changes no model weights (default: no file).",
+    };
+
+    public static Command Create() =>
+        new PracticeCommand().Build(new("practice", "Run your agent in copies of this folder, and keep the lessons that help on held-out tasks."), null);
+
+    public static Command CreateLessonTest(Argument<string> id) =>
+        new PracticeCommand().Build(new("test", "Run your agent on tasks with and without a lesson, and attach the result to the lesson.") { id }, id);
+
+    private static Option<int> CreateNumber(string name, string description, int defaultValue, int min, int max) =>
+        new(name)
+        {
+            Description = description,
+            DefaultValueFactory = _ => defaultValue,
+            CustomParser = result =>
+            {
+                if (!int.TryParse(result.Tokens[0].Value, out var value) || value < min || value > max)
+                {
+                    result.AddError($"Invalid {name} '{result.Tokens[0].Value}': expected a whole number from {min} to {max}.");
+                }
+
+                return value;
+            },
+        };
+
+    private static string Format(PracticeReport report, Lesson? lesson) =>
+        lesson is null
+            ? $"Held-out tasks passed before: {report.Before}\nHeld-out tasks passed after:  {report.After}\n"
+                + $"Lessons kept: {report.Lessons.Count}. Examples kept: {report.Examples.Count}. Runs: {report.Runs}."
+            : $"Passed without the lesson: {report.Before}\nPassed with the lesson:    {report.After}\nThe result is attached to the lesson. "
+                + (
+                    report.Lessons.Count > 0
+                        ? "The lesson helps."
+                        : $"It shows no clear gain. To remove the lesson, run 'hyperspace lessons delete {lesson.Id}'."
+                );
+
+    private Command Build(Command command, Argument<string>? id)
+    {
+        List<Option> options = [_agent, _check, _tasks, _maxRuns, _atOnce, _timeout];
+        options.AddRange(id is null ? [_rounds, _samples, _tag, _export] : Array.Empty<Option>());
+        options.ForEach(command.Add);
+        return command.WithHandler(
+            async (parsed, cancellationToken) =>
+            {
+                try
+                {
+                    await RunAsync(parsed, id is null ? null : parsed.GetValue(id), cancellationToken);
+                    return 0;
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    throw new CommandException($"{e.Message} Check the path, and that the same command is not already running.");
+                }
+                catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+                {
+                    throw new CommandException("The session was interrupted. To resume, repeat the command.");
+                }
+            }
+        );
+    }
+
+    private async Task RunAsync(ParseResult parsed, string? lessonId, CancellationToken cancellationToken)
+    {
+        var data = Path.TrimEndingDirectorySeparator(parsed.GetValue(CommonOptions.Data)!.FullName);
+        var (tasksPath, exportPath) = (parsed.GetValue(_tasks)?.FullName, parsed.GetValue(_export)?.FullName);
+        var folder = new HyperspaceClientOptions().Folder
+            ?? throw CommandException.Usage("This folder contains all of your files. Run the command in a project.");
+        if (exportPath is not null && exportPath == tasksPath)
+        {
+            throw CommandException.Usage("--export would overwrite the --tasks file. Choose another file.");
+        }
+
+        var (tasks, tag) = (tasksPath is null ? [] : PracticeTask.ReadFile(tasksPath), parsed.GetValue(_tag) ?? Path.GetFileName(folder));
+        var timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
+        var agent = new PracticeAgent(parsed.GetValue(_agent)!, parsed.GetValue(_check)!, folder, [data, tasksPath, exportPath], timeout);
+
+        // A model writes the lessons, so they must not be signed as a person's.
+        ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), isAgent: true);
+        using var api = ApiClient.ForDataDirectory(data, Timeout.InfiniteTimeSpan);
+
+        // The worker would wait indefinitely for a peer that is not running.
+        await api.CallAsync(new NodeInfo(), cancellationToken);
+        var lesson = lessonId is null ? null : await api.CallAsync(new LessonsGet(lessonId), cancellationToken);
+        var session = new PracticeSession(api, agent, parsed.GetValue(_maxRuns), parsed.GetValue(_atOnce));
+        await session.ServeAsync(data, new object?[] { tasks, tag, lesson?.Id, parsed.GetValue(CommonOptions.Circle) }, async () =>
+        {
+            await using var export = exportPath is null ? TextWriter.Null : File.CreateText(exportPath);
+            var loop = new PracticeLoop(api, session, agent, tag, export, cancellationToken);
+            var report = await (
+                lesson is null ? loop.PracticeAsync(tasks, parsed.GetValue(_rounds), parsed.GetValue(_samples)) : loop.TestAsync(lesson, tasks)
+            );
+            await Console.Out.WriteLineAsync(parsed.GetValue(CommonOptions.Json) ? JsonSerializer.Serialize(report, ApiJson.Options) : Format(report, lesson));
+        });
+    }
+}

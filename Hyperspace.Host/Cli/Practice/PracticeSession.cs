@@ -1,0 +1,154 @@
+using System.Collections.Concurrent;
+using System.ComponentModel;
+using System.Security.Cryptography;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.Methods;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Host.Cli.Practice;
+
+/// <summary>A run of the agent. Equal requests share one result, so <paramref name="Sample"/> distinguishes repeated attempts.</summary>
+internal sealed record AgentRequest(string Prompt, PracticeTask? Task = null, int Sample = 0);
+
+/// <summary>
+/// Runs the agent through tasks that a private worker in this process serves. A task's idempotency key is derived from its request, so a repeated command
+/// reads the finished runs from the peer and continues after them.
+/// </summary>
+internal sealed class PracticeSession(ApiClient api, PracticeAgent agent, int maxRuns, int atOnce)
+{
+    private const string Private = "private";
+    private const int WorkerSlots = 100;
+    private static readonly TimeSpan MaxIdleTime = TimeSpan.FromDays(7);
+    private static readonly TimeSpan CopyTimeout = TimeSpan.FromMinutes(10);
+
+    // A task carries only a key of this table, so no other client of the peer can pass a prompt to the agent.
+    private readonly ConcurrentDictionary<string, AgentRequest> _pending = new();
+    private readonly Lock _gate = new();
+    private Action _saveCount = () => { };
+    private string _taskType = "";
+
+    /// <summary>The time at which the session first started.</summary>
+    public DateTimeOffset StartedAt { get; private set; }
+
+    /// <summary>The number of runs that were started, including those before an interruption.</summary>
+    public int Runs { get; private set; }
+
+    /// <summary>Starts or resumes a session. The session ends when its work succeeds.</summary>
+    /// <param name="data">The peer's data directory.</param>
+    /// <param name="subject">The values that identify the session, in addition to the folder.</param>
+    /// <param name="work">The work, which calls <see cref="RunAsync"/>.</param>
+    public async Task ServeAsync(string data, object subject, Func<Task> work)
+    {
+        var (folder, now) = (new DirectoryInfo(Path.Combine(data, HostFiles.Practice)), RealTime.Clock.GetUtcNow());
+        PrivateFiles.CreateDirectory(folder.FullName);
+        folder.GetFiles().Where(file => now - file.LastWriteTimeUtc > MaxIdleTime).ToList().ForEach(file => file.Delete());
+
+        // The file holds the start time, and then one byte for each run. Its lock keeps a second process out of the session.
+        var path = Path.Combine(folder.FullName, Hash(subject, agent.Folder, agent.Agent, agent.Check));
+        using (var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None))
+        {
+            var started = BitConverter.GetBytes(now.ToUnixTimeMilliseconds());
+            if (RandomAccess.Read(file, started, 0) < started.Length)
+            {
+                RandomAccess.Write(file, started, 0);
+            }
+
+            (StartedAt, Runs) = (DateTimeOffset.FromUnixTimeMilliseconds(BitConverter.ToInt64(started)), (int)RandomAccess.GetLength(file) - started.Length);
+            (_taskType, _saveCount) = ("practice-" + Hash(path, StartedAt), () => RandomAccess.SetLength(file, started.Length + Runs));
+            await Console.Error.WriteLineAsync($"{(Runs > 0 ? $"Resuming after {Runs} runs" : "Starting")}. The limit is {maxRuns} runs of the agent.");
+            using var stop = new CancellationTokenSource();
+            var worker = new TaskWorker(data, new RecursiveServe(_taskType, AtOnce: WorkerSlots, Audience: Private), ExecuteAsync, TextWriter.Null);
+            var serving = worker.RunAsync(stop.Token);
+            try
+            {
+                await await Task.WhenAny(worker.Registered, serving);
+                await work();
+            }
+            finally
+            {
+                await stop.CancelAsync();
+                await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+
+        File.Delete(path);
+    }
+
+    /// <summary>Runs a batch and prints its progress. Returns the results in the order of the requests.</summary>
+    /// <exception cref="CommandException">The limit was reached, or a command failed. Runs that are in flight finish first.</exception>
+    public async Task<AgentResult[]> RunAsync(string phase, IReadOnlyList<AgentRequest> requests, CancellationToken cancellationToken)
+    {
+        var (results, done) = (new AgentResult[requests.Count], 0);
+        var options = new ParallelOptions { MaxDegreeOfParallelism = atOnce, CancellationToken = cancellationToken };
+        await Parallel.ForAsync(0, requests.Count, options, async (i, _) =>
+        {
+            results[i] = await GetResultAsync(requests[i], cancellationToken);
+            var verdict = results[i].Passed is { } passed ? (passed ? "passed" : "failed") : "done";
+            await Console.Error.WriteLineAsync($"[{Runs}/{maxRuns} runs] {phase}, {Interlocked.Increment(ref done)} of {requests.Count}: {verdict}");
+        });
+        return results;
+    }
+
+    private static string Hash(params object[] values) => Convert.ToHexStringLower(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(values)), 0, 12);
+
+    private async Task<AgentResult> GetResultAsync(AgentRequest request, CancellationToken cancellationToken)
+    {
+        for (var attempt = 0; ; attempt++)
+        {
+            var key = Hash(_taskType, request, attempt);
+            TaskResult task;
+            try
+            {
+                // This ends a run that was interrupted, and leaves a finished run unchanged.
+                task = await api.CallAsync(new RecursiveCancel(TaskMethods.DeriveTaskId(key)), cancellationToken);
+            }
+            catch (CommandException e) when (e.Code == ErrorCodes.NotFound)
+            {
+                task = await StartAsync(key, request, cancellationToken);
+            }
+
+            if (task is { Status: "completed", Output: { ValueKind: JsonValueKind.Object } output })
+            {
+                return output.Deserialize<AgentResult>()!;
+            }
+        }
+    }
+
+    private async Task<TaskResult> StartAsync(string key, AgentRequest request, CancellationToken cancellationToken)
+    {
+        lock (_gate)
+        {
+            Runs = Runs < maxRuns ? Runs + 1 : throw new CommandException($"The limit of {maxRuns} runs was reached. To continue, pass a higher --max-runs.");
+            _saveCount();
+        }
+
+        _pending[key] = request;
+        var (plan, timeout) = (new TaskPlan([new TaskStep("run", _taskType, Tries: 1)]), (int)(agent.Timeout + CopyTimeout).TotalMilliseconds);
+        var run = new RecursiveRun(JsonSerializer.SerializeToElement(key), Plan: plan, Budget: 0m, TimeoutMs: timeout, Share: false, IdempotencyKey: key);
+        var task = await api.CallAsync(run with { Audience = Private }, cancellationToken);
+        return task.Status == "completed"
+            ? task
+            : throw new CommandException($"A run did not finish. To resume, repeat the command. {task.Steps[0].Error ?? task.Error}");
+    }
+
+    private async Task<(JsonNode? Output, string? Error)> ExecuteAsync(AssignedTask task, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return _pending.TryRemove(task.Task, out var request)
+                ? (JsonSerializer.SerializeToNode(await agent.RunAsync(request.Prompt, request.Task, cancellationToken)), null)
+                : (null, "This worker serves only its own practice session.");
+        }
+        catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or Win32Exception)
+        {
+            return (null, Truncation.ToLength(e.Message, 1_000));
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Practice;
+
+/// <summary>A task that the check can judge.</summary>
+/// <param name="Text">The text that the solver receives.</param>
+/// <param name="Json">The JSON object that the check receives, which can contain the expected result.</param>
+internal sealed record PracticeTask(string Text, string Json)
+{
+    /// <summary>The smallest number of tasks that can be split, so that the held-out half can show a gain.</summary>
+    public const int MinCount = 4;
+
+    private const int MaxLength = 16_384;
+    private const int MaxFileLength = 4_000_000;
+
+    /// <summary>Parses plain text, or a JSON object with a <c>task</c> string. Returns null if the line is invalid.</summary>
+    public static PracticeTask? Parse(string line)
+    {
+        try
+        {
+            var json = line.StartsWith('{') ? StrictJson.ParseNode(line)! : new JsonObject { ["task"] = line };
+            return line.Length <= MaxLength && json["task"] is JsonValue value && value.TryGetValue(out string? text) && !string.IsNullOrWhiteSpace(text)
+                ? new PracticeTask(text, json.ToJsonString(JsonText.Plain))
+                : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Reads the distinct tasks of a file that has one task per line.</summary>
+    /// <exception cref="CommandException">A line is invalid, or the file has no task.</exception>
+    public static List<PracticeTask> ReadFile(string path)
+    {
+        var tasks =
+            from line in SmallFile.ReadText(path, MaxFileLength).Split('\n', StringSplitOptions.TrimEntries).Index()
+            where line.Item.Length > 0
+            select Parse(line.Item)
+                ?? throw CommandException.Usage(
+                    $"{path}, line {line.Index + 1}: expected text or a JSON object with a \"task\" string, of at most {MaxLength} characters."
+                );
+        return tasks.DistinctBy(task => task.Text).ToList() is { Count: > 0 } found
+            ? found
+            : throw CommandException.Usage($"{path} is empty. Write one task per line.");
+    }
+
+    /// <summary>Holds out every second task. Similar tasks stay on one side, unless nearly all tasks are similar.</summary>
+    public static (List<PracticeTask> Training, List<PracticeTask> HeldOut) Split(IReadOnlyList<PracticeTask> tasks)
+    {
+        var groups = PracticeRules.GroupSimilar(tasks, task => task.Text) is { Count: >= MinCount } similar ? similar : [.. tasks.Chunk(1)];
+        var heldOut = groups.Where((_, i) => i % 2 == 1).SelectMany(group => group).ToList();
+        return ([.. tasks.Except(heldOut)], heldOut);
+    }
+}

@@ -1,0 +1,124 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Practice;
+using Hyperspace.Host.Common;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.CommandLine;
+
+/// <summary>Runs practice sessions with a shell script as the agent. Its answers pass only if they are polite.</summary>
+public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
+{
+    private const string Check = "grep -q please || { echo 'HINT: say please' >&2; exit 2; }";
+    private const string Agent = """
+        prompt=$(cat)
+        echo "$PWD" >> "$ROOT/runs"
+        if [ "$(wc -l < "$ROOT/runs")" -eq "$KILL_AT" ]; then kill -9 $PPID; rm -r "$PWD"; exit; fi
+        case "$prompt" in
+          Propose*) echo "$prompt" > "$ROOT/proposer"; echo '{"task":"Toss a coin"}'; echo '{"task":"Borrow a pen 2"}'; echo '{broken' ;;
+          *'Write one lesson'*) echo "<lesson>$LESSON</lesson>" ;;
+          *please*) echo please ;;
+          *coin*) if mkdir "$ROOT/tossed" 2>/dev/null; then echo please; else echo now; fi ;;
+          *) echo now ;;
+        esac
+        """;
+
+    private readonly string _root = Directory.CreateTempSubdirectory("practice-test-").FullName;
+    private readonly Dictionary<string, string> _variables = new() { ["LESSON"] = "Say please.", ["KILL_AT"] = "0" };
+
+    private string Project => Directory.CreateDirectory(Path.Combine(_root, "manners")).FullName;
+
+    private string[] Runs => File.ReadAllLines(Path.Combine(_root, "runs"));
+
+    public override async Task DisposeAsync()
+    {
+        await base.DisposeAsync();
+        Directory.Delete(_root, recursive: true);
+    }
+
+    [ThoroughFact]
+    public async Task Interrupted_session_resumes_within_its_limit_and_its_results_reach_a_member()
+    {
+        var (alice, bob) = (await Network.StartAsync("alice"), await Network.StartAsync("bob"));
+        await Network.CreateCircleAsync([alice, bob]);
+        await alice.CallAsync(new LessonsAdd("Keep this out of shared sessions, please.", "manners", Audience: "private"));
+        _variables["KILL_AT"] = "4";
+        Assert.Equal(137, (await RunAsync(alice, "practice")).ExitCode);
+        Assert.Contains("limit of 7 runs", (await RunAsync(alice, "practice", "--max-runs", "7", "--at-once", "4")).Output, StringComparison.Ordinal);
+        Assert.Equal(7, Runs.Length);
+
+        await alice.StopAsync();
+        await alice.StartAsync();
+        var report = await ReportAsync(alice, "practice", "--rounds", "1", "--export", "../rollouts");
+
+        // Two baselines, a proposal, six attempts, three repairs, a reflection, three held-out passes and the killed run.
+        Assert.Equal((0, 2, 20, 20), ((int)report["before"]!["passed"]!, (int)report["after"]!["passed"]!, (int)report["runs"]!, Runs.Length));
+        Assert.DoesNotContain(Runs, Directory.Exists);
+        var rows = File.ReadLines(Path.Combine(_root, "rollouts")).Select(line => JsonNode.Parse(line)!).ToLookup(row => (string)row["role"]!);
+        Assert.Equal([-0.76, 0, 0, 0, 0, 0.76], rows["solver"].Select(row => Math.Round((double)row["advantage"]!, 6)).Order());
+        Assert.Equal([1.0, 0], rows["proposer"].Select(row => (double)row["reward"]!));
+        Assert.Equal(["Toss a coin", "Ask for salt", "Order tea"], rows["repair"].Select(row => (string)row["prompt"]!));
+
+        var page = await Network.PollAsync(() => bob.CallAsync(new LessonsList()), found => found.Lessons is [{ Tests.Count: 1 }]);
+        Assert.True(page.Lessons[0] is { Text: "Say please.", Origin: "agent", Tests: [{ Tasks: 2, PassedWith: 2, PassedWithout: 0 }] });
+        var runs = await Network.PollAsync(() => bob.CallAsync(new SelfImprovingQuery("manners")), found => found.Count == 6);
+        Assert.Equal(3, runs.Count(run => run is { Repairs: not null, Reward: 1 }));
+        Assert.DoesNotMatch("HINT|Borrow", System.Text.Json.JsonSerializer.Serialize(runs));
+        Assert.Equal(2, (int)(await ReportAsync(bob, "practice", "--rounds", "0"))["before"]!["passed"]!);
+
+        await ReportAsync(bob, "lessons", "test", page.Lessons[0].Id[..8]);
+        var tested = await Network.PollAsync(() => alice.CallAsync(new LessonsGet(page.Lessons[0].Id)), lesson => lesson.Tests.Count == 2);
+        Assert.True(tested.Tests[0] is { Tasks: 4, PassedWith: 4, PassedWithout: 0 });
+    }
+
+    [ThoroughFact]
+    public async Task Useless_lesson_is_discarded_and_the_proposer_sees_its_rewards()
+    {
+        var peer = await Network.StartAsync("alice");
+        _variables["LESSON"] = "Think carefully.";
+        var report = await ReportAsync(peer, "practice");
+        Assert.Equal((0, 3), ((await peer.CallAsync(new LessonsList())).Total, report["examples"]!.AsArray().Count));
+        var prompt = await File.ReadAllTextAsync(Path.Combine(_root, "proposer"));
+        Assert.Contains("""{"task":"Toss a coin","successRate":0.5,"reward":1}""", prompt, StringComparison.Ordinal);
+        Assert.DoesNotContain("taxi", prompt, StringComparison.Ordinal);
+
+        var inCopy = new LearningRecall("salt", Folder: Runs[0]);
+        Assert.Contains("practice run", (await Assert.ThrowsAnyAsync<Exception>(() => peer.CallAsync(inCopy))).Message, StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task Working_copy_protects_the_original_and_a_broken_command_is_no_verdict()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "The commands need a POSIX shell.");
+        var (file, answers, task) = (Path.Combine(Project, "file"), Path.Combine(Project, "answers"), PracticeTask.Parse("Edit"));
+        await File.WriteAllTextAsync(file, "original");
+        await File.WriteAllTextAsync(answers, "42");
+        File.CreateSymbolicLink(Path.Combine(Project, "link"), file);
+        Directory.CreateDirectory(Path.Combine(Project, ".git"));
+        var agent = new PracticeAgent("echo changed > link; ls -A", "grep changed file", Project, [answers], TimeSpan.FromMinutes(5));
+
+        Assert.Equal(new AgentResult("file\nlink", true, "changed"), await agent.RunAsync("", task, default));
+        Assert.Equal("original", await File.ReadAllTextAsync(file));
+        Assert.Null((await (agent with { Check = "exit 125" }).RunAsync("", task, default)).Passed);
+        Assert.False((await (agent with { Agent = "sleep 600", Timeout = TimeSpan.FromMilliseconds(50) }).RunAsync("", task, default)).Passed);
+        await Assert.ThrowsAsync<CommandException>(() => (agent with { Agent = "exit 1" }).RunAsync("", task, default));
+        await Assert.ThrowsAsync<CommandException>(() => (agent with { Check = "./missing" }).RunAsync("", task, default));
+    }
+
+    private async Task<JsonNode> ReportAsync(TestPeer peer, params string[] arguments)
+    {
+        var result = await RunAsync(peer, arguments);
+        Assert.True(result.ExitCode == 0, result.Output + result.Errors);
+        return JsonNode.Parse(result.Output)!;
+    }
+
+    private async Task<CliResult> RunAsync(TestPeer peer, params string[] arguments)
+    {
+        Skip.If(OperatingSystem.IsWindows(), "The agent needs a POSIX shell.");
+        _variables["ROOT"] = _root;
+        await File.WriteAllLinesAsync(Path.Combine(Project, "tasks"), ["Ask for salt", "Borrow a pen", "Order tea", "Call a taxi"]);
+        string[] options = ["--agent", Agent, "--check", Check, "--tasks", "tasks", "--json", "--data", peer.DataDirectory];
+        using var process = Cli.StartIn(Project, _variables, [.. arguments, .. options]);
+        return await Cli.WaitForExitAsync(process);
+    }
+}
