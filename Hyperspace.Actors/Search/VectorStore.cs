@@ -37,7 +37,8 @@ public sealed class VectorStore : IDisposable
     // This many new items are no backlog: a search waits for them, and an idle peer does not load the model for them.
     private const int MaxAwaitedItems = 12;
 
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1.5);
+    // Half of a hook's timeout, so that a slowly loading model costs only the ranking by meaning.
+private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     // By then the views have added their items, so any other row is left over from a crash.
     private static readonly TimeSpan SweepDelay = TimeSpan.FromMinutes(1);

@@ -16,7 +16,14 @@ internal static partial class OnnxLibrary
     /// <exception cref="ModelResponseException">The library is missing or too old.</exception>
     public static void EnsureLoaded() => _ = Loaded.Value;
 
-    internal static OrtEnv Load(string? path)
+    /// <summary>Returns freed memory to the system. Otherwise glibc retains most of a released model.</summary>
+public static unsafe void TrimHeap()
+{
+    if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
+    { ((delegate* unmanaged<nuint, int>)trim)(0); }
+}
+
+internal static OrtEnv Load(string? path)
     {
         var (system, file) =
             OperatingSystem.IsWindows() ? ("win", "onnxruntime.dll")

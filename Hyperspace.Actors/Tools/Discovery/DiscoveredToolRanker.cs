@@ -1,6 +1,6 @@
+using System.Text;
 using Hyperspace.Actors.Matrix;
 using Hyperspace.Actors.Matrix.Search;
-using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Discovery;
@@ -30,7 +30,7 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     private const double AllTagsWeight = 0.2;
 
     private readonly string _query = (query ?? "").Trim();
-    private readonly bool _hasQueryWords = GetWords(query).Count > 0;
+    private readonly bool _hasQueryWords = HasWords(query);
     private readonly QueryRelevance _words = new(query ?? "");
     private readonly List<string> _requestedTags = [.. capabilities.Select(c => c.ToLowerInvariant()).Distinct(StringComparer.Ordinal)];
     private readonly Dictionary<ToolDefinition, double[]> _wordMatches = new(ReferenceEqualityComparer.Instance);
@@ -100,8 +100,8 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     /// <summary>Returns whether at least three query words match, given each word's score. A shorter query must match in every word.</summary>
     public static bool MatchesKeyTerms(double[] wordMatches) => wordMatches.Count(match => match > 0) >= Math.Min(wordMatches.Length, DistinctiveWordCount);
 
-    /// <summary>Splits a query into lowercase words.</summary>
-    public static IReadOnlyList<string> GetWords(string? query) => [.. DocumentText.Tokenize(query ?? "").Select(w => w.ToLowerInvariant())];
+/// <summary>Returns whether a query has any word, even a stop word.</summary>
+public static bool HasWords(string? query) => (query ?? "").EnumerateRunes().Any(Rune.IsLetterOrDigit);
 
     private int CountMatchingTags(DiscoveredTool tool) => _requestedTags.Count(tool.Definition.Capabilities.Contains);
 

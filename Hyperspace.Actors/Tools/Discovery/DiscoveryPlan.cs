@@ -45,7 +45,7 @@ internal sealed class DiscoveryPlan
     }
 
     /// <summary>Whether the search matches every known tool, because the request specifies no query words and no capability tags.</summary>
-    private bool MatchesAll => DiscoveredToolRanker.GetWords(_command.Query).Count == 0 && _command.Capabilities.Count == 0;
+    private bool MatchesAll => Query is null && _command.Capabilities.Count == 0;
 
     /// <summary>
     /// Returns whether the given matches satisfy the search, so that it need not wait for the network. One good match is enough. If the query is an
@@ -118,7 +118,7 @@ internal sealed class DiscoveryPlan
     }
 
     /// <summary>The query text that is passed to the search index to score tools. Null if the query has no words.</summary>
-    public string? Query => DiscoveredToolRanker.GetWords(_command.Query).Count > 0 ? _command.Query : null;
+    public string? Query => DiscoveredToolRanker.HasWords(_command.Query) ? _command.Query : null;
 
     /// <summary>The number of tools that the search has collected, including tools that do not match the query.</summary>
     public int FoundCount => _found.Count;

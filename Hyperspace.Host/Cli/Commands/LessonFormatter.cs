@@ -92,7 +92,7 @@ internal static class LessonFormatter
             ("folder", lesson.Location.Length == 0 ? null : lesson.Location),
             ("origin", OutsideText.GetLabel(lesson.Origin) ?? lesson.Origin),
             ("tag", lesson.TaskType),
-            ("audience", lesson.Audience),
+            ("when", lesson.AppliesWhen is { } phrases ? string.Join("; ", phrases) : null), ("audience", lesson.Audience),
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
             ("status", DescribeStatus(lesson) ?? lesson.Status),
             .. lesson.Tests.Select(test => ("tested", (string?)$"{DescribeTest(test)} ({NameAuthor(test.PeerId, test.Name)})")),

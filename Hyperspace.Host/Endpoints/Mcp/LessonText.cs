@@ -97,7 +97,6 @@ internal static class LessonText
             FormatCount("helped", helpful),
             FormatCount("wrong", wrong),
             FormatCount("a fix followed", fixes),
-            item.Lesson is not null && item.Confirmations + helpful + wrong + fixes == 0 ? "not rated yet" : null,
             item.Lesson is { ToolChanged: true } ? "its tool has changed since" : null,
         ];
         return details.OfType<string>();
