@@ -38,7 +38,7 @@ public sealed class VectorStore : IDisposable
     private const int MaxAwaitedItems = 12;
 
     // Half of a hook's timeout, so that a slowly loading model costs only the ranking by meaning.
-private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     // By then the views have added their items, so any other row is left over from a crash.
     private static readonly TimeSpan SweepDelay = TimeSpan.FromMinutes(1);

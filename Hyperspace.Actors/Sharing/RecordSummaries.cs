@@ -59,7 +59,7 @@ internal static class RecordSummaries
     public static Summary DescribeLesson(LessonRecord lesson, string id = "") =>
         lesson.Text.Length == 0
             ? Summary.FromNames(SharedKinds.Retraction, $"Retracted lesson of {lesson.TaskType}", id)
-            : Summary.FromContent(SharedKinds.Lesson, $"{lesson.TaskType}: {lesson.Text}", id);
+            : Summary.FromContent(SharedKinds.Lesson, $"{lesson.TaskType}: {string.Join(" | ", lesson.AppliesWhen.Prepend(lesson.Text))}", id);
 
     private static Summary DescribeRun(Trajectory run, string id)
     {

@@ -192,7 +192,7 @@ internal sealed partial class RecallQualityPart(ChildPeer peer, HttpClient hooks
     [GeneratedRegex("(?m)(?<=^- lesson )[0-9a-f]{8}")]
     private static partial Regex LessonId();
 
-    [GeneratedRegex(@"(?m)(?<=^tool: \w+/)\S+")]
+    [GeneratedRegex(@"(?m)(?<=^  tool: \w+/)\S+")]
     private static partial Regex ToolName();
 
     private sealed record Lesson(string Id, string Tag, string Text);

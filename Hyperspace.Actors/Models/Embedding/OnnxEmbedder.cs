@@ -124,7 +124,8 @@ internal sealed partial class OnnxEmbedder(OnnxModel model, TimeProvider time) :
         _loaded?.Session.Dispose();
         _loaded?.Idle.Dispose();
         _loaded = null;
-        _turn.Release(); OnnxLibrary.TrimHeap();
+        _turn.Release();
+        OnnxLibrary.TrimHeap();
     }
 
     // As in BERT's training. The library's default drops symbols such as = and does not split at underscores.

@@ -17,13 +17,15 @@ internal static partial class OnnxLibrary
     public static void EnsureLoaded() => _ = Loaded.Value;
 
     /// <summary>Returns freed memory to the system. Otherwise glibc retains most of a released model.</summary>
-public static unsafe void TrimHeap()
-{
-    if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
-    { ((delegate* unmanaged<nuint, int>)trim)(0); }
-}
+    public static unsafe void TrimHeap()
+    {
+        if (NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
+        {
+            ((delegate* unmanaged<nuint, int>)trim)(0);
+        }
+    }
 
-internal static OrtEnv Load(string? path)
+    internal static OrtEnv Load(string? path)
     {
         var (system, file) =
             OperatingSystem.IsWindows() ? ("win", "onnxruntime.dll")

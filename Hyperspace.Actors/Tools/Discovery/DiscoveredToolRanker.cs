@@ -100,8 +100,8 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     /// <summary>Returns whether at least three query words match, given each word's score. A shorter query must match in every word.</summary>
     public static bool MatchesKeyTerms(double[] wordMatches) => wordMatches.Count(match => match > 0) >= Math.Min(wordMatches.Length, DistinctiveWordCount);
 
-/// <summary>Returns whether a query has any word, even a stop word.</summary>
-public static bool HasWords(string? query) => (query ?? "").EnumerateRunes().Any(Rune.IsLetterOrDigit);
+    /// <summary>Returns whether a query has any word, even a stop word.</summary>
+    public static bool HasWords(string? query) => (query ?? "").EnumerateRunes().Any(Rune.IsLetterOrDigit);
 
     private int CountMatchingTags(DiscoveredTool tool) => _requestedTags.Count(tool.Definition.Capabilities.Contains);
 

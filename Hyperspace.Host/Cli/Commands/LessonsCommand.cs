@@ -116,7 +116,8 @@ internal static class LessonsCommand
     {
         var text = new Argument<string>("TEXT") { Description = "The lesson, in one or two sentences. Name the situation or the error, and the fix." };
         var tag = new Option<string?>("--tag") { Description = "A tag, such as ci-fix (default: general)." };
-        var tools = new Option<string[]>("--tool") { Description = "The ID of a tool that the lesson is about. Can be repeated (default: none)." }; var phrases = new Option<string[]>("--applies-when") { Description = "A phrase that names the task or symptom. Can be repeated (default: none)." };
+        var tools = new Option<string[]>("--tool") { Description = "The ID of a tool that the lesson is about. Can be repeated (default: none)." };
+        var phrases = new Option<string[]>("--applies-when") { Description = "A phrase that names the task or symptom. Can be repeated (default: none)." };
         var audience = LearningCommands.CreateAudienceOption();
         return new Command("add", "Record a lesson. Asks for confirmation if the lesson would become public.") { text, tag, tools, phrases, audience }
             .WithApiCall(
@@ -128,7 +129,7 @@ internal static class LessonsCommand
                             ["text"] = parsed.GetValue(text),
                             ["taskType"] = parsed.GetValue(tag),
                             ["appliesWhen"] = new JsonArray([.. (parsed.GetValue(phrases) ?? []).Select(phrase => (JsonNode?)phrase)]),
-["tools"] = new JsonArray([.. (parsed.GetValue(tools) ?? []).Select(tool => (JsonNode?)tool)]),
+                            ["tools"] = new JsonArray([.. (parsed.GetValue(tools) ?? []).Select(tool => (JsonNode?)tool)]),
                         }.WithAudience(parsed.GetValue(audience)),
                         ct
                     ),
