@@ -54,6 +54,9 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>MemoryReplace</c> payload.</summary>
     public const string MemoryReplace = "hyperspace.memory-replace";
 
+    /// <summary>The positions of removed notes in their author's list. Always private.</summary>
+    public const string MemoryCursors = "hyperspace.memory-cursors";
+
     /// <summary>The envelope type for a <c>MemoryRing</c> payload.</summary>
     public const string MemoryRing = "hyperspace.memory-ring";
 

@@ -66,6 +66,27 @@ public sealed class DamagedFileTests : VirtualTimeTest
         Assert.False(File.Exists(aside));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Salvage_includes_the_write_ahead_log_and_an_erasure_deletes_the_damaged_copy(bool leaves)
+    {
+        var peer = await Network.StartAsync("alice");
+        await Network.CreateCircleAsync([peer]);
+        var (lesson, path) = (await peer.CallAsync(new LessonsAdd("Set TZ=UTC for jest.")), PathOf(peer, RecordStore.FileName));
+        var log = await File.ReadAllBytesAsync(path + "-wal");
+        await peer.StopAsync();
+        await Task.WhenAll(File.WriteAllTextAsync(path, ""), File.WriteAllBytesAsync(path + "-wal", log));
+        await peer.StartAsync();
+        await UntilLessonsAsync(peer, 1);
+        Assert.NotEmpty(Directory.GetFiles(peer.DataDirectory, "*.aside*"));
+
+        await (leaves ? peer.CallAsync(new CircleLeave(TestNetwork.CircleName)) : (Task)peer.CallAsync(new LessonsDelete(lesson.Id)));
+        await peer.StopAsync();
+
+        Assert.Empty(Directory.GetFiles(peer.DataDirectory, "*.aside*"));
+    }
+
     [Fact]
     public async Task Record_with_damaged_bytes_in_an_intact_file_is_reported()
     {

@@ -13,14 +13,11 @@ public sealed record CircleInfo(string Id, string Name, IReadOnlySet<string> Mem
     /// <summary>The audience that consists of the circle's members.</summary>
     public Audience Audience => Audience.ForCircle(Id);
 
-    /// <inheritdoc cref="CircleView.IsReviewed"/>
-    public bool IsReviewed { get; init; }
+    /// <summary>The peer IDs of the members whose text needs an admin's approval.</summary>
+    public IReadOnlyList<string> Reviewed { get; init; } = [];
 
-    /// <summary>The peer IDs of the admins.</summary>
-    public IReadOnlyList<string> Admins { get; init; } = [];
-
-    /// <summary>The peer IDs of the connected guests.</summary>
-    public IReadOnlyList<string> Guests { get; init; } = [];
+    /// <summary>The peer IDs of the other members whose public text is not trusted: guests, and authors of text that is taken down.</summary>
+    public IReadOnlyList<string> Restricted { get; init; } = [];
 }
 
 /// <summary>
@@ -84,12 +81,16 @@ public static class PeerDirectoryExtensions
     public static bool IsTrusted(this IPeerDirectory directory, string author, Audience audience) =>
         directory.GetRelation(author) switch
         {
-            // Publishing must not be a way around review or a guest's expiry.
+            // Publishing must not be a way around review, a takedown or a guest's expiry.
             PeerRelation.Member when audience.IsPublic => directory.TrustedPeers.Contains(author)
-                || !directory.Circles.Any(c => c.Members.Contains(author) && (c.Guests.Contains(author) || (c.IsReviewed && !c.Admins.Contains(author)))),
+                || !directory.Circles.Any(c => c.Members.Contains(author) && (c.Restricted.Contains(author) || c.Reviewed.Contains(author))),
             PeerRelation.Blocked => false,
             _ => directory.IsTrusted(author) || directory.FindCircle(audience) is not null,
         };
+
+    /// <summary>Returns whether a member's descriptions of tools may reach agents only through a circle's review.</summary>
+    public static bool NeedsReview(this IPeerDirectory directory, string peerId) =>
+        directory.Circles.Any(circle => circle.Members.Contains(peerId) && circle.Reviewed.Contains(peerId)) && !directory.TrustedPeers.Contains(peerId);
 
     /// <summary>Returns the directory as a scope sees it: other circles do not exist, and their members are strangers.</summary>
     public static IPeerDirectory In(this IPeerDirectory directory, ProjectScope scope) =>

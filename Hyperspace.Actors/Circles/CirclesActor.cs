@@ -50,7 +50,7 @@ internal sealed class CirclesActor : JournaledActor
             using var keys = Tickets.GetRecoveryKeys(m.RecoveryKey);
             ExecuteAndAnnounce(m.Name, State.Recover(m.Name, services.Membership.Profile, CreateSigner(keys), _signer), () => GetView(m.Name));
         });
-        Command<CircleCommands.Leave>(m => ExecuteAndAnnounce(m.Name, State.Leave(m.Name, _signer), GetList));
+        Command<CircleCommands.Leave>(m => Leave(m.Name));
         Command<CircleCommands.SetDefault>(m => Execute(State.SetDefault(m), GetList));
         Command<CircleCommands.Configure>(Configure);
         Command<CircleCommands.SetRelation>(m => Execute(State.SetRelation(m), GetList));
@@ -92,7 +92,12 @@ internal sealed class CirclesActor : JournaledActor
         };
         try
         {
-            return view with { Records = _services.Records.CountRecords(circle.Id) };
+            var withheld = _services.Store.ListText(circle.Id, RecordStatus.Withheld).CountBy(row => row.Author);
+            return view with
+            {
+                Records = _services.Records.CountRecords(circle.Id),
+                Problems = [.. view.Problems, .. _services.Health.Explain(circle, withheld)],
+            };
         }
         catch (Exception e) when (RecordStore.IsFailure(e))
         {
@@ -126,6 +131,16 @@ internal sealed class CirclesActor : JournaledActor
         using var keys = Tickets.GetRecoveryKeys(recoveryKey);
         var decision = State.Create(create.Name, _services.Membership.Profile, keys.PeerId.ToString(), _signer);
         Execute(decision, () => new CircleCreated(ToView(_state.FindByName(create.Name)!), recoveryKey));
+    }
+
+    private void Leave(string name)
+    {
+        var circle = State.Leave(name, "", _signer).Value is [.., CircleEvents.Left left] ? left.CircleId : null;
+        PublishFirst(
+            circle is not null && _services.Exchange.CanWrite(Audience.ForCircle(circle)) ? [circle] : [],
+            id => _services.Moderation.ListAcceptedAsync(id, _state.Self),
+            lists => ExecuteAndAnnounce(name, State.Leave(name, lists.FirstOrDefault(""), _signer), GetList)
+        );
     }
 
     private void Configure(CircleCommands.Configure set)

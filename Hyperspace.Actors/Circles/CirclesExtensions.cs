@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Hosting;
-using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Circles.Sync;
@@ -57,6 +56,7 @@ public static class CirclesExtensions
                         .ConfigureAwait(false);
 
                     services.Exchange.Subscribe([EnvelopeTypes.MemberProfile], (changes, _) => UpdateProfiles(services.Circles, changes.Added));
+                    services.Exchange.Subscribe([EnvelopeTypes.Ruling], (_, ct) => Task.Run(() => services.Circles.UpdateTakedowns(services.Store), ct));
                     services.Exchange.SendToCircleAsync = services.Records.SendAsync;
                     services.Membership.Serve();
                     services.Joins.Serve();
@@ -85,22 +85,9 @@ public static class CirclesExtensions
     {
         foreach (var record in records.Where(record => record.Slot == MemberProfiles.Slot && !record.Audience.IsPrivate))
         {
-            circles.Update(record.Audience.CircleId!, record.Author.ToString(), ParseProfile(record));
+            circles.Update(record.Audience.CircleId!, record.Author.ToString(), MemberProfiles.Clean(record.TryParse(MemberProfile.Parser)));
         }
 
         return Task.CompletedTask;
-    }
-
-    // A malformed profile leaves its author without a name, and must not stall the delivery of other profiles.
-    private static MemberProfile ParseProfile(SignedEnvelope record)
-    {
-        try
-        {
-            return MemberProfiles.Clean(MemberProfile.Parser.ParseFrom(record.Payload.Span));
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return new MemberProfile();
-        }
     }
 }

@@ -47,7 +47,7 @@ internal sealed partial class MemoryActor
             var held = _services.LocalReplicas.GetVnodes().Select(vnode => vnode.Records.Count).Where(count => count > 0).ToList();
             Sender.Tell(
                 new MemoryStatus(
-                    _notes.Mine.Count(),
+                    _notes.Mine.Count(note => !note.IsExpired(_services.Time.GetUtcNow())),
                     held.Sum(),
                     held.Count,
                     _services.Ring.Refresh().Ring.Members.Count,

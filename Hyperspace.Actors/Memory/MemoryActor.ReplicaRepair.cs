@@ -99,7 +99,7 @@ internal sealed partial class MemoryActor
 
         if (_notes.HasPlacedRecords && _repairs.TryBegin(now))
         {
-            var (records, token) = (_notes.GetPlacedRecords(), _stopping.Token);
+            var (records, token) = (_notes.GetPlacedRecords(now), _stopping.Token);
             Task.Run(() => RepairAsync(records, token), token).PipeTo(_self, failure: e => new RepairFailed(e));
         }
     }

@@ -38,7 +38,7 @@ internal sealed partial class MemoryActor
         });
         Receive<CompareDigests>(compare =>
         {
-            var placed = _notes.GetPlacedRecords();
+            var placed = _notes.GetPlacedRecords(_services.Time.GetUtcNow());
             Sender.Tell(compare.Digests.Keys.Where(vnode => Differ(placed.GetValueOrDefault(vnode, []), compare.Digests[vnode])).Order().ToList());
         });
     }

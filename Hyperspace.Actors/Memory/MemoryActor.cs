@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Google.Protobuf;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
@@ -9,6 +10,7 @@ using Hyperspace.Actors.Memory.Search;
 using Hyperspace.Actors.Memory.Shards;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Memory;
 
 namespace Hyperspace.Actors.Memory;
@@ -141,6 +143,14 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
 
     private void OnChanges(RecordChanges changes)
     {
+        // If this write is refused, a list that continues after one of these notes is refused too, and has to start again.
+        if (new Contracts.Wire.MemoryCursors { Cursors = { _notes.GetCursors(changes.Removed) } } is { Cursors.Count: > 0 } removed)
+        {
+            _ = _services.Records.PublishAsync(
+                _services.Records.Sign(EnvelopeTypes.MemoryCursors, removed.ToByteArray(), Audience.Private, "", MemoryLimits.CursorLifetime)
+            );
+        }
+
         _notes.Apply(changes);
         foreach (var own in changes.Added.Where(record => record.Author == _services.LocalPeerId))
         {

@@ -45,8 +45,8 @@ internal static class MemoryLimits
     /// <summary>The maximum number of hash prefixes in a query to a stranger.</summary>
     public const int MaxPrefixes = 16;
 
-    /// <summary>The maximum number of removed notes whose IDs still continue a list.</summary>
-    public const int MaxRemovedCursors = 16_384;
+    /// <summary>The time for which the ID of a removed note still continues a list.</summary>
+    public static readonly TimeSpan CursorLifetime = TimeSpan.FromDays(7);
 
     /// <summary>The maximum number of notes in one search result.</summary>
     public const int MaxResults = 100;

@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Memory;
 internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDirectory directory, VectorStore? vectors = null)
 {
     /// <summary>The envelope types of the view.</summary>
-    public static readonly string[] Types = [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace];
+    public static readonly string[] Types = [EnvelopeTypes.Memory, EnvelopeTypes.MemoryForget, EnvelopeTypes.MemoryReplace, EnvelopeTypes.MemoryCursors];
 
     // Public notes have their own index, because their replicas also count them in a network search.
     private readonly MemoryIndex _published = new();
@@ -28,7 +28,7 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     private readonly Dictionary<string, MemoryRecord> _amendments = [];
     private readonly Dictionary<string, List<MemoryRecord>> _amendmentsByTarget = [];
     private readonly Dictionary<MemoryScope, ulong> _lastSeqs = [];
-    private readonly Queue<NoteInfo> _removed = [];
+    private readonly Dictionary<string, MemoryCursors> _cursors = [];
 
     /// <summary>The notes of all authors, in no particular order.</summary>
     public IEnumerable<NoteInfo> All => _notes.Values.Where(note => !IsForgotten(note));
@@ -42,15 +42,33 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     /// <summary>Returns whether the user wrote a note on this or a linked device.</summary>
     public bool IsMine(NoteInfo note) => IsAuthor(self, note);
 
-    /// <summary>Returns a snapshot of the records that are replicated on the ring, by vnode.</summary>
-    public IReadOnlyDictionary<int, IReadOnlyList<RecordInfo>> GetPlacedRecords() =>
-        _placed.Values.GroupBy(record => record.Vnode, record => record.Info).ToDictionary(vnode => vnode.Key, vnode => (IReadOnlyList<RecordInfo>)[.. vnode]);
+    /// <summary>Returns a snapshot of the unexpired records that are replicated on the ring, by vnode.</summary>
+    public IReadOnlyDictionary<int, IReadOnlyList<RecordInfo>> GetPlacedRecords(DateTimeOffset now) =>
+        _placed
+            .Values.Where(record => _notes.GetValueOrDefault(record.Info.Id)?.IsExpired(now) != true)
+            .GroupBy(record => record.Vnode, record => record.Info)
+            .ToDictionary(vnode => vnode.Key, vnode => (IReadOnlyList<RecordInfo>)[.. vnode]);
 
     /// <summary>Returns a note by its envelope ID, or null.</summary>
     public NoteInfo? Find(string? id) => _notes.GetValueOrDefault(id ?? "") is { } note && !IsForgotten(note) ? note : null;
 
-    /// <summary>Returns the note after which a list continues, even if it was removed since the previous page. Returns null if the ID is unknown.</summary>
-    public NoteInfo? FindCursor(string? id) => _notes.GetValueOrDefault(id ?? "") ?? _removed.FirstOrDefault(note => note.Id == id);
+    /// <summary>Returns a note's position in the list, even if it was removed since the previous page. Returns null if the ID is unknown.</summary>
+    public (ulong, ulong, string)? FindCursor(string? id) =>
+        _notes.TryGetValue(id ?? "", out var note) ? GetOrder(note)
+        : _cursors.Values.SelectMany(all => all.Cursors).FirstOrDefault(c => c.Id == id) is { } removed ? (removed.WallMs, removed.Seq, removed.Id)
+        : null;
+
+    /// <summary>Returns the positions of the user's notes that have some IDs.</summary>
+    public IEnumerable<MemoryCursors.Types.Cursor> GetCursors(IEnumerable<string> ids) =>
+        ids.Select(id => _notes.GetValueOrDefault(id))
+            .OfType<NoteInfo>()
+            .Where(IsMine)
+            .Select(note => new MemoryCursors.Types.Cursor
+            {
+                Id = note.Id,
+                WallMs = note.WallMs,
+                Seq = note.Seq,
+            });
 
     /// <summary>Returns the ID of a note's replacement, or null. A member's replacement counts only once it has passed review.</summary>
     public string? GetReplacementId(NoteInfo note) =>
@@ -65,18 +83,17 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         GetAmendments(note.Id, note).Any(amendment => amendment is ForgetRecord)
         || (GetAmendments(note.Scope.Key, note) is [_, ..] forgets && forgets.Max(forget => ((ForgetRecord)forget).ThroughSeq) >= note.Seq);
 
-    /// <summary>Returns this peer's notes that are still stored, although they were forgotten or have expired. Circle notes expire in the store.</summary>
+    /// <summary>Returns this peer's notes that are still stored, although they were forgotten or expired long ago. Circle notes expire in the store.</summary>
     public List<NoteInfo> GetObsolete(DateTimeOffset now) =>
         [
             .. _notes.Values.Where(note =>
-                note.Scope.Author == self
-                && (IsForgotten(note) || (note.Route != RecordRoute.Circle && !note.Matches(NoteFilter.All, (ulong)now.ToUnixTimeMilliseconds())))
+                note.Scope.Author == self && (IsForgotten(note) || (note.Route != RecordRoute.Circle && note.IsExpired(now - RecordLimits.ExpiredNoteLifetime)))
             ),
         ];
 
     /// <summary>Returns the user's notes that match a filter, newest first.</summary>
-    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, NoteInfo? before = null) =>
-        Mine.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()) && (before is null || GetOrder(note).CompareTo(GetOrder(before)) < 0))
+    public IEnumerable<NoteInfo> GetNewest(NoteFilter filter, DateTimeOffset now, (ulong, ulong, string)? before = null) =>
+        Mine.Where(note => note.Matches(filter, (ulong)now.ToUnixTimeMilliseconds()) && (before is null || GetOrder(note).CompareTo(before.Value) < 0))
             .OrderByDescending(GetOrder);
 
     /// <summary>Searches the public notes and the other notes separately.</summary>
@@ -99,6 +116,11 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
         foreach (var id in changes.Removed.Concat(changes.Added.Select(record => record.Id)))
         {
             Remove(id);
+        }
+
+        foreach (var record in changes.Added.Where(record => record is { Type: EnvelopeTypes.MemoryCursors, Audience.IsPrivate: true }))
+        {
+            _cursors[record.Id] = MemoryCursors.Parser.ParseFrom(record.Payload.Span);
         }
 
         foreach (var record in changes.Added.Select(envelope => MemoryRecord.Read(envelope, out _)).OfType<MemoryRecord>())
@@ -164,15 +186,11 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     private void Remove(string id)
     {
         _placed.Remove(id);
+        _cursors.Remove(id);
         if (_notes.Remove(id, out var note))
         {
             (note.Route == RecordRoute.Ring ? _published : _unpublished).Remove(id);
             vectors?.Remove(VectorKind.Note, NoteId.Format(note.Route, note.Scope, id));
-            _removed.Enqueue(note);
-            if (_removed.Count > MemoryLimits.MaxRemovedCursors)
-            {
-                _removed.Dequeue();
-            }
         }
 
         foreach (var target in _amendments.Remove(id, out var amendment) ? GetTargets(amendment) : [])

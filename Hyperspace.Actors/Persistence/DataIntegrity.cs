@@ -150,7 +150,7 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
     {
         var (path, salvaged) = (PathOf(file), PathOf(file) + ".salvaged");
         var recovered = "";
-        if (file.Salvage is { } salvage && File.Exists(path))
+        if (file.Salvage is { } salvage && (File.Exists(path) || File.Exists(path + "-wal")))
         {
             SqliteFile.Delete(salvaged);
             recovered = $", with the {salvage(path, salvaged)} rows that could be read";
@@ -160,7 +160,11 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
             directory,
             $"{file.Name} was {condition} and has been created again{recovered}. Data that other peers hold returns by itself. "
                 + $"Private data may be lost. If you miss any, stop the peer and replace {file.Name} with its copy in a backup (a ZIP file)."
-                + (File.Exists(path) ? $" The old file is kept for {SqliteFile.AsideLifetime.Days} days as {file.Name}.*{SqliteFile.AsideSuffix}." : "")
+                + (
+                    File.Exists(path)
+                        ? $" {file.Name}.*{SqliteFile.AsideSuffix} is kept for {SqliteFile.AsideLifetime.Days} days, or until text is erased."
+                        : ""
+                )
         );
         SqliteFile.MoveAside(path);
         if (File.Exists(salvaged))

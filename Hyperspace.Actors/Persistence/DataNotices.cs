@@ -24,5 +24,14 @@ public static class DataNotices
         PrivateFiles.Write(Path.Combine(directory, FileName), Encoding.UTF8.GetBytes(string.Join('\n', lines.TakeLast(MaxNotices)) + "\n"));
     }
 
+    /// <summary>Adds a notice about a lasting condition, unless it is already listed.</summary>
+    internal static void AddOnce(string directory, string notice)
+    {
+        if (!ReadLines(directory).Any(line => line.EndsWith(notice, StringComparison.Ordinal)))
+        {
+            Add(directory, notice);
+        }
+    }
+
     private static string[] ReadLines(string directory) => Path.Combine(directory, FileName) is var path && File.Exists(path) ? File.ReadAllLines(path) : [];
 }

@@ -22,27 +22,24 @@ public sealed class CircleModeration
     public (IReadOnlyList<SignedEnvelope> Records, int Total) ListPending(IEnumerable<string> circleIds, int limit)
     {
         var rows = circleIds
-            .SelectMany(_store.ListPending)
+            .SelectMany(id => _store.ListText(id, RecordStatus.Pending))
             .Where(row => _store.GetPolicy(row.CircleId).Authors?.Blocked.Contains(row.Author) == false)
-            .OrderBy(row => Array.IndexOf(CirclePolicy.TextTypes, row.Type))
+            .OrderBy(row => Array.IndexOf(CirclePolicy.ReviewedTypes, row.Type))
             .ToList();
         return ([.. rows.Take(limit).Select(row => _store.FindServed(row.CircleId, Convert.FromHexString(row.Id))).OfType<SignedEnvelope>()], rows.Count);
     }
 
-    /// <summary>Returns whether a record still needs an admin's approval. Only its author's views have such a record.</summary>
-    public bool AwaitsReview(SignedEnvelope record) =>
-        record.Audience.CircleId is { } circleId && _store.GetPolicy(circleId).AwaitsReview(record.Id, record.Type, record.Author.ToString());
+    /// <summary>Returns the ID under which a record is reviewed, and the descriptions if it lists tools.</summary>
+    public static (string Id, IMessage? Tools) Describe(SignedEnvelope record) =>
+        (CirclePolicy.GetReviewId(record), record.Type == EnvelopeTypes.Capabilities ? CirclePolicy.GetDescriptions(record) : null);
 
     /// <summary>Returns the records on which an admin can decide. A slot that was taken down has no record ID.</summary>
     public IEnumerable<(string Slot, string? Id)> ListReviewable(string circleId) =>
         _store
             .ListCircle(circleId)
             .Where(row => row.IsServed && row.Type != EnvelopeTypes.Tombstone && !CirclePolicy.ControlTypes.Contains(row.Type))
-            .Select(row => (row.Slot, Id: (string?)row.Id))
+            .Select(row => (Slot: row.Type == EnvelopeTypes.Capabilities ? row.ReviewId : row.Slot, Id: (string?)row.ReviewId))
             .Concat(_store.GetPolicy(circleId).RuledSlots.Select(slot => (Slot: slot, Id: (string?)null)));
-
-    /// <summary>Returns whether an admin has restored a slot, so that votes no longer demote it.</summary>
-    public bool IsRestored(string circleId, string slot) => _store.GetPolicy(circleId).GetRuling(slot) == true;
 
     /// <summary>Approves records by their IDs. A later version of a record needs its own approval.</summary>
     public Task<Reply<Publication>> ApproveAsync(string circleId, IEnumerable<string> ids) =>
@@ -75,10 +72,9 @@ public sealed class CircleModeration
     /// <summary>Publishes the list of an author's records that this peer holds, and returns its ID for <see cref="CircleAuthors.Former"/>.</summary>
     /// <param name="circleId">The circle's ID.</param>
     /// <param name="author">The peer that is about to lose the right to write.</param>
-    /// <param name="includesWithheld">Whether to accept the records that an earlier removal excluded.</param>
-    public async Task<Reply<string>> ListAcceptedAsync(string circleId, string author, bool includesWithheld = false)
+    public async Task<Reply<string>> ListAcceptedAsync(string circleId, string author)
     {
-        var rows = _store.ListCircle(circleId).Where(row => row.Author == author && (includesWithheld || row.Status != RecordStatus.Withheld));
+        var rows = _store.ListCircle(circleId).Where(row => row.Author == author && row.Status != RecordStatus.Withheld);
         var level = SignLists(circleId, rows.Select(row => row.Id), chunk => new RecordList { Records = { chunk } });
         List<SignedEnvelope> lists = [.. level];
         while (level.Count > 1)
@@ -86,14 +82,21 @@ public sealed class CircleModeration
             lists.AddRange(level = SignLists(circleId, level.Select(list => list.Id), chunk => new RecordList { Lists = { chunk } }));
         }
 
-        return (await PublishAsync(circleId, lists).ConfigureAwait(false)).Refusal is { } refusal ? refusal : level[0].Id;
+        return (await PublishAsync(circleId, lists, needsAdmin: author != _self).ConfigureAwait(false)).Refusal is { } refusal ? refusal : level[0].Id;
     }
 
-    private SignedEnvelope SignRuling(string circleId, string slot, bool restores) =>
-        _records.Sign(EnvelopeTypes.Ruling, _store.GetPolicy(circleId).CreateRuling(slot, restores).ToByteArray(), Audience.ForCircle(circleId));
+    private SignedEnvelope SignRuling(string circleId, string slot, bool restores)
+    {
+        var authors = _store.ListSlot(slot).Where(row => row.Id == slot && row.CircleId == circleId).Select(row => row.Author);
+        return _records.Sign(
+            EnvelopeTypes.Ruling,
+            _store.GetPolicy(circleId).CreateRuling(slot, restores, authors).ToByteArray(),
+            Audience.ForCircle(circleId)
+        );
+    }
 
     private List<SignedEnvelope> SignCurrent(string circleId) =>
-        SignApprovals(circleId, _store.List(CirclePolicy.TextTypes).Where(row => row.Audience.CircleId == circleId).Select(row => row.Id), isUnread: true);
+        SignApprovals(circleId, _store.ListText(circleId, RecordStatus.Accepted).Select(row => row.ReviewId), isUnread: true);
 
     private List<SignedEnvelope> SignApprovals(string circleId, IEnumerable<string> ids, bool isUnread) => SignLists(circleId, ids, chunk => new RecordList
         {
@@ -110,9 +113,9 @@ public sealed class CircleModeration
                 .Select(chunk => _records.Sign(EnvelopeTypes.RecordList, create(chunk).ToByteArray(), Audience.ForCircle(circleId))),
         ];
 
-    private async Task<Reply<Publication>> PublishAsync(string circleId, IReadOnlyList<SignedEnvelope> decisions)
+    private async Task<Reply<Publication>> PublishAsync(string circleId, IReadOnlyList<SignedEnvelope> decisions, bool needsAdmin = true)
     {
-        if (_store.GetPolicy(circleId).Authors?.Admins.Contains(_self) != true)
+        if (needsAdmin && _store.GetPolicy(circleId).Authors?.Admins.Contains(_self) != true)
         {
             return new Refusal(
                 ErrorCodes.OperationDenied,

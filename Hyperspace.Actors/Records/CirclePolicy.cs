@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Records;
 /// <param name="CircleId">The circle's ID.</param>
 internal sealed record CircleAuthors(string CircleId)
 {
-    /// <summary>The peers whose records are all accepted: members that may write, and those that left or expired without being removed.</summary>
+    /// <summary>The peers whose records are all accepted: members that may write, and guests that have expired.</summary>
     public IReadOnlySet<string> Writers { get; init; } = FrozenSet<string>.Empty;
 
     /// <summary>The members that may publish only a profile.</summary>
@@ -72,6 +72,9 @@ internal sealed class CirclePolicy
     /// <summary>The types of the records whose text reaches agents.</summary>
     public static readonly string[] TextTypes = [EnvelopeTypes.Lesson, EnvelopeTypes.Memory, EnvelopeTypes.Trajectory];
 
+    /// <summary>The types of the records that need review: text, and descriptions of tools.</summary>
+    public static readonly string[] ReviewedTypes = [.. TextTypes, EnvelopeTypes.Capabilities];
+
     private readonly string _self;
     private readonly HashSet<string> _namedLists = [];
     private readonly HashSet<(string Author, string Id)> _accepted = [];
@@ -101,7 +104,7 @@ internal sealed class CirclePolicy
             .Select(r => (r.Id, r.Author.ToString(), Ruling: r.TryParse(Ruling.Parser) ?? new Ruling()))
             .ToLookup(r => r.Ruling.Slot);
 
-        var inputs = string.Join(' ', [authors?.Describe(), .. TextTypes, .. control.Select(r => r.Id).Order(StringComparer.Ordinal)]);
+        var inputs = string.Join(' ', [authors?.Describe(), .. ReviewedTypes, .. control.Select(r => r.Id).Order(StringComparer.Ordinal)]);
         Fingerprint = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(inputs)));
     }
 
@@ -114,6 +117,30 @@ internal sealed class CirclePolicy
     /// <summary>The slots on which an admin has ruled.</summary>
     public IEnumerable<string> RuledSlots => _rulings.Select(rulings => rulings.Key);
 
+    /// <summary>The authors of the notes and runs that are taken down.</summary>
+    public IEnumerable<string> TakenDownAuthors =>
+        _rulings.Where(slot => GetRuling(slot.Key) == false).SelectMany(slot => slot).SelectMany(r => r.Ruling.Authors);
+
+    /// <summary>Returns the descriptions in a capability record, without the parts that change whenever it is renewed.</summary>
+    public static CapabilityRecord GetDescriptions(SignedEnvelope record) =>
+        record.TryParse(CapabilityRecord.Parser) is { } all
+            ? new()
+            {
+                Tools = { all.Tools },
+                Others = { all.Others },
+                Models = { all.Models },
+            }
+            : new();
+
+    /// <summary>Returns the ID by which approvals and takedowns name a record. A decision about tools lasts until their descriptions change.</summary>
+    public static string GetReviewId(SignedEnvelope record) =>
+        record.Type == EnvelopeTypes.Capabilities
+            ? Convert.ToHexStringLower(SHA256.HashData([.. record.Author.Bytes.Span, .. GetDescriptions(record).ToByteArray()]))
+            : record.Id;
+
+    /// <summary>Returns whether an admin took down a record or its whole slot.</summary>
+    public bool IsTakenDown(RecordHeader record) => GetRuling(record.Slot) == false || GetRuling(record.ReviewId) == false;
+
     /// <summary>Returns the slots on which one admin has ruled.</summary>
     public IEnumerable<string> GetSlotsRuledBy(string admin) => RuledSlots.Where(slot => _rulings[slot].Any(r => r.Admin == admin));
 
@@ -122,7 +149,7 @@ internal sealed class CirclePolicy
     public RecordStatus Decide(RecordHeader record)
     {
         var (id, type, author, slot, _) = record;
-        if (Authors is null || (GetRuling(slot) == false && type != EnvelopeTypes.Tombstone && !ControlTypes.Contains(type)))
+        if (Authors is null || (IsTakenDown(record) && type != EnvelopeTypes.Tombstone && !ControlTypes.Contains(type)))
         {
             return author == _self ? RecordStatus.Private : RecordStatus.Erased;
         }
@@ -135,13 +162,13 @@ internal sealed class CirclePolicy
             || (record.IsServed && _undecidedAuthors.Contains(author));
         return author == _self ? (isAccepted ? RecordStatus.Accepted : RecordStatus.Private)
             : !isAccepted ? RecordStatus.Withheld
-            : AwaitsReview(id, type, author) || Authors.Blocked.Contains(author) ? RecordStatus.Pending
+            : AwaitsReview(record.ReviewId, type, author) || Authors.Blocked.Contains(author) ? RecordStatus.Pending
             : RecordStatus.Accepted;
     }
 
     /// <summary>Returns whether a record needs an admin's approval before other members' agents receive it.</summary>
     public bool AwaitsReview(string id, string type, string author) =>
-        Authors is { IsReviewed: true } && TextTypes.Contains(type) && !Authors.Admins.Contains(author) && !_approved.Contains(id);
+        Authors is { IsReviewed: true } && ReviewedTypes.Contains(type) && !Authors.Admins.Contains(author) && !_approved.Contains(id);
 
     /// <summary>Returns whether an admin wrote a record, or read and approved it.</summary>
     public bool IsEndorsed(string id, string author) => Authors?.Admins.Contains(author) == true || _endorsed.Contains(id);
@@ -153,11 +180,12 @@ internal sealed class CirclePolicy
             : null;
 
     /// <summary>Returns a ruling that supersedes all known rulings about a slot.</summary>
-    public Ruling CreateRuling(string slot, bool restores) =>
+    public Ruling CreateRuling(string slot, bool restores, IEnumerable<string> authors) =>
         new()
         {
             Slot = slot,
             Restores = restores,
+            Authors = { authors.Union(_rulings[slot].SelectMany(r => r.Ruling.Authors)) },
             Supersedes = { _rulings[slot].Select(r => ByteString.CopyFrom(Convert.FromHexString(r.Id))) },
         };
 

@@ -152,7 +152,7 @@ internal sealed partial class RecordExchange : IDisposable
             )
         : new Refusal(
             ErrorCodes.OperationDenied,
-            _store.GetPolicy(rejected.CircleId).GetRuling(rejected.Slot) == false
+            _store.GetPolicy(rejected.CircleId).IsTakenDown(rejected)
                 ? "Nothing was saved: an admin took this text down for the circle. Ask an admin to restore it, or use the audience 'private'."
                 : "Nothing was saved: this peer cannot write to the circle. Ask an admin for write access, or use the audience 'private'."
         );

@@ -30,4 +30,7 @@ internal static class RecordLimits
 
     /// <summary>The time for which records stay on disk, unused, after a removal excluded them. The removal may still turn out to be void.</summary>
     public static readonly TimeSpan WithheldLifetime = TimeSpan.FromDays(30);
+
+    /// <summary>The time for which an author keeps an expired note on disk, unused, because its clock may be fast.</summary>
+    public static readonly TimeSpan ExpiredNoteLifetime = TimeSpan.FromDays(30);
 }

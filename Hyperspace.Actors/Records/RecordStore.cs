@@ -113,7 +113,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
         Read(file =>
             Commit(commit =>
             {
-                file.Headers("WHERE expires_ms <= $0", NowMs).ForEach(header => Delete(header, commit));
+                const string Expired = $"WHERE expires_ms <= $0 AND (expires_ms <= $1 OR author <> $2 OR type <> '{EnvelopeTypes.Memory}')";
+                file.Headers(Expired, NowMs, NowMs - (long)RecordLimits.ExpiredNoteLifetime.TotalMilliseconds, self).ForEach(header => Delete(header, commit));
 
                 // This peer's clock may be wrong, so text that the members still hold must be able to return.
                 commit.Revised.UnionWith(commit.Deleted.Where(header => CirclePolicy.TextTypes.Contains(header.Type)).Select(header => header.CircleId));
@@ -143,9 +144,9 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     /// <summary>Returns the headers of a circle's records, whatever their status.</summary>
     public List<RecordHeader> ListCircle(string circleId) => Read(file => file.Headers("WHERE circle = $0", circleId));
 
-    /// <summary>Returns the headers of a circle's text that members receive and views do not, in storage order.</summary>
-    public List<RecordHeader> ListPending(string circleId) =>
-        Read(file => file.Headers($"{RecordTable.OfTypes(CirclePolicy.TextTypes)} AND status = 1 AND circle = $0", circleId));
+    /// <summary>Returns the headers of a circle's text that has a status, in storage order.</summary>
+    public List<RecordHeader> ListText(string circleId, RecordStatus status) =>
+        Read(file => file.Headers($"{RecordTable.OfTypes(CirclePolicy.ReviewedTypes)} AND status = $1 AND circle = $0", circleId, (int)status));
 
     /// <summary>Returns the headers of the records of some types that views may see, in storage order.</summary>
     public List<RecordHeader> List(IEnumerable<string> types) => Read(file => file.Headers($"{RecordTable.OfTypes(types)} AND {IsVisible} ORDER BY position"));
@@ -214,6 +215,11 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             {
                 _policies.Clear();
                 return commit;
+            }
+
+            if (commit.DeletesText)
+            {
+                File.Connection.Execute(SqliteEraser.MarkPending);
             }
 
             transaction.Commit();
@@ -292,6 +298,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
 
         File.Execute("INSERT OR REPLACE INTO policies VALUES ($0, $1)", circleId, policy.Fingerprint);
         commit.Revised.Add(circleId);
+        commit.DeletesText |= policy.Authors is null;
     }
 
     private void Put(IReadOnlyList<SignedEnvelope> records, RecordCommit commit, bool isOwnWrite)
@@ -302,6 +309,7 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
             {
                 CircleId = record.Audience.CircleId ?? "",
                 Time = record.Time,
+                ReviewId = CirclePolicy.GetReviewId(record),
             };
             header = header with { Status = header.CircleId.Length == 0 ? RecordStatus.Accepted : PolicyOf(header.CircleId).Decide(header) };
 
@@ -320,6 +328,14 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
 
         var control = commit.Added.Concat(commit.Deleted).Where(header => CirclePolicy.ControlTypes.Contains(header.Type));
         control.Select(header => header.CircleId).Distinct().ToList().ForEach(circleId => Revise(circleId, commit));
+
+        // A list can arrive together with the lists and records that it names.
+        if (!isOwnWrite && commit.Rejected.Exists(row => row.Status == RecordStatus.Withheld && PolicyOf(row.CircleId).Decide(row) <= RecordStatus.Pending))
+        {
+            commit.Rejected.Clear();
+            Put([.. records.ExceptBy(commit.Added.Select(row => row.Id), record => record.Id)], commit, isOwnWrite);
+        }
+
         records.Where(record => RecordTable.IsHistory(record.Type)).Select(r => r.Audience).Distinct().ToList().ForEach(audience => Evict(audience, commit));
     }
 

@@ -19,6 +19,9 @@ internal sealed record RecordHeader(string Id, string Type, string Author, strin
     /// <summary>The ID of the circle for which the record was signed, or an empty string.</summary>
     public string CircleId { get; init; } = "";
 
+    /// <summary>The ID by which approvals and takedowns name the record.</summary>
+    public string ReviewId { get; init; } = Id;
+
     /// <summary>The timestamp that orders the versions of the slot.</summary>
     public HybridTime Time { get; init; }
 
@@ -31,7 +34,8 @@ internal sealed record RecordHeader(string Id, string Type, string Author, strin
 /// </summary>
 internal static class RecordTable
 {
-    private const string Header = "id, type, author, slot, status, position, audience, circle, wall_ms, counter";
+    private const string Header =
+        $"id, type, author, slot, status, position, audience, circle, wall_ms, counter, iif(type = '{EnvelopeTypes.Capabilities}', bytes, NULL)";
 
     /// <summary>The SQL that creates the tables. A withheld record leaves its slot free for the accepted version.</summary>
     public const string Schema = """
@@ -61,6 +65,7 @@ internal static class RecordTable
     public static bool IsHistory(string type) =>
         type
             is EnvelopeTypes.Trajectory
+                or EnvelopeTypes.MemoryCursors
                 or EnvelopeTypes.PendingRun
                 or EnvelopeTypes.RunBody
                 or EnvelopeTypes.Outcomes
@@ -136,12 +141,15 @@ internal static class RecordTable
     private static (RecordHeader, SignedEnvelope?) ToRow(SqliteDataReader row)
     {
         var header = ToHeader(row);
-        return (header, SignedEnvelope.OpenStored(row.GetFieldValue<byte[]>(10), header.Id));
+        return (header, SignedEnvelope.OpenStored(row.GetFieldValue<byte[]>(11), header.Id));
     }
 
-    private static RecordHeader ToHeader(SqliteDataReader row) =>
-        new(Convert.ToHexStringLower(row.GetFieldValue<byte[]>(0)), row.GetString(1), row.GetString(2), row.GetString(3), (RecordStatus)row.GetInt32(4))
+    private static RecordHeader ToHeader(SqliteDataReader row) => ToHeader(row, Convert.ToHexStringLower(row.GetFieldValue<byte[]>(0)));
+
+    private static RecordHeader ToHeader(SqliteDataReader row, string id) =>
+        new(id, row.GetString(1), row.GetString(2), row.GetString(3), (RecordStatus)row.GetInt32(4))
         {
+            ReviewId = row[10] is byte[] bytes && SignedEnvelope.OpenStored(bytes, id) is { } record ? CirclePolicy.GetReviewId(record) : id,
             Position = row.GetInt64(5),
             Audience = new Audience(row.GetString(6)),
             CircleId = row.GetString(7),

@@ -31,7 +31,7 @@ public sealed record PendingPage(IReadOnlyList<PendingRecord> Records, int Total
 
 /// <summary>A record that awaits review.</summary>
 /// <param name="Id">The ID of this version of the record.</param>
-/// <param name="Kind">"lesson", "note" or "run".</param>
+/// <param name="Kind">"lesson", "note", "run" or "tools".</param>
 /// <param name="Text">The text that agents would receive.</param>
 /// <param name="Author">The author's peer ID.</param>
 /// <param name="AuthorName">The author's display name, or null if it is unknown.</param>

@@ -154,6 +154,9 @@ public sealed record CircleView(
     /// <summary>Whether members' text needs an admin's approval.</summary>
     public bool IsReviewed { get; init; }
 
+    /// <summary>The peer IDs of the authors of the notes and runs that are taken down. Their public records are not trusted.</summary>
+    public IReadOnlyList<string> TakenDownAuthors { get; init; } = [];
+
     /// <summary>Whether sharing has stopped, because the circle needs a later version of the software.</summary>
     public bool NeedsUpgrade { get; init; }
 

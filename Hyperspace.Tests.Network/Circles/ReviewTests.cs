@@ -1,6 +1,9 @@
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
 
@@ -62,12 +65,72 @@ public sealed class ReviewTests : VirtualTimeTest
         Assert.Single(await RecallAsync(_member));
     }
 
-    private Task WriteAsync(string kind) =>
+    [Fact]
+    public async Task Descriptions_need_an_approval_that_outlasts_a_restart_and_their_takedown_spares_other_members()
+    {
+        async Task ExpectAsync(params string[] names)
+        {
+            await Network.PassAsync(TimeSpan.FromSeconds(30));
+            Assert.Equal(names, (await _member.CallAsync(new MatrixSearch(Text, ["agent"]))).Select(hit => hit.Name).Order());
+        }
+
+        await _admin.CallAsync(new CircleConfigure(TestNetwork.CircleName, ReviewLessons: true));
+        await _admin.CallAsync(new MatrixRegister("agent", "admins", Text, Audience: TestNetwork.CircleName));
+        await _author.CallAsync(new MatrixRegister("agent", "shared", Text + " Be quick.", Audience: TestNetwork.CircleName));
+        await _author.CallAsync(new MatrixRegister("agent", "published", Text + " Take care.", Audience: "public"));
+        await ExpectAsync("admins");
+
+        var pending = Assert.Single((await _admin.CallAsync(new LessonsPending())).Records);
+        Assert.Equal(("tools", true), (pending.Kind, pending.Text.Contains(Text, StringComparison.Ordinal)));
+        await _admin.CallAsync(new LessonsReview([pending.Id], "approve"));
+        await _author.RestartAsync();
+        await ExpectAsync("admins", "shared");
+
+        await _admin.CallAsync(new LessonsReview([pending.Id], "takedown"));
+        await ExpectAsync("admins");
+    }
+
+    [Fact]
+    public async Task Takedown_of_a_decoy_spares_the_lesson_whose_slot_it_claims()
+    {
+        var (lesson, records) = (await _admin.CallAsync(new LessonsAdd(Text)), _author.Get<RecordExchange>());
+        await _admin.CallAsync(new CircleConfigure(TestNetwork.CircleName, ReviewLessons: true));
+        await records.PublishAsync(records.Sign(EnvelopeTypes.Lesson, default, _author.Get<IPeerDirectory>().DefaultAudience, lesson.Id));
+        var pending = await Network.PollAsync(() => _admin.CallAsync(new LessonsPending()), page => page.Total == 1);
+
+        await _admin.CallAsync(new LessonsReview([pending.Records[0].Id], "takedown"));
+
+        Assert.Single(await RecallAsync(_member));
+        Assert.Empty((await _admin.CallAsync(new LessonsPending())).Records);
+    }
+
+    [Theory]
+    [InlineData("note")]
+    [InlineData("run")]
+    public async Task Public_text_of_an_author_is_not_trusted_while_a_takedown_lasts(string kind)
+    {
+        bool IsTrusted() => _member.Get<IPeerDirectory>().IsTrusted(_author.Id, Contracts.Circles.Audience.Public);
+        await WriteAsync(kind);
+        var id = Assert.Single(await RecallAsync(_member)).ShortId;
+        await _admin.CallAsync(new LessonsReview([id], "takedown"));
+        await _member.RestartAsync();
+        await WriteAsync(kind, "public");
+
+        Assert.Empty(await RecallAsync(_member));
+        Assert.False(IsTrusted());
+        await _admin.CallAsync(new LessonsReview([id], "restore"));
+        Assert.NotEmpty(await RecallAsync(_member));
+        Assert.True(IsTrusted());
+    }
+
+    private Task WriteAsync(string kind, string audience = TestNetwork.CircleName) =>
         kind switch
         {
             "lesson" => _author.CallAsync(new LessonsAdd(Text)),
-            "note" => _author.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement(Text), Shared: true)),
-            _ => _author.CallAsync(new SelfImprovingRecordTrajectory("deploy", [new RunStep("deploy")], 1, JsonSerializer.SerializeToElement(Text))),
+            "note" => _author.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement(Text), Audience: audience)),
+            _ => _author.CallAsync(
+                new SelfImprovingRecordTrajectory("deploy", [new RunStep("deploy")], 1, JsonSerializer.SerializeToElement(Text), Audience: audience)
+            ),
         };
 
     private async Task<IReadOnlyList<RecalledItem>> RecallAsync(TestPeer peer)

@@ -68,6 +68,7 @@ public sealed class TeamTests : VirtualTimeTest
 
         Network.Heal();
         await ExpectLessonsAsync([_carol, _ada], First);
+        await ExpectFindingAsync(_carol, "excludes 1 of the records by lee");
         var newcomer = await JoinAsync("newcomer");
         Assert.Equal("lee", Assert.Single((await newcomer.CallAsync(new LessonsList())).Lessons).AuthorName);
 

@@ -129,6 +129,38 @@ public sealed class ErasureTests : VirtualTimeTest
     }
 
     [Fact]
+    public void Erasure_in_a_large_file_resumes_after_a_crash()
+    {
+        var (live, crashed, random) = (Directory.CreateTempSubdirectory("hyperspace-"), Directory.CreateTempSubdirectory("hyperspace-"), new Random(1));
+        using (var database = new SqliteDatabase(Path.Combine(live.FullName, "a.db"), "CREATE TABLE notes (id PRIMARY KEY, text) WITHOUT ROWID"))
+        {
+            database.Write(file =>
+            {
+                file.Execute($"CREATE TABLE padding AS SELECT zeroblob({SqliteEraser.MaxRebuiltBytes})");
+                for (var i = 0; i < 3000; i++)
+                {
+                    file.Execute("INSERT INTO notes VALUES ($0, $1)", random.Next(), $"zebra{i % 2}x".PadLeft(random.Next(200, 400)).PadRight(450));
+                }
+
+                // Leaves traces reliably, as page splits sometimes do.
+                file.Connection.Execute("PRAGMA secure_delete=OFF");
+                file.Execute("DELETE FROM notes WHERE text LIKE '%zebra0x%'");
+                database.Erase();
+            });
+            File.Copy(Path.Combine(live.FullName, "a.db"), Path.Combine(crashed.FullName, "a.db"));
+        }
+
+        Assert.Contains(("a.db", "zebra0x"), FindWords(crashed.FullName));
+        using (var reopened = new SqliteDatabase(Path.Combine(crashed.FullName, "a.db"), ""))
+        {
+            _ = reopened.Writer;
+        }
+
+        Assert.All([live, crashed], folder => Assert.Equal([("a.db", "zebra1x")], FindWords(folder.FullName)));
+        Array.ForEach([live, crashed], folder => folder.Delete(recursive: true));
+    }
+
+    [Fact]
     public void Largest_file_is_rebuilt_only_once_an_hour_after_a_burst()
     {
         var time = new FakeTimeProvider();

@@ -1,5 +1,8 @@
 using System.Text.Json;
+using Google.Protobuf;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Circles.Membership;
+using Hyperspace.Actors.Circles.Sync;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -95,6 +98,83 @@ public sealed class CircleGuaranteeTests : VirtualTimeTest
         await Network.PassAsync(TimeSpan.FromMinutes(62));
 
         Assert.Single(await _carol.CallAsync(new MemoryRecall("ferry")));
+    }
+
+    [Theory]
+    [InlineData("private")]
+    [InlineData(Team)]
+    public async Task Only_copy_of_a_note_survives_a_fast_clock_and_is_erased_30_days_after_it_expired(string audience)
+    {
+        await Task.WhenAll(_ada.StopAsync(), _lee.StopAsync());
+        await _carol.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Ferry"), ExpiresAt: _carol.Clock.GetUtcNow().AddDays(1), Audience: audience));
+        foreach (var (days, listed, stored) in new[] { (2, 0, 1), (0, 1, 1), (32, 0, 0) })
+        {
+            _carol.Clock.Skew = TimeSpan.FromDays(days);
+            await Network.PassAsync(TimeSpan.FromMinutes(3));
+            _carol.Get<RecordStore>().Prune();
+            Assert.Equal((listed, stored), ((await _carol.CallAsync(new MemoryList())).Count, _carol.Get<RecordStore>().List([EnvelopeTypes.Memory]).Count));
+        }
+    }
+
+    [Fact]
+    public async Task Forgotten_note_continues_a_list_after_a_restart()
+    {
+        foreach (var audience in new[] { "private", "private", Team })
+        {
+            await _ada.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("Ferry"), Audience: audience));
+            await SettleAsync();
+        }
+
+        var ids = (await _ada.CallAsync(new MemoryList())).Select(note => note.Id).ToList();
+        await _ada.CallAsync(new MemoryForget(ids[0]));
+        await _ada.CallAsync(new MemoryForget(ids[1]));
+        await _ada.RestartAsync();
+
+        await Assert.AllAsync(ids[..2], async id => Assert.Equal(ids[2], Assert.Single(await _ada.CallAsync(new MemoryList(Before: id))).Id));
+    }
+
+    [Fact]
+    public async Task Admin_that_left_while_offline_keeps_its_lessons_and_can_sign_nothing_more()
+    {
+        var (records, circle) = (_lee.Get<RecordExchange>(), _lee.Get<IPeerDirectory>().DefaultAudience);
+        var lesson = await _lee.CallAsync(new LessonsAdd("Good."));
+        await records.PublishAsync([.. Enumerable.Range(0, RecordLimits.MaxListedIds).Select(_ => records.Sign("test.filler", default, circle))]);
+        await SettleAsync();
+        await Task.WhenAll(_ada.StopAsync(), _carol.StopAsync());
+        await _lee.CallAsync(new CircleLeave(Team));
+        await _ada.StartAsync();
+        await SettleAsync();
+
+        var ruling = records.Sign(EnvelopeTypes.Ruling, new Contracts.Wire.Ruling { Slot = lesson.Id }.ToByteArray(), circle);
+        Assert.Equal(2, _ada.Get<RecordStore>().Import([ruling, records.Sign(EnvelopeTypes.Lesson, default, circle)]).Rejected.Count);
+        var newcomer = await Network.StartAsync("newcomer");
+        await newcomer.JoinAsync(_ada);
+        Assert.Equal(lesson.Id, Assert.Single((await newcomer.CallAsync(new LessonsList())).Lessons).Id);
+    }
+
+    [ThoroughFact]
+    public async Task Peer_joins_a_circle_whose_log_exceeds_one_message()
+    {
+        await Task.WhenAll(_lee.StopAsync(), _carol.StopAsync());
+        var log = _ada.Get<CurrentCircles>().State.Circles[0].Log;
+        while (log.Count < 2500)
+        {
+            var entry = log.WithParents(
+                new()
+                {
+                    Member = new() { Role = 9, Person = new('x', 1600) },
+                }
+            );
+            log = log.Merge([_ada.Get<RecordExchange>().Sign(EnvelopeTypes.CircleEntry, entry.ToByteArray(), Contracts.Circles.Audience.Private)]);
+        }
+
+        await Network.RunAsync(
+            _ada.Get<MembershipRpc>().AskAsync<CircleMessages.Done>(new CircleMessages.Merge(log.Id, _ada.Id, [.. log.Entries.Select(e => e.Envelope)]))
+        );
+        var newcomer = await Network.StartAsync("newcomer");
+        await newcomer.JoinAsync(_ada);
+
+        Assert.Equal(log.Count + 2, newcomer.Get<CurrentCircles>().State.Circles[0].Log.Count);
     }
 
     private Task SettleAsync() => Network.PassAsync(TimeSpan.FromSeconds(10));

@@ -10,6 +10,9 @@ namespace Hyperspace.Tests.Circles;
 /// <summary>Tests the membership rules against peers that sign entries which honest software never would.</summary>
 public sealed class HostileMemberTests
 {
+    private const int Quota = 20_000;
+
+    private readonly SimulatedMember _recovery = new(new Random(5));
     private readonly SimulatedMember _lost = new(new Random(1));
     private readonly SimulatedMember _ada = new(new Random(2));
     private readonly SimulatedMember _carol = new(new Random(3));
@@ -17,7 +20,7 @@ public sealed class HostileMemberTests
 
     public HostileMemberTests()
     {
-        _lost.Create();
+        _lost.Create(_recovery.Id);
         _lost.Admit(_carol);
         _lost.Admit(_ada);
         _lost.Promote(_ada);
@@ -91,28 +94,84 @@ public sealed class HostileMemberTests
         Assert.All([_ada, _carol], member => Assert.Null(member.Log.FindMember(_puppet.Id) ?? member.Log.FindMember(_lost.Id)));
     }
 
-    [ThoroughFact]
-    public void Removal_applies_to_a_log_that_its_subject_has_filled()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Member_that_never_saw_the_admission_of_the_honest_admin_drops_the_thief_when_they_meet(bool hidesBehindPuppet)
     {
-        var (start, full, bytes) = (_ada.Log, _ada.Log, 0);
-        for (var branch = start; bytes <= CircleLimits.MaxStoredLogBytes; branch = branch.Roster.Bytes < CircleLimits.MaxLogBytes ? branch : start)
-        {
-            var filler = _lost.Forge(
-                new()
-                {
-                    Member = new() { Role = 9, Person = $"{bytes}".PadRight(1600) },
-                },
-                branch
-            );
-            (branch, full, bytes) = (branch.Merge([filler]), full.Merge([filler]), bytes + filler.Bytes.Length);
-        }
-
+        var thief = new SimulatedMember(new Random(1));
+        thief.Execute(thief.State.Join(_lost.Id, _carol.Entries, 0, null, thief.Signer));
+        thief.Admit(_puppet, Enumerable.Range(0, 5).Select(_ => thief.Invite()).ToList()[^1]);
+        thief.Promote(_puppet);
+        thief.Deliver(_carol, thief.Entries);
+        thief.Deliver(_carol, hidesBehindPuppet ? [_puppet.Forge(new() { Member = new() { PeerId = thief.Id } }, thief.Log)] : []);
         _ada.Remove(_lost);
-        var merged = full.MergeFrom(_ada.Id, _ada.Entries, checkpoint: 0);
 
-        Assert.True(full.Entries.Sum(entry => entry.Envelope.Bytes.Length) > CircleLimits.MaxStoredLogBytes);
-        Assert.Null(merged.FindMember(_lost.Id));
+        _ada.SyncWith(_carol);
+
+        Assert.Null(_carol.Log.FindMember(_puppet.Id) ?? _carol.Log.FindMember(_lost.Id));
+        Assert.Equal(hidesBehindPuppet, _carol.Log.FindMember(_ada.Id) is null);
+        Assert.Null(_ada.Execute(_ada.State.Recover("team", _ada.Profile, _recovery.Signer, _ada.Signer)));
+        _ada.SyncWith(_carol);
+        Assert.Equal(CircleRole.Admin, _carol.Log.FindMember(_ada.Id)?.Role);
+    }
+
+    [Fact]
+    public void Unknown_admin_can_deliver_its_admission_in_several_batches()
+    {
+        _ada.Remove(_lost);
+        _ada.Entries.ForEach(entry => _ada.Deliver(_carol, [entry]));
+
+        Assert.Null(_carol.Log.FindMember(_lost.Id));
+    }
+
+    [Fact]
+    public void Removal_applies_to_a_log_that_its_subject_has_filled_differently_at_each_member()
+    {
+        var (atAda, atCarol) = (Fill(_ada.Log, _lost, _lost), Fill(_ada.Log, _lost, _lost));
+        _lost.Deliver(_ada, atAda.Entries.Select(entry => entry.Envelope));
+        _ada.Remove(_lost);
+        _ada.Admit(_puppet);
+
+        var merged = _ada.Entries.Aggregate(atCarol, (log, entry) => log.MergeFrom(_ada.Id, [entry], 0, Quota));
+
+        Assert.InRange(atCarol.MeasureRecent(0)[_lost.Id], Quota - CircleLimits.MaxEntryBytes, Quota);
+        Assert.Equal([_carol.Id, _ada.Id, _puppet.Id], merged.Roster.Members.Select(member => member.PeerId));
         Assert.NotNull(merged.Key);
+    }
+
+    [Fact]
+    public void Log_that_two_admins_have_filled_accepts_a_removal_and_has_room_after_a_recovery_or_a_checkpoint()
+    {
+        var full = Fill(_ada.Log, _lost, _ada);
+        var removal = _ada.Forge(new() { Member = new() { PeerId = _lost.Id } });
+        _carol.Execute(_carol.State.Recover("team", _carol.Profile, _recovery.Signer, _carol.Signer));
+        var recovered = full.MergeFrom(_carol.Id, _carol.Entries, 0, Quota);
+
+        Assert.Same(full, Fill(full, _ada, _ada));
+        Assert.Null(full.MergeFrom(_ada.Id, [removal], 0, Quota).FindMember(_lost.Id));
+        Assert.NotSame(recovered, Fill(recovered, _carol, _carol));
+        Assert.NotSame(full, Fill(full, _ada, _ada, full.Count));
+    }
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(true, "01")]
+    public void Former_member_cannot_add_records_with_a_backdated_departure(bool isRemoved, string list)
+    {
+        _carol.SyncWith(_lost);
+        var departure = _carol.Forge(
+            new()
+            {
+                Member = new() { PeerId = _carol.Id, Accepted = ByteString.CopyFrom(255) },
+            }
+        );
+        (isRemoved ? () => _ada.Remove(_carol) : (Action)_carol.Leave)();
+
+        var authors = _ada.Log.Merge([.. _carol.Entries, departure]).Roster.GetAuthors("");
+
+        Assert.Equal([(_carol.Id, list)], authors.Former);
+        Assert.DoesNotContain(_carol.Id, authors.Writers);
     }
 
     [Fact]
@@ -161,6 +220,24 @@ public sealed class HostileMemberTests
 
         Assert.InRange(_ada.Log.Count - count, 1, CircleLimits.MaxUnknownEntries + CircleLimits.MaxConcurrentEntries);
     }
+
+    private static MembershipLog Fill(MembershipLog log, SimulatedMember author, SimulatedMember sender, int checkpoint = 0) =>
+        Enumerable
+            .Range(0, 100)
+            .Aggregate(log, (before, _) => before.MergeFrom(
+                    sender.Id,
+                    [
+                        author.Forge(
+                            new()
+                            {
+                                Member = new() { Role = 9, Person = new('x', 1500) },
+                            },
+                            before
+                        ),
+                    ],
+                    checkpoint,
+                    Quota
+                ));
 
     private void RemoveAdminThatAppointsPuppet()
     {

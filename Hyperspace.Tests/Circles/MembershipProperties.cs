@@ -289,6 +289,19 @@ public sealed class MembershipProperties
         Assert.Equal(0, CountGuests());
     }
 
+    [Fact]
+    public void Limit_of_writing_guests_starts_again_after_30_days()
+    {
+        var founder = Start(admins: 1)[0];
+        var ticket = ByteString.CopyFrom(new byte[32]);
+        founder.Execute(founder.State.Invite(new("team", TimeSpan.FromDays(99), true, true, TimeSpan.FromHours(1)), ticket, founder.Signer));
+        string? Admit() => founder.Execute(founder.State.Admit(ticket, new SimulatedMember(_random).Id, null, new('f', 2800), founder.Signer, out _));
+
+        Assert.Contains("30 days", Enumerable.Range(0, 2000).Select(_ => Admit()).First(refusal => refusal is not null), StringComparison.Ordinal);
+        founder.Pass(CircleLimits.CheckpointAge);
+        Assert.Null(Admit());
+    }
+
     [Theory]
     [InlineData("alice")]
     [InlineData("A lice")]

@@ -57,7 +57,7 @@ internal sealed class SimulatedMember
 
     public void Remove(SimulatedMember other) => SetRole(other, CircleRole.None);
 
-    public void Leave() => Execute(State.Leave("team", Signer));
+    public void Leave() => Execute(State.Leave("team", "02", Signer));
 
     public ByteString Invite(bool isReusable = false, bool canWrite = true, TimeSpan? stay = null)
     {

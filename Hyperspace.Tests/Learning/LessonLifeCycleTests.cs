@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
@@ -48,6 +49,17 @@ public sealed class LessonLifeCycleTests : IDisposable
 
         var lesson = _admin.Get(id);
         Assert.Equal(("Ask twice.", _ada.Id, 1, 0UL, 3), (lesson.Text, lesson.Author, lesson.Confirmations, lesson.Helpful, _sent.Count));
+    }
+
+    [Fact]
+    public async Task Backdated_copy_does_not_take_over_the_authorship()
+    {
+        var id = await _ada.AddAsync(Old);
+        var copy = new LessonRecord(_sent[0].TryParse(LessonRecord.Parser)) { CreatedMs = 1 };
+        await _bob.Records.PublishAsync(_bob.Records.Sign(EnvelopeTypes.Lesson, copy.ToByteArray(), Circle, id));
+        await SyncAsync();
+
+        Assert.All(_members, member => Assert.Equal(_ada.Id, member.Get(id).Author));
     }
 
     [Fact]

@@ -116,6 +116,19 @@ public sealed class RecordStoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Records_of_a_former_author_are_accepted_in_one_batch_with_their_nested_lists()
+    {
+        SignedEnvelope List(RecordList list) => SignedEnvelope.Seal(Bob, EnvelopeTypes.RecordList, list.ToByteArray(), default, null, Team);
+        var lesson = Seal(Bob, 1);
+        var leaf = List(new() { Records = { ByteString.CopyFrom(Convert.FromHexString(lesson.Id)) } });
+        var root = List(new() { Lists = { ByteString.CopyFrom(Convert.FromHexString(leaf.Id)) } });
+        _records.SetCircles([Both with { Writers = Ids(Ada), Former = [(Bob.PeerId.ToString(), root.Id)] }]);
+
+        Assert.Single(_store.Import([lesson, Seal(Bob, 2), leaf, root]).Rejected);
+        await AssertViewAsync(lesson);
+    }
+
+    [Fact]
     public async Task Leaving_erases_the_records_of_others_and_a_later_deletion_reaches_the_circle_on_return()
     {
         var own = Seal(Ada, 1);

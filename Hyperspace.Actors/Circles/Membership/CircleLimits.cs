@@ -12,14 +12,14 @@ internal static class CircleLimits
     /// <summary>The maximum number of guests that a peer serves concurrently, per circle.</summary>
     public const int MaxConnectedGuests = 256;
 
-    /// <summary>The size of a membership log, in bytes, above which only revocations, keys and recoveries are added.</summary>
-    public const int MaxLogBytes = 3_500_000;
-
-    /// <summary>The size of a membership log, in bytes, above which no guests that may write are admitted. Guest readers add nothing to the log.</summary>
+    /// <summary>The size of an admin's recent log entries, in bytes, above which it admits no guests that may write. Guest readers add no entries.</summary>
     public const int MaxLogBytesForGuests = 2_500_000;
 
-    /// <summary>The maximum size of a membership log with all its concurrent branches, in bytes.</summary>
-    public const int MaxStoredLogBytes = 16_000_000;
+    /// <summary>The maximum size of one author's recent log entries, in bytes. An entry is recent until it is final or a recovery arrives.</summary>
+    public const int MaxLogBytesPerAuthor = 8_000_000;
+
+    /// <summary>The maximum size of all recent log entries, as a multiple of one author's quota.</summary>
+    public const int MaxLogQuotas = 6;
 
     /// <summary>The maximum number of log entries of unknown kinds by one member that is not an admin.</summary>
     public const int MaxUnknownEntries = 64;

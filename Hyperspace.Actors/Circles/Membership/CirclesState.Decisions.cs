@@ -137,6 +137,8 @@ internal sealed partial record CirclesState
         return pass is not null ? Events()
             : ticket.GuestS == 0 && roster.Members.Count() >= CircleLimits.MaxMembers
                 ? new Refusal(ErrorCodes.TooLarge, $"The circle has the maximum of {CircleLimits.MaxMembers} members. Ask an admin to remove one.")
+            : ticket.GuestS > 0 && circle.Log.MeasureRecent(circle.GetCheckpoint(Now)).GetValueOrDefault(Self) >= CircleLimits.MaxLogBytesForGuests
+                ? new Refusal(ErrorCodes.TooLarge, "The admin has admitted the maximum of about 6,000 writing guests in 30 days. Use a ticket for readers.")
             : Append(circle, [new() { Member = admission }], signer);
     }
 
@@ -233,8 +235,8 @@ internal sealed partial record CirclesState
             : new Refusal(ErrorCodes.OperationDenied, $"The key is not the recovery key of '{name}'. Use the key that was shown when the circle was created.");
     }
 
-    /// <summary>Decides whether to leave a circle.</summary>
-    public Reply<ICircleEvent[]> Leave(string name, EntrySigner signer)
+    /// <summary>Decides whether to leave a circle. <paramref name="accepted"/> is the ID of the list of this peer's records, or an empty string.</summary>
+    public Reply<ICircleEvent[]> Leave(string name, string accepted, EntrySigner signer)
     {
         if (FindByName(name) is not { } circle)
         {
@@ -245,7 +247,17 @@ internal sealed partial record CirclesState
         return circle.Log.FindMember(Self) is not { IsGuest: false } || others.Count == 0 ? Events(new CircleEvents.Forgotten(circle.Id))
             : GetRole(circle) == CircleRole.Admin && !others.Exists(member => member.Role == CircleRole.Admin)
                 ? new Refusal(ErrorCodes.Conflict, $"This peer is the only admin of '{name}'. Call circle.promote to name another admin, then leave.")
-            : Append(circle, [new() { Member = new() { PeerId = Self } }], signer, new CircleEvents.Left(circle.Id));
+            : Append(
+                circle,
+                [
+                    new()
+                    {
+                        Member = new() { PeerId = Self, Accepted = MembershipLog.ToBytes(accepted) },
+                    },
+                ],
+                signer,
+                new CircleEvents.Left(circle.Id)
+            );
     }
 
     /// <summary>Validates a change of the default audience for new data, and returns the events to persist.</summary>
@@ -305,7 +317,7 @@ internal sealed partial record CirclesState
         var log = all.Aggregate(circle.Log, (before, entry) => before.Merge([signer.Sign(before.WithParents(entry))]));
         return log.Count == circle.Log.Count + all.Count
             ? Events([.. Extend(circle, log, signer), .. further])
-            : new Refusal(ErrorCodes.TooLarge, $"The membership log of '{circle.Name}' is full. Admit guests as readers, or create a new circle.");
+            : new Refusal(ErrorCodes.Conflict, $"The membership log of '{circle.Name}' does not permit this change. Check circle.members, then retry.");
     }
 
     private ICircleEvent[] Extend(LocalCircle circle, MembershipLog log, EntrySigner signer)

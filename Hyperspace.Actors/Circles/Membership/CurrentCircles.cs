@@ -13,6 +13,8 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
     private volatile CirclesState _state = new(self);
     private volatile ImmutableDictionary<(string CircleId, string PeerId), MemberProfile> _profiles = [];
 
+    private volatile ImmutableDictionary<string, string[]> _takenDownAuthors = [];
+
     // The connected guests, each with its pass if it is a reader.
     private volatile ImmutableDictionary<(string CircleId, string PeerId), SignedEnvelope?> _guests = [];
 
@@ -44,6 +46,20 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
             var previous = _state.Find(circleId) is { } circle && circle.Log.Roster.Find(peerId) is { } member ? GetProfile(circle, member) : null;
             _profiles = _profiles.SetItem((circleId, peerId), profile);
             if (previous is not null && previous.DisplayName != profile.DisplayName)
+            {
+                UpdateDirectory();
+            }
+        }
+    }
+
+    /// <summary>Applies the circles' takedowns to the directory.</summary>
+    public void UpdateTakedowns(RecordStore store)
+    {
+        lock (_gate)
+        {
+            var before = _takenDownAuthors;
+            _takenDownAuthors = _state.Circles.ToImmutableDictionary(c => c.Id, c => store.GetPolicy(c.Id).TakenDownAuthors.Distinct().Order().ToArray());
+            if (_takenDownAuthors.Any(circle => !circle.Value.SequenceEqual(before.GetValueOrDefault(circle.Key, []))))
             {
                 UpdateDirectory();
             }
@@ -117,6 +133,7 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
         return new CircleView(circle.Id, circle.Name, members, isDefault, circle.SharesResults, folders)
         {
             IsReviewed = circle.Log.Roster.IsReviewed,
+            TakenDownAuthors = _takenDownAuthors.GetValueOrDefault(circle.Id, []),
             NeedsUpgrade = circle.Log.Roster.NeedsUpgrade,
         };
     }

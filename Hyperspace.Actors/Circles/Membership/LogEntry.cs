@@ -102,7 +102,6 @@ internal sealed class LogEntry
     /// <param name="recovery">The peer ID of the circle's recovery key.</param>
     public bool IsAuthorized(string recovery)
     {
-        var hasRoom = Before.Bytes < (Change?.ExpiresS > 0 ? CircleLimits.MaxLogBytesForGuests : CircleLimits.MaxLogBytes);
         var isValidAdmission = IsAdmission && Subject != recovery && Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
         if (Author == recovery)
         {
@@ -113,22 +112,18 @@ internal sealed class LogEntry
         return Actor is { Role: > CircleRole.None, IsGuest: false }
             && Content.ActionCase switch
             {
-                _ when IsUnknown => hasRoom && (NeedsAdmin || Before.UnknownEntries.Count(e => e.Author == Author) < CircleLimits.MaxUnknownEntries),
+                _ when IsUnknown => NeedsAdmin || Before.UnknownEntries.Count(e => e.Author == Author) < CircleLimits.MaxUnknownEntries,
                 ActionOneofCase.Key => Content.Key.Length == MembershipLog.KeyBytes && Before.Key is null,
                 ActionOneofCase.Member when IsAdmission => NeedsAdmin
-                    && hasRoom
                     && isValidAdmission
                     && Ticket is not null
                     && Role is CircleRole.Reader or CircleRole.Member
                     && Target is not { Role: > CircleRole.None, IsGuest: false },
-                ActionOneofCase.Member when IsRemoval => IsDeparture || (NeedsAdmin && Target is not null && (IsDemotion || hasRoom)),
-                ActionOneofCase.Member => NeedsAdmin && Subject != Author && Target is { Role: > CircleRole.None, IsGuest: false } && (IsDemotion || hasRoom),
-                ActionOneofCase.Ticket => NeedsAdmin
-                    && hasRoom
-                    && Content.Ticket.Key.Length == Tickets.KeyBytes
-                    && !Before.Tickets.ContainsKey(Content.Ticket.Key),
+                ActionOneofCase.Member when IsRemoval => IsDeparture || (NeedsAdmin && Target is not null),
+                ActionOneofCase.Member => NeedsAdmin && Subject != Author && Target is { Role: > CircleRole.None, IsGuest: false },
+                ActionOneofCase.Ticket => NeedsAdmin && Content.Ticket.Key.Length == Tickets.KeyBytes && !Before.Tickets.ContainsKey(Content.Ticket.Key),
                 ActionOneofCase.Revoke => NeedsAdmin && Before.Tickets.TryGetValue(Content.Revoke, out var ticket) && Before.FindRevocation(ticket) is null,
-                ActionOneofCase.Review => NeedsAdmin && hasRoom,
+                ActionOneofCase.Review => NeedsAdmin,
                 _ => false,
             };
     }

@@ -25,15 +25,15 @@ internal sealed class MembershipLog
     private readonly ImmutableList<LogEntry> _heads;
     private readonly ImmutableDictionary<string, LogEntry> _byId;
     private readonly ImmutableDictionary<string, ImmutableList<LogEntry>> _headsByAuthor;
-    private readonly int _bytes;
+    private readonly int _recovered;
 
     private MembershipLog(MembershipLog? log, LogEntry entry)
     {
         (_entries, _byId) = ((log?._entries ?? []).Add(entry), (log?._byId ?? []).Add(entry.Id, entry));
         _heads = (log?._heads ?? []).RemoveAll(entry.Follows).Add(entry);
+        _recovered = entry.Author == Recovery ? entry.Index : log?._recovered ?? 0;
         _headsByAuthor = log?._headsByAuthor ?? [];
         _headsByAuthor = _headsByAuthor.SetItem(entry.Author, _headsByAuthor.GetValueOrDefault(entry.Author, []).RemoveAll(entry.Follows).Add(entry));
-        _bytes = (log?._bytes ?? 0) + entry.Envelope.Bytes.Length;
     }
 
     /// <summary>The circle's ID, which is the envelope ID of its first entry.</summary>
@@ -119,45 +119,61 @@ internal sealed class MembershipLog
     /// <param name="sender">The other peer's ID.</param>
     /// <param name="entries">The entries, parents first.</param>
     /// <param name="checkpoint">The number of this log's first entries that are final.</param>
-    public MembershipLog MergeFrom(string sender, IEnumerable<SignedEnvelope> entries, int checkpoint)
+    /// <param name="quota">The maximum size of one author's recent entries, in bytes.</param>
+    public MembershipLog MergeFrom(string sender, IEnumerable<SignedEnvelope> entries, int checkpoint, int quota = CircleLimits.MaxLogBytesPerAuthor)
     {
         var isMember = FindMember(sender) is { IsGuest: false };
         var parsed = entries.Where(e => !_byId.ContainsKey(e.Id)).Select(e => (e, Parse(e))).ToList();
-        var (merged, endorsed) = (this, FindEndorsed(parsed));
+        var (merged, withinQuota, endorsed, used) = (this, this, FindEndorsed(parsed), MeasureRecent(checkpoint));
         foreach (var (envelope, content) in parsed)
         {
             if (
                 merged.Append(envelope, content) is { _entries: [.., var entry] } next
-                && (next._bytes <= CircleLimits.MaxStoredLogBytes || merged.LosesAccessIn(next))
-                && (endorsed.Contains(entry.Id) || !next.IsHostileBranch(entry, isMember))
+                && (endorsed.Contains(entry.Id) || !next.IsHostileBranch(entry, isFromFormerAuthor: !isMember && entry.Author == sender))
                 && !merged.IsTooLate(entry, checkpoint)
             )
             {
-                merged = next;
+                // An admin may relay more than an author's quota, because its removal of that author descends from what it has received.
+                used = entry.Author == Recovery ? [] : used;
+                used[entry.Author] = used.GetValueOrDefault(entry.Author) + envelope.Bytes.Length;
+                var hasRoom = used[entry.Author] <= quota || (entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin);
+                var fits = withinQuota == merged && hasRoom && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
+                (merged, withinQuota) = (next, fits || entry.Author == Recovery ? next : withinQuota);
             }
         }
 
+        merged = withinQuota.LosesAccessIn(merged) ? merged : withinQuota;
+
         // A removed admin may be the honest side of a dispute, so its entries are accepted, but only if they have an effect.
+        // An admin's entry counts as one, because the sender's admission may follow in a later batch.
         static IEnumerable<(string, CircleRole)> GetRoles(MembershipLog log) => log.Roster.Members.Select(member => (member.PeerId, member.Role));
-        return isMember || merged.FindMember(sender)?.Epoch > (FindMember(sender)?.Epoch ?? 0) || !GetRoles(merged).ToHashSet().SetEquals(GetRoles(this))
+        return
+            isMember
+            || merged._entries.Skip(Count).Any(entry => entry.NeedsAdmin && FindMember(entry.Author)?.Role == CircleRole.Admin)
+            || merged.FindMember(sender)?.Epoch > (FindMember(sender)?.Epoch ?? 0)
+            || !GetRoles(merged).ToHashSet().SetEquals(GetRoles(this))
             ? merged
             : this;
     }
 
-    // A full log must not protect the member that filled it. Such entries are bounded, because each lowers a role or supplies the key that this requires.
+    /// <summary>Returns the size of each author's entries since the checkpoint and the latest recovery, in bytes.</summary>
+    public Dictionary<string, int> MeasureRecent(int checkpoint) =>
+        _entries.Skip(Math.Max(checkpoint, _recovered)).AggregateBy(entry => entry.Author, 0, (sum, entry) => sum + entry.Envelope.Bytes.Length).ToDictionary();
+
+    // A full log must not protect the member that filled it. Such batches are bounded, because each lowers a role or supplies the key that this requires.
     private bool LosesAccessIn(MembershipLog next) =>
-        next.Roster.Members.Sum(member => (int)member.Role) < Roster.Members.Sum(member => (int)member.Role)
-        || (Roster.Key is null && next.Roster.Key is not null);
+        next.Roster.Members.Sum(member => (int)member.Role) - Roster.Members.Sum(member => (int)member.Role) is var change
+        && (change < 0 || (change == 0 && Roster.Key is null && next.Roster.Key is not null));
 
     // An honest peer's entries follow each other, except after it is restored from a backup.
-    private bool IsHostileBranch(LogEntry entry, bool isFromMember)
+    private bool IsHostileBranch(LogEntry entry, bool isFromFormerAuthor)
     {
         var heads = _headsByAuthor[entry.Author].Count;
         var ignored = heads == 1 ? [] : _entries.FindAll(other => other.Author == entry.Author && !entry.Includes(other));
 
         // Merging resets the number of heads, so only admins are judged by it. An admin that backdates its own exit would void its remover's appointment.
         return (entry.Actor?.Role == CircleRole.Admin ? heads - 1 : ignored.Count) >= CircleLimits.MaxConcurrentEntries
-            || ((entry.IsDeparture || !isFromMember) && ignored.Exists(other => other.NeedsAdmin));
+            || ((entry.IsDeparture || isFromFormerAuthor) && ignored.Exists(other => other.NeedsAdmin));
     }
 
     // Dates prove nothing: a former admin can sign a "concurrent" removal years later, which would void everything that its subject has done since.

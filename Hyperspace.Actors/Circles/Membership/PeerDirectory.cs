@@ -99,9 +99,8 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
                     c.SharesResults
                 )
                 {
-                    IsReviewed = c.IsReviewed,
-                    Admins = [.. c.Members.Where(member => member.Role == CircleRole.Admin).Select(member => member.PeerId)],
-                    Guests = [.. c.Members.Where(member => member.ExpiresAt is not null).Select(member => member.PeerId)],
+                    Reviewed = [.. c.Members.Where(member => c.IsReviewed && member.Role != CircleRole.Admin).Select(member => member.PeerId)],
+                    Restricted = [.. c.TakenDownAuthors, .. c.Members.Where(member => member.ExpiresAt is not null).Select(member => member.PeerId)],
                 }),
             ];
 

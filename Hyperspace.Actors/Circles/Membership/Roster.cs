@@ -25,8 +25,14 @@ internal sealed record AdmittedPeer(CircleEntry.Types.Member Admission, string N
     /// <summary>The entries that decide the role: the latest concurrent changes, or the first removal.</summary>
     public ImmutableList<LogEntry> Grants { get; init; } = [];
 
-    /// <summary>The latest concurrent entries by which admins ended the peer's right to write.</summary>
+    /// <summary>The latest concurrent entries that ended the peer's right to write, including its own departures.</summary>
     public ImmutableList<LogEntry> Cutoffs { get; init; } = [];
+
+    /// <summary>The IDs of the lists of the peer's accepted records. Its own list counts only if there is no other, so that it cannot add one later.</summary>
+    public IEnumerable<ByteString> AcceptedLists =>
+        Cutoffs.Count < 2
+            ? Cutoffs.Select(entry => entry.Change!.Accepted)
+            : Cutoffs.Where(entry => !entry.IsDeparture).Select(entry => entry.Change!.Accepted).DefaultIfEmpty(ByteString.Empty);
 
     /// <summary>The last role in which the peer could write, or none.</summary>
     public CircleRole WritingRole { get; init; }
@@ -64,9 +70,6 @@ internal sealed record Roster
 
     /// <summary>The current key, or null if a member must add one.</summary>
     public byte[]? Key { get; private init; }
-
-    /// <summary>The total size of the entries.</summary>
-    public int Bytes { get; private init; }
 
     /// <summary>Whether members' text needs an admin's approval. Among concurrent settings, review wins.</summary>
     public bool IsReviewed => ReviewSettings.Exists(entry => entry.Content.Review);
@@ -123,8 +126,8 @@ internal sealed record Roster
                 // In a mutual removal, neither admin's claim that the other is compromised can be believed.
                 .. from peer in Peers.Values
                 where !peer.Cutoffs.Exists(entry => entry.Change!.IsCompromised && !Mutual.Contains(entry))
-                from entry in peer.Cutoffs
-                select (peer.PeerId, Convert.ToHexStringLower(entry.Change!.Accepted.Span)),
+                from list in peer.AcceptedLists
+                select (peer.PeerId, Convert.ToHexStringLower(list.Span)),
             ],
             IsReviewed = IsReviewed,
             IsFrozen = NeedsUpgrade,
@@ -146,7 +149,6 @@ internal sealed record Roster
             Mutual = Mutual.AddRange(mutual),
             Revocations = Revocations.AddRange(entries.Where(entry => entry.IsRevocation && !voided.ContainsKey(entry))),
             UsedTickets = UsedTickets.Union(entries.Where(entry => entry.IsAdmission).Select(entry => entry.Change!.Ticket)),
-            Bytes = Bytes + entries.Sum(entry => entry.Envelope.Bytes.Length),
         };
     }
 
@@ -196,7 +198,8 @@ internal sealed record Roster
             WritingRole = role >= CircleRole.Member ? role : peer.WritingRole,
             Cutoffs =
                 role >= CircleRole.Member ? []
-                : entry.Role >= CircleRole.Member || entry.IsDeparture || peer.WritingRole == CircleRole.None ? peer.Cutoffs
+                : entry.Role >= CircleRole.Member || peer.WritingRole == CircleRole.None ? peer.Cutoffs
+                : entry.IsDeparture ? peer.Cutoffs.Add(entry)
                 : peer.Cutoffs.RemoveAll(entry.Follows).Add(entry),
         };
         return this with

@@ -88,5 +88,15 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
         }
     }
 
+    /// <summary>Reports the text that removals have excluded, given its count by author. A withdrawal with <c>--compromised</c> is intended.</summary>
+    public IEnumerable<CircleProblem> Explain(LocalCircle circle, IEnumerable<KeyValuePair<string, int>> withheld) =>
+        from author in withheld
+        where circles.State.IsActive(circle) && circle.Log.Roster.GetAuthors(circle.Id).Former.Any(former => former.Author == author.Key)
+        select new CircleProblem(
+            false,
+            $"'{circle.Name}' excludes {author.Value} of the records by {circles.GetNames(circle).GetName(author.Key)}, whose removal did not list them.",
+            "To restore them, an admin must admit the author again. Otherwise they are erased after 30 days, except for the author's private copies."
+        );
+
     private bool IsDuplicate(string peerId) => _duplicates.TryGetValue(peerId, out var at) && time.GetElapsedTime(at) < DuplicateLifetime;
 }

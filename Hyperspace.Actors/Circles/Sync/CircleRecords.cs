@@ -32,6 +32,9 @@ internal sealed partial class CircleRecords(
     private const int MinSkippedIds = 65_536;
     private const int MaxPullRounds = 32;
 
+    // These lists fit into one message, and name over 100,000 records.
+    private const int MaxOwnLists = 240;
+
     // A backlog crosses limited circuits in small portions, one per sync. Larger records wait for a path without limits.
     private const int MaxLimitedSyncRecords = 256;
     private const int MaxLimitedSyncBytes = 32 * 1024;
@@ -61,6 +64,16 @@ internal sealed partial class CircleRecords(
 
     /// <summary>Returns the number of a circle's records on this peer.</summary>
     public int CountRecords(string circleId) => GetIds(circleId).Count;
+
+    /// <summary>Returns this peer's latest record lists for a circle that it has left, newest first.</summary>
+    public IEnumerable<SignedEnvelope> GetOwnLists(string circleId) =>
+        store
+            .List([EnvelopeTypes.RecordList])
+            .Where(row => row.CircleId == circleId)
+            .OrderByDescending(row => row.Time)
+            .Take(MaxOwnLists)
+            .Select(row => store.Find(row.Id))
+            .OfType<SignedEnvelope>();
 
     /// <summary>Sends stored records to the connected members, and returns the number of members that confirmed all of them.</summary>
     public async Task<int> SendAsync(string circleId, IReadOnlyList<SignedEnvelope> records)
@@ -234,7 +247,7 @@ internal sealed partial class CircleRecords(
     }
 
     /// <summary>Verifies and stores records, whatever their timestamps. Returns the number of acceptable records, or null if the store failed.</summary>
-    private int? Ingest(string circleId, IReadOnlyList<ReadOnlyMemory<byte>> received)
+    public int? Ingest(string circleId, IReadOnlyList<ReadOnlyMemory<byte>> received)
     {
         var verified = received.Select(bytes => SignedEnvelope.OpenAnyAudience(bytes, null, out _)).OfType<SignedEnvelope>();
         var records = verified.Where(record => record.Audience.CircleId == circleId).ToList();

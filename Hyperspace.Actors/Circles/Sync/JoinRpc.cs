@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -28,6 +29,8 @@ internal sealed class JoinRpc(
 )
 {
     private const int MaxContacts = 8;
+    private const int EntriesPerReply = MembershipRpc.MaxBatchBytes / CircleLimits.MaxEntryBytes;
+    private const int MaxReplies = 256;
     private static readonly TimeSpan NextContactDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>Registers the RPC handler.</summary>
@@ -134,8 +137,14 @@ internal sealed class JoinRpc(
                 Proof = ByteString.CopyFrom(keys.Sign(network.LocalPeer.Bytes.Span)),
                 Profile = membership.Profile,
             };
-            var reply = await membership.CallAsync(contact.Peer, RpcMethods.CircleJoin, request, CircleJoinReply.Parser).ConfigureAwait(false);
-            var (entries, pass) = (MembershipRpc.Verify(reply.Entries).ToList(), MembershipRpc.Verify([reply.Pass]).FirstOrDefault());
+            var (entries, reply) = (new List<SignedEnvelope>(), new CircleJoinReply { HasMore = true });
+            for (; reply.HasMore && request.Skip < MaxReplies * EntriesPerReply; request.Skip += EntriesPerReply)
+            {
+                reply = await membership.CallAsync(contact.Peer, RpcMethods.CircleJoin, request, CircleJoinReply.Parser).ConfigureAwait(false);
+                entries.AddRange(MembershipRpc.Verify(reply.Entries));
+            }
+
+            var pass = MembershipRpc.Verify([reply.Pass]).FirstOrDefault();
             var code = reply.ErrorCode is ErrorCodes.TooLarge or ErrorCodes.NotFound ? reply.ErrorCode : ErrorCodes.OperationDenied;
             return reply.ErrorCode.Length > 0 ? new(new Refusal(code, Truncation.ToLength(reply.ErrorMessage, 256)), ParseContacts(reply.Admins))
                 : entries is [var first, ..] && IsWanted(first.Id)
@@ -182,7 +191,8 @@ internal sealed class JoinRpc(
             if (admitted.Value is { Pass: var pass } && circle.FindMember(caller, pass, state.Now) is not null)
             {
                 circles.AddGuest(circle, caller, pass);
-                reply.Entries.AddRange(circle.Log.Entries.Select(entry => MembershipRpc.ToBytes(entry.Envelope)));
+                reply.HasMore = circle.Log.Count - request.Skip > EntriesPerReply;
+                reply.Entries.AddRange(circle.Log.Entries.Skip((int)request.Skip).Take(EntriesPerReply).Select(entry => MembershipRpc.ToBytes(entry.Envelope)));
                 (reply.Checkpoint, reply.Pass) = ((uint)circle.GetCheckpoint(state.Now), MembershipRpc.ToBytes(pass));
             }
             else if (roster.ValidateTicket(roster.Tickets[request.Ticket], state.Now) is null)

@@ -22,13 +22,14 @@ internal sealed class MembershipRpc(
     IRpc rpc,
     ISwitch network,
     CircleHealth health,
+    CircleRecords records,
     ActorRegistry registry,
     PeerOptions options,
     TimeProvider time
 )
 {
     // Leaves room for the other fields in an RPC message. The next exchange carries any further entries.
-    private const int MaxBatchBytes = 4_000_000;
+    internal const int MaxBatchBytes = 4_000_000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private readonly ulong _instance = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
@@ -65,6 +66,7 @@ internal sealed class MembershipRpc(
                 PullBack = pullBack,
                 Pass = ToBytes(circle.Pass),
                 Instance = _instance,
+                Lists = { circle.HasLeft ? records.GetOwnLists(circleId).Select(ToBytes) : [] },
             };
             var reply = await CallAsync(peer, RpcMethods.CircleLog, request, CircleLogReply.Parser).ConfigureAwait(false);
             var rejected = await MergeAsync(circleId, id, reply.Entries).ConfigureAwait(false);
@@ -108,6 +110,10 @@ internal sealed class MembershipRpc(
             reply.Summary.AddRange(reply.IsComplete ? [] : circle.Log.Summarize());
             reply.IsDuplicate = HasSeat(circle, caller) && health.ObserveInstance(caller, request.Instance);
             (reply.IsMember, reply.Instance) = (HasSeat(circle, state.Self), _instance);
+
+            // A peer that leaves retries until a member has stored its lists.
+            reply.IsMember &=
+                circle.Log.Roster.FindEnd(caller)?.IsDeparture != true || records.Ingest(circleId, [.. request.Lists.Select(list => list.Memory)]) is not null;
             if (request.PullBack && reply.IsComplete && state.IsActive(circle) && circles.IsMember(circle, caller))
             {
                 PullRequested?.Invoke(circleId, call.Caller);

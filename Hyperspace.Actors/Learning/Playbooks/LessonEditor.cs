@@ -221,6 +221,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         // The earliest report names the author, so a confirmation is dated after it even if this peer's clock is slow.
         var afterFirst = reports is [var first, ..] && SignedLesson.ToDate(first.CreatedMs) >= now ? first.CreatedMs + 1 : 0;
         var record = new LessonRecord(known?.Lesson ?? lesson) { CreatedMs = known?.CreatedMs ?? (lesson.CreatedMs > 0 ? lesson.CreatedMs : afterFirst) };
+        record.IsConfirmation = known?.Lesson!.IsConfirmation ?? (reports.Count > 0 && reports[0].Author != state.Self);
         record.Project = audience.IsPublic ? "" : record.Project;
         record.Files.Clear();
         record.Files.AddRange(record.Project.Length == 0 ? [] : (known?.Lesson ?? lesson).Files);

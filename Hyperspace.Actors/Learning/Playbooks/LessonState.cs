@@ -11,7 +11,7 @@ namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>
 /// Computes lessons from their reports, votes, corrections and outcomes. A change costs work only for the lessons that it names, and the result does not
-/// depend on the order of the changes. This type does no I/O and is not thread-safe.
+/// depend on the order of the changes, except for disputed authorship. This type does no I/O and is not thread-safe.
 /// </summary>
 /// <param name="self">This peer's ID.</param>
 /// <param name="directory">The user's circles and trust settings.</param>
@@ -219,8 +219,11 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     private List<SignedLesson> SelectReports(List<SignedLesson> records)
     {
         var reports = records.FindAll(record => record.Lesson is not null && IsTrusted(record) && !IsRetractedElsewhere(record));
-        reports.Sort((a, b) => a.CreatedMs != b.CreatedMs ? a.CreatedMs.CompareTo(b.CreatedMs) : string.CompareOrdinal(a.Id, b.Id));
-        return reports;
+
+        // Dates can be forged, so among the peers that claim to have written a lesson, the one whose report arrived first is its author.
+        var claim = reports.Find(report => !report.Lesson!.IsConfirmation);
+        var author = reports.TrueForAll(report => report.LessonId == claim?.LessonId) ? claim?.Author : null;
+        return [.. reports.OrderBy(report => (report.Author != author, report.CreatedMs)).ThenBy(report => report.Id, StringComparer.Ordinal)];
     }
 
     private LessonEntry Describe(List<SignedLesson> reports)

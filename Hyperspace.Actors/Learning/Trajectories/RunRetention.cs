@@ -18,6 +18,11 @@ internal sealed class RunRetention(ExperienceLimits limits, Func<string, bool> i
 
     private readonly Dictionary<string, double> _addedShares = [];
 
+    /// <summary>The notice that this peer's own runs are being discarded.</summary>
+    public string Notice =>
+        $"A task type has more than {limits.MaxRecordsPerTaskType} runs or {limits.MaxBytesPerTaskType >> 20} MiB, so its lowest-rated runs are being deleted. "
+        + "Lessons, notes and circle runs are kept. To keep the current runs, run 'hyperspace backup'.";
+
     /// <summary>Returns the part of the strangers' quota that is reserved for the write-ahead log, in bytes.</summary>
     public static long GetMaxLogBytes(ExperienceLimits limits) => (limits.MaxStrangerBytes ?? StrangerLimits.MaxLearningBytes) / 5;
 

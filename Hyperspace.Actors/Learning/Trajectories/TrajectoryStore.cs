@@ -4,6 +4,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Telemetry;
@@ -45,6 +46,7 @@ internal sealed record RunChanges(string TaskType, List<string> Removed, List<St
 internal sealed class TrajectoryStore : IDisposable
 {
     private readonly string _self;
+    private readonly string _dataDirectory;
     private readonly RecordExchange _records;
     private readonly ExperienceLimits _limits;
     private readonly IPeerDirectory _directory;
@@ -56,6 +58,7 @@ internal sealed class TrajectoryStore : IDisposable
     public TrajectoryStore(string dataDirectory, string self, RecordExchange records, ExperienceLimits limits, IPeerDirectory directory)
     {
         (_self, _records, _limits, _directory, _retention) = (self, records, limits, directory, new RunRetention(limits, IsTrusted));
+        _dataDirectory = dataDirectory;
         _database = new(Path.Combine(dataDirectory, ExperienceFile.FileName), ExperienceFile.Schema) { MaxIdleLogBytes = RunRetention.GetMaxLogBytes(limits) };
         _feed = records.Subscribe([EnvelopeTypes.Trajectory, EnvelopeTypes.PendingRun], ApplyAsync, GetKnownAsync);
     }
@@ -257,6 +260,11 @@ internal sealed class TrajectoryStore : IDisposable
                 }
             })
             .ConfigureAwait(false);
+        if (excess.Except(_unfinished.Keys).Any(id => _records.Find(id) is { } run && StoredTrajectory.Read(run) is { IsOutline: false }))
+        {
+            DataNotices.AddOnce(_dataDirectory, _retention.Notice);
+        }
+
         await DiscardAsync(excess.Except(_unfinished.Keys)).ConfigureAwait(false);
 
         Task DiscardAsync(IEnumerable<string?> ids) => ids.OfType<string>().ToList() is [_, ..] some ? _records.DiscardAsync(some) : Task.CompletedTask;

@@ -26,7 +26,7 @@ public sealed partial class PeerSearch(IRpc rpc, ISwitch network, IPeerDirectory
         var request = RemoteHits.ToRequest(search, audience).ToByteArray();
         var members = network
             .ConnectedPeers.Union(network.LimitedPeers)
-            .Where(peer => directory.IsInAudience(peer.ToString(), audience) && !network.IsUnresponsive(peer))
+            .Where(peer => directory.IsInAudience(peer.ToString(), audience) && !directory.NeedsReview(peer.ToString()) && !network.IsUnresponsive(peer))
             .OrderBy(peer => network.GetRoundTripTime(peer) ?? TimeSpan.MaxValue)
             .Take(RemoteSearchLimits.MaxPeers);
         var replies = await Task.WhenAll(members.Select(peer => CallAsync(peer, request, cancellationToken))).ConfigureAwait(false);

@@ -261,6 +261,8 @@ internal sealed record NoteInfo
 
     public ulong ExpiresMs { get; init; }
 
+    public bool IsExpired(DateTimeOffset now) => ExpiresMs != 0 && (long)ExpiresMs <= now.ToUnixTimeMilliseconds();
+
     public int Bytes { get; init; }
 
     /// <summary>The peers that can read the note.</summary>

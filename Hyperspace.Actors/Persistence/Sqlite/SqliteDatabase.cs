@@ -163,6 +163,7 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         if (_writing.IsHeldByCurrentThread)
         {
             _erasesAfterCommit = true;
+            Writer.Connection.Execute(SqliteEraser.MarkPending);
         }
         else
         {
@@ -204,6 +205,11 @@ internal sealed class SqliteDatabase(string path, string schema, TimeProvider? t
         _mirror ??= CreateMirror?.Invoke();
         var file = Open();
         _mirror?.CaptureChanges(file.Connection);
+        if (file.Scalar("PRAGMA application_id") is not 0L)
+        {
+            _eraser.Request();
+        }
+
         _wasOpened = true;
         return file;
     }

@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
@@ -10,10 +11,11 @@ namespace Hyperspace.Actors.Persistence.Sqlite;
 /// </summary>
 internal sealed class SqliteEraser : IDisposable
 {
-    /// <summary>
-    /// The maximum size of a file that is rebuilt, in bytes. A rebuild blocks writers, so for a larger file only the write-ahead log is emptied.
-    /// </summary>
+    /// <summary>The maximum size of a file that is rebuilt while in use, in bytes. A rebuild blocks writers, so a larger file waits until it closes.</summary>
     public const long MaxRebuiltBytes = 64 * 1024 * 1024;
+
+    /// <summary>The statement with which a deleting transaction marks the file, so that the erasure resumes after a crash.</summary>
+    public const string MarkPending = "PRAGMA application_id = 1";
 
     // The pause as a multiple of the last pass's duration, so that writers rarely wait.
     private const int PauseFactor = 30;
@@ -45,6 +47,7 @@ internal sealed class SqliteEraser : IDisposable
     {
         lock (_gate)
         {
+            _isScheduled |= _needsRebuild;
             _isDisposed = true;
             _timer.Dispose();
         }
@@ -86,6 +89,7 @@ internal sealed class SqliteEraser : IDisposable
             var isDone = TryErase(ref needsRebuild, isLast);
             lock (_gate)
             {
+                _needsRebuild |= needsRebuild;
                 var pause = isDone ? RealTime.Clock.GetElapsedTime(startedAt) * PauseFactor : _delay * 2;
                 _delay = TimeSpan.FromTicks(Math.Clamp(pause.Ticks, MinDelay.Ticks, MaxDelay.Ticks));
             }
@@ -101,20 +105,29 @@ internal sealed class SqliteEraser : IDisposable
     {
         try
         {
-            using var file = SqliteFile.Open(_path, "PRAGMA secure_delete=ON; PRAGMA temp_store=MEMORY");
+            // The old copy of a mirror may hold rows that PostgreSQL has lost.
+            if (new FileInfo(_path) is { Directory: { } folder } current && folder.GetFiles(DatabaseOptions.MarkerFileName) is [])
+            {
+                Array.ForEach(folder.GetFiles($"{current.Name}.*{SqliteFile.AsideSuffix}*"), copy => copy.Delete());
+            }
+
+            using var file = SqliteFile.Open(_path, "PRAGMA secure_delete=ON");
             using var size = file.Command("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
             var bytes = (long)size.ExecuteScalar()!;
-            needsRebuild &= bytes <= MaxRebuiltBytes;
-            if (needsRebuild && (isLast || _budget.TrySpend(bytes)))
+            var isLarge = bytes > MaxRebuiltBytes;
+            if (needsRebuild && (isLast || (!isLarge && _budget.TrySpend(bytes))))
             {
-                file.Execute("VACUUM");
+                // A deletion after the rebuild sets the mark to 1 again, which must stay.
+                file.Execute($"PRAGMA temp_store={(isLarge ? "FILE" : "MEMORY")}; PRAGMA application_id = 2; VACUUM; BEGIN IMMEDIATE");
+                using var mark = file.Command("PRAGMA application_id");
+                file.Execute(mark.ExecuteScalar() is 2L ? "PRAGMA application_id = 0; COMMIT" : "COMMIT");
                 needsRebuild = false;
             }
 
             // A long read, such as a backup, must not delay writers.
             file.Execute("PRAGMA busy_timeout=20");
             using var checkpoint = file.Command("PRAGMA wal_checkpoint(TRUNCATE)");
-            return checkpoint.ExecuteScalar() is 0L && !needsRebuild;
+            return checkpoint.ExecuteScalar() is 0L && (isLarge || !needsRebuild);
         }
         catch (Exception e) when (e is SqliteException or IOException or UnauthorizedAccessException)
         {

@@ -16,7 +16,7 @@ internal static class SqliteFile
     /// <summary>The extension of a file that <see cref="MoveAside"/> has renamed.</summary>
     public const string AsideSuffix = ".aside";
 
-    /// <summary>The time after which a file that was moved aside is deleted. Later deletions of text do not reach such a file.</summary>
+    /// <summary>The time after which a file that was moved aside is deleted. An erasure of text deletes it earlier.</summary>
     public static readonly TimeSpan AsideLifetime = TimeSpan.FromDays(30);
 
     /// <summary>Opens or creates a file that only its owner can read. A power failure may lose the latest commits but does not corrupt the file.</summary>

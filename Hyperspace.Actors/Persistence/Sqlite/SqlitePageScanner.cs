@@ -17,10 +17,11 @@ internal static class SqlitePageScanner
     private const int MinLocalBytes = ((PageBytes - 12) * 32 / 255) - 23;
     private const int MaxRowBytes = 1024 * 1024;
 
-    /// <summary>Returns the column values of each readable row: integers, strings, byte arrays and nulls. The file must not be open.</summary>
+    /// <summary>Returns each readable row's integers, strings, byte arrays and nulls. The write-ahead log is first copied into the closed file.</summary>
     public static IEnumerable<object?[]> ReadRows(string path)
     {
-        using var file = File.OpenHandle(path);
+        using var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite);
+        ApplyLog(file, File.Exists(path + "-wal") ? File.ReadAllBytes(path + "-wal") : []);
         for (var number = 2L; (number - 1) * PageBytes < RandomAccess.GetLength(file); number++)
         {
             var page = ReadPage(file, number);
@@ -32,6 +33,17 @@ internal static class SqlitePageScanner
                     yield return row;
                 }
             }
+        }
+    }
+
+    // A frame holds a page's number, the page count if it ends a commit, the log's salt, a checksum and the page. Frames with another salt are stale.
+    private static void ApplyLog(SafeFileHandle file, byte[] log)
+    {
+        var frames = log.Skip(32).Chunk(24 + PageBytes).TakeWhile(f => f.Length == 24 + PageBytes && f.AsSpan(8, 8).SequenceEqual(log.AsSpan(16, 8))).ToList();
+        var maxOffset = RandomAccess.GetLength(file) + int.MaxValue;
+        foreach (var frame in frames[..(frames.FindLastIndex(f => f.AsSpan(4, 4).ContainsAnyExcept((byte)0)) + 1)])
+        {
+            RandomAccess.Write(file, frame.AsSpan(24), Math.Clamp((BinaryPrimitives.ReadUInt32BigEndian(frame) - 1L) * PageBytes, 0, maxOffset));
         }
     }
 

@@ -35,14 +35,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     }
 
     /// <summary>The public records of the peers that are online.</summary>
-    public IEnumerable<PeerCapabilities> LiveRecords
-    {
-        get
-        {
-            var now = time.GetUtcNow();
-            return Current.All.Select(known => known.Record).Where(record => record.LiveUntil > now);
-        }
-    }
+    public IEnumerable<PeerCapabilities> LiveRecords => Current.All.Select(known => known.Record).Where(IsListed);
 
     /// <summary>The visible circle records of all peers.</summary>
     public IEnumerable<PeerCapabilities> CircleRecords => _circles.Keys.SelectMany(GetCircleRecords);
@@ -102,6 +95,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         lock (_gate)
         {
             _circles.Values.SelectMany(entries => entries.Select(entry => entry.Record).OfType<PeerCapabilities>().Take(1)).ToList().ForEach(ReportChange);
+            _cache.All.Select(known => known.Record).Where(record => directory.IsTrusted(record.Peer.ToString())).ToList().ForEach(ReportChange);
         }
     }
 
@@ -148,6 +142,9 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
         }
     }
 
+    // A member's tools are shown as trusted, so publishing them must not be a way around review.
+    private bool IsListed(PeerCapabilities record) => record.LiveUntil > time.GetUtcNow() && !directory.NeedsReview(record.Peer.ToString());
+
     private IEnumerable<PeerCapabilities> GetCircleRecords(PeerId peer) =>
         _circles
             .GetValueOrDefault(peer, [])
@@ -172,7 +169,7 @@ internal sealed class CapabilityStore(TimeProvider time, IPeerDirectory director
     // Runs under the lock, so that the reports for one peer arrive in order.
     private void ReportChange(PeerCapabilities changed)
     {
-        var live = _cache.Find(changed.Peer)?.Record is { } cached && cached.LiveUntil > time.GetUtcNow() ? cached : null;
+        var live = _cache.Find(changed.Peer)?.Record is { } cached && IsListed(cached) ? cached : null;
         var records = GetCircleRecords(changed.Peer).Append(live).OfType<PeerCapabilities>().ToList();
         onChanged?.Invoke(
             changed with

@@ -62,9 +62,15 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
     public void Expire(DateTimeOffset now)
     {
         var cutoff = now.ToUnixTimeMilliseconds() - (long)retention.TotalMilliseconds;
-        if (File.Exists(path) && _database.Write(file => file.Execute("DELETE FROM calls WHERE at_ms < $0", cutoff)) > 0)
+        if (File.Exists(path))
         {
-            _database.Erase();
+            _database.Write(file =>
+            {
+                if (file.Execute("DELETE FROM calls WHERE at_ms < $0", cutoff) > 0)
+                {
+                    _database.Erase();
+                }
+            });
         }
     }
 

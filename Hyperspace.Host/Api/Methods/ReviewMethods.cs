@@ -14,6 +14,7 @@ namespace Hyperspace.Host.Api.Methods;
 internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory directory, UnapprovedText unapproved)
 {
     private const int MinPrefixLength = 6;
+    private const int LessonIdLength = 32;
 
     private IReadOnlyList<CircleInfo> Circles => directory.In(directory.GetRequestScope()).Circles;
 
@@ -38,6 +39,7 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
         {
             EnvelopeTypes.Lesson => ("lesson", record.TryParse(LessonRecord.Parser)),
             EnvelopeTypes.Memory => ("note", record.TryParse(MemoryItem.Parser)),
+            EnvelopeTypes.Capabilities => ("tools", CircleModeration.Describe(record).Tools),
             _ => ("run", record.TryParse(Trajectory.Parser)),
         };
 
@@ -50,7 +52,7 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
             let author = record.Author.ToString()
             let content = Parse(record)
             select new Dto.PendingRecord(
-                record.Id,
+                CircleModeration.Describe(record).Id,
                 content.Kind,
                 string.Join(" | ", GetText(content.Payload)),
                 author,
@@ -97,10 +99,10 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
 
     private static List<Target> Resolve(List<Target> known, string prefix)
     {
-        var matches = known.FindAll(target =>
-            target.Slot.StartsWith(prefix, StringComparison.Ordinal) || target.Id?.StartsWith(prefix, StringComparison.Ordinal) == true
-        );
-        matches = matches.FindAll(target => target.Slot == prefix) is { Count: > 0 } exact ? exact : matches;
+        // A record's ID selects only that record, because any member can claim the slot of another member's lesson.
+        var records = known.Where(target => target.Id is not null).Select(target => target with { Slot = target.Id! });
+        var matches = known.Union(records).Where(target => target.Slot.StartsWith(prefix, StringComparison.Ordinal)).ToList();
+        matches = prefix.Length >= LessonIdLength && matches.FindAll(target => target.Slot == prefix) is { Count: > 0 } exact ? exact : matches;
         return prefix.Length < MinPrefixLength || !prefix.All(char.IsAsciiHexDigit) || matches.DistinctBy(target => target.Slot).Count() > 1
                 ? throw JsonRpcException.BadParams($"The ID '{prefix}' is invalid or ambiguous, so nothing was changed. Pass the whole ID.")
             : matches.Count > 0 ? matches

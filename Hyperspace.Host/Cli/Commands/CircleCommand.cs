@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -88,7 +89,7 @@ internal static class CircleCommand
                 );
                 var info = await client.CallAsync("node.info", null, ct);
                 if (
-                    info!["network"].Deserialize<Client.Api.NetworkStatus>(ApiJson.Options) is { } network
+                    info!["network"].Deserialize<NetworkStatus>(ApiJson.Options) is { } network
                     && NetworkText.GetTicketWarning(network, info["listen"]!.AsArray().Select(address => (string)address!)) is { } warning
                 )
                 {
@@ -129,7 +130,8 @@ internal static class CircleCommand
                     parsed.GetValue(ticket) ?? TicketFromEnvironment ?? throw CommandException.Usage($"Pass a TICKET, or set {TicketVariable}."),
                     ct
                 ),
-            circle => Print.Lines($"Joined circle '{circle!["name"]}', which has {circle["members"]} members. {DescribeDefault(circle)}")
+            circle => Print.Lines($"Joined circle '{circle!["name"]}', which has {circle["members"]} members. {DescribeDefault(circle)}"),
+            progressMessage: ""
         );
     }
 
@@ -191,19 +193,9 @@ internal static class CircleCommand
             "member",
             "reader"
         );
-        return new Command("promote", "Make a member an admin, or give it another role.") { name, peer, role }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "circle.promote",
-                    new()
-                    {
-                        ["name"] = parsed.GetValue(name),
-                        ["peerId"] = parsed.GetValue(peer),
-                        ["role"] = parsed.GetValue(role) ?? "admin",
-                    },
-                    ct
-                ),
-            (parsed, _) => Print.Lines($"{parsed.GetValue(peer)} now has the role '{parsed.GetValue(role) ?? "admin"}'.")
+        return new Command("promote", "Make a member an admin, or give it another role.") { name, peer, role }.WithRequest(
+            parsed => new CirclePromote(parsed.GetValue(name)!, parsed.GetValue(peer)!, parsed.GetValue(role) ?? "admin"),
+            (parsed, _) => $"{parsed.GetValue(peer)} now has the role '{parsed.GetValue(role) ?? "admin"}'."
         );
     }
 
@@ -239,7 +231,11 @@ internal static class CircleCommand
 
                 return circle;
             },
-            (parsed, _) => Print.Lines($"Removed {parsed.GetValue(peer)}, rotated the key and revoked all tickets, including those of CI jobs.")
+            (parsed, _) =>
+                Print.Lines(
+                    $"Removed {parsed.GetValue(peer)}, rotated the key and revoked all tickets, including those of CI jobs.\n"
+                        + "Its records that had not reached this peer are excluded. A member that has any reports them in 'hyperspace circle list'."
+                )
         );
     }
 
@@ -271,7 +267,7 @@ internal static class CircleCommand
                 await Console.Error.WriteAsync(Console.IsInputRedirected ? "" : "Recovery key: ");
                 return await client.CallAsync(
                     "circle.recover",
-                    new() { ["name"] = parsed.GetValue(name), ["recoveryKey"] = await Console.In.ReadLineAsync(ct) },
+                    new() { ["name"] = parsed.GetValue(name), ["recoveryKey"] = await Console.In.ReadLineAsync(ct) ?? "" },
                     ct
                 );
             },
@@ -282,17 +278,11 @@ internal static class CircleCommand
     private static Command Leave()
     {
         var name = Name();
-        return new Command("leave", "Leave a circle.") { name }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("circle.leave", new JsonObject { ["name"] = parsed.GetValue(name) }, ct),
+        return new Command("leave", "Leave a circle.") { name }.WithRequest(
+            parsed => new CircleLeave(parsed.GetValue(name)!),
             (parsed, circles) =>
-                Print.Lines(
-                    $"Left circle '{parsed.GetValue(name)}'."
-                        + (
-                            circles!.AsArray().Any(IsDefault)
-                                ? ""
-                                : " This peer has no default circle, so new text stays private unless it runs with --share public."
-                        )
-                )
+                $"Left circle '{parsed.GetValue(name)}'."
+                + (circles.Any(c => c.IsDefault) ? "" : " This peer has no default circle, so new text stays private unless it runs with --share public.")
         );
     }
 
@@ -326,14 +316,9 @@ internal static class CircleCommand
     {
         var name = Name();
         var value = new Argument<string>("VALUE") { Description = "'on' or 'off'. A new circle starts with 'off'." }.AcceptOnlyFromAmong("on", "off");
-        return new Command("share-results", "Include tool results in the runs that your agents share with a circle.") { name, value }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "circle.configure",
-                    new JsonObject { ["name"] = parsed.GetValue(name), ["shareResults"] = parsed.GetValue(value) == "on" },
-                    ct
-                ),
-            circle => Print.Lines($"Runs shared with '{circle!["name"]}' now {(circle["shareResults"]!.GetValue<bool>() ? "include" : "omit")} tool results.")
+        return new Command("share-results", "Include tool results in the runs that your agents share with a circle.") { name, value }.WithRequest(
+            parsed => new CircleConfigure(parsed.GetValue(name)!, ShareResults: parsed.GetValue(value) == "on"),
+            (_, circle) => $"Runs shared with '{circle.Name}' now {(circle.ShareResults ? "include" : "omit")} tool results."
         );
     }
 
@@ -341,7 +326,11 @@ internal static class CircleCommand
     {
         var name = Name();
         var value = new Argument<string>("VALUE") { Description = "'on' or 'off'. A new circle starts with 'off'." }.AcceptOnlyFromAmong("on", "off");
-        return new Command("review", "Require an admin's approval before lessons, notes and runs reach the circle's agents.") { name, value }.WithApiCall(
+        return new Command("review", "Require an admin's approval before lessons, notes, runs and tools reach the circle's agents.")
+        {
+            name,
+            value,
+        }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
                     "circle.configure",
@@ -351,7 +340,7 @@ internal static class CircleCommand
             circle =>
                 Print.Lines(
                     circle!["reviewLessons"]!.GetValue<bool>()
-                        ? $"New lessons in '{circle["name"]}' now need an admin's approval. So do notes and runs. "
+                        ? $"New lessons in '{circle["name"]}' now need an admin's approval. So do notes, runs and tools. "
                             + "To see them, run: hyperspace lessons pending"
                         : $"New lessons in '{circle["name"]}' now reach agents without review."
                 )
@@ -386,6 +375,13 @@ internal static class CircleCommand
 
         Print.Table(circles, ["name", "role", "members", "isDefault", "shareResults", "reviewLessons", "folders"]);
         circles.AsArray().ToList().ForEach(PrintProblems);
+    }
+
+    /// <summary>Prints why this peer no longer has the lessons of some circles.</summary>
+    public static async Task ExplainRemovalsAsync(ApiClient client, CancellationToken cancellationToken)
+    {
+        var removed = (await client.CallAsync(new CircleList(), cancellationToken)).Where(circle => circle.Role == "removed");
+        removed.SelectMany(circle => circle.Problems).ToList().ForEach(problem => Console.Error.WriteLine(Print.EscapeLine(problem)));
     }
 
     private static void PrintProblems(JsonNode? circle) =>

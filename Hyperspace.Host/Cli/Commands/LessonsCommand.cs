@@ -66,7 +66,8 @@ internal static class LessonsCommand
                 Evidence = parsed.GetValue(evidence),
                 Sort = parsed.GetValue(sort),
             },
-            (parsed, page) => LessonFormatter.FormatPage(page, parsed.GetValue(offset))
+            (parsed, page) => LessonFormatter.FormatPage(page, parsed.GetValue(offset)),
+            CircleCommand.ExplainRemovalsAsync
         );
     }
 
@@ -224,7 +225,7 @@ internal static class LessonsCommand
     private static Command Pending()
     {
         var limit = new Option<int>("--limit") { Description = "The maximum number of records.", DefaultValueFactory = _ => 20 };
-        return new Command("pending", "List the lessons, notes and runs that await approval.") { limit }.WithApiCall(
+        return new Command("pending", "List the lessons, notes, runs and tools that await approval.") { limit }.WithApiCall(
             (parsed, client, ct) => client.CallAsync("lessons.pending", new JsonObject { ["limit"] = parsed.GetValue(limit) }, ct),
             page => Console.Out.WriteLine(LessonFormatter.FormatPending(Read<PendingPage>(page)))
         );

@@ -105,13 +105,19 @@ internal static class CommonOptions
         );
 
     /// <summary>Sets a handler that sends one typed request, and prints its result as text, or as JSON under <c>--json</c>.</summary>
-    public static Command WithRequest<T>(this Command command, Func<ParseResult, IRequest<T>> create, Func<ParseResult, T, string> format) =>
+    public static Command WithRequest<T>(
+        this Command command,
+        Func<ParseResult, IRequest<T>> create,
+        Func<ParseResult, T, string> format,
+        Func<ApiClient, CancellationToken, Task>? before = null
+    ) =>
         command.WithApiCall(
-            (parsed, client, ct) =>
+            async (parsed, client, ct) =>
             {
+                await (before?.Invoke(client, ct) ?? Task.CompletedTask);
                 object request = create(parsed);
                 var method = request.GetType().GetCustomAttribute<MethodAttribute>()!.Name;
-                return client.CallAsync(method, JsonSerializer.SerializeToNode(request, ApiJson.Options)!.AsObject(), ct);
+                return await client.CallAsync(method, JsonSerializer.SerializeToNode(request, ApiJson.Options)!.AsObject(), ct);
             },
             (parsed, result) => Console.Out.WriteLine(format(parsed, result.Deserialize<T>(ApiJson.Options)!))
         );

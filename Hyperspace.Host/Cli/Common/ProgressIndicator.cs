@@ -25,9 +25,10 @@ internal sealed class ProgressIndicator : IDisposable
     /// <summary>The message that the next refresh shows.</summary>
     public string Message { get; set; }
 
-    /// <summary>Starts a progress indicator on stderr, or returns null if stderr is not a terminal.</summary>
+    /// <summary>Starts a progress indicator on stderr, or returns null if stderr is not a terminal or the message is empty.</summary>
     /// <param name="message">The message to show, such as "Starting the peer".</param>
-    public static ProgressIndicator? Start(string message) => Console.IsErrorRedirected ? null : Start(message, Console.Error, RealTime.Clock);
+    public static ProgressIndicator? Start(string message) =>
+        Console.IsErrorRedirected || message.Length == 0 ? null : Start(message, Console.Error, RealTime.Clock);
 
     /// <summary>Starts a progress indicator with the specified writer and time provider.</summary>
     internal static ProgressIndicator Start(string message, TextWriter terminal, TimeProvider time) => new(message, terminal, time);

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -63,6 +64,7 @@ public sealed class TrajectoryStoreTests : IDisposable
         Assert.Equal(second.Id, Assert.Single(await again.GetUnfinishedAsync(Runs.TaskType)).Envelope.Id);
         await _files.Records.PublishAsync(Runs.Sealed(1, 1.0, "one more", 100));
         await again.WaitAsync();
+        Assert.Contains("more than 16 runs", Assert.Single(DataNotices.Read(_files.Folder)), StringComparison.Ordinal);
         Assert.Null(_files.Records.Find(first.Id));
         var ids = ReadIds(Runs.TaskType);
         Assert.Equal((false, true), (Has(ids, first), Has(ids, second)));
