@@ -185,23 +185,16 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
             );
         }
 
-        try
+        if (call.Method == RpcMethods.IndexSync)
         {
-            if (call.Method == RpcMethods.IndexSync)
-            {
-                var sync = IndexSyncRequest.Parser.ParseFrom(call.Payload.Span);
-                return Respond(now => _node.ServeSync(sync, call.Caller, now));
-            }
+            var sync = IndexSyncRequest.Parser.ParsePayload(call.Payload.Span);
+            return Respond(now => _node.ServeSync(sync, call.Caller, now));
+        }
 
-            var request = IndexRequest.Parser.ParseFrom(call.Payload.Span);
-            return IndexNode.IsValid(request)
-                ? Respond(now => _node.Serve(call.Method, request, call.Caller, source, now))
-                : throw new RpcException(RpcStatus.InvalidArgument, "The index request has no keys, or too many keys, IDs or records.");
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {call.Method} request.", e);
-        }
+        var request = IndexRequest.Parser.ParsePayload(call.Payload.Span);
+        return IndexNode.IsValid(request)
+            ? Respond(now => _node.Serve(call.Method, request, call.Caller, source, now))
+            : throw new RpcException(RpcStatus.InvalidArgument, "The index request has no keys, or too many keys, IDs or records.");
 
         byte[] Respond(Func<DateTimeOffset, IMessage> serve) =>
             Locked(now =>

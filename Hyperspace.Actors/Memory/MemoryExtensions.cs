@@ -153,15 +153,7 @@ public static class MemoryExtensions
     /// </summary>
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> GetCallerRecordsAsync(RpcCall call, NoteStore store)
     {
-        MemoryOwnRequest request;
-        try
-        {
-            request = MemoryOwnRequest.Parser.ParseFrom(call.Payload.Span);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, "Invalid payload: expected a MemoryOwnRequest.", e);
-        }
+        var request = MemoryOwnRequest.Parser.ParsePayload(call.Payload.Span);
 
         var after = Convert.ToHexStringLower(request.After.Span);
         var page = await Task.Run(() => store.GetByAuthor(call.Caller.ToString(), (int)Math.Min(request.Vnode, MemoryLimits.VnodeCount), after))

@@ -45,19 +45,12 @@ internal sealed class SyncService<TRequest, TReply>(
 
     private TRequest Parse(ReadOnlyMemory<byte> payload)
     {
-        try
-        {
-            var request = parser.ParseFrom(payload.Span);
-            return isValid(request)
-                ? request
-                : throw new RpcException(
-                    RpcStatus.InvalidArgument,
-                    $"Invalid {typeof(TRequest).Name}: the name of the record set is invalid, an id is malformed, or there are too many ids."
-                );
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {typeof(TRequest).Name}.", e);
-        }
+        var request = parser.ParsePayload(payload.Span);
+        return isValid(request)
+            ? request
+            : throw new RpcException(
+                RpcStatus.InvalidArgument,
+                $"Invalid {typeof(TRequest).Name}: the name of the record set is invalid, an id is malformed, or there are too many ids."
+            );
     }
 }

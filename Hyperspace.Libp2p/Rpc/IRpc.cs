@@ -1,3 +1,5 @@
+using Google.Protobuf;
+
 namespace Hyperspace.Libp2p.Rpc;
 
 /// <summary>An inbound call of <c>/hyperspace/rpc/1.0.0</c>.</summary>
@@ -86,6 +88,21 @@ public interface IRpc
 /// <summary>Extension methods for unary calls, which have exactly one response frame.</summary>
 public static class RpcUnary
 {
+    /// <summary>Parses a protobuf message from another peer.</summary>
+    /// <exception cref="RpcException">The message is malformed. The status is <see cref="RpcStatus.InvalidArgument"/>.</exception>
+    public static T ParsePayload<T>(this MessageParser<T> parser, ReadOnlySpan<byte> payload)
+        where T : IMessage<T>
+    {
+        try
+        {
+            return parser.ParseFrom(payload);
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {typeof(T).Name}.", e);
+        }
+    }
+
     /// <summary>
     /// Calls a remote method and returns its single response frame. This method does not return until the remote peer ends the call. Returning earlier would
     /// cancel any work that the remote handler still does after sending the frame.

@@ -203,12 +203,12 @@ internal sealed partial class CircleRecords(
 
         var cipher = CircleCipher.For(key);
         var reply = await rpc.CallUnaryAsync(member, method, cipher.Encrypt(method, request.Span), timeout, ct).ConfigureAwait(false);
-        return cipher.Decrypt(method + " reply", Parse(CircleCiphertext.Parser, reply.Span)) ?? throw Denied();
+        return cipher.Decrypt(method + " reply", CircleCiphertext.Parser.ParsePayload(reply.Span)) ?? throw Denied();
     }
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeEncrypted(RpcCall call, Func<LocalCircle, byte[], byte[]> handle)
     {
-        var request = Parse(CircleCiphertext.Parser, call.Payload.Span);
+        var request = CircleCiphertext.Parser.ParsePayload(call.Payload.Span);
         var circle = circles.State.Active.FirstOrDefault(c =>
             circles.IsMember(c, call.Caller.ToString()) && c.Log.Key is { } key && CircleCipher.For(key).Topic == request.Topic
         ) ?? throw Denied();
@@ -221,7 +221,7 @@ internal sealed partial class CircleRecords(
 
     private byte[] CreateSyncReply(LocalCircle circle, byte[] payload, LimitedPath? limited)
     {
-        var request = Parse(SetSyncRequest.Parser, payload);
+        var request = SetSyncRequest.Parser.ParsePayload(payload);
         if (!SetReconciliation.IsValid(request))
         {
             throw new RpcException(RpcStatus.InvalidArgument, "Invalid sync request: an ID is malformed, or there are too many IDs.");
@@ -259,21 +259,6 @@ internal sealed partial class CircleRecords(
         {
             LogStoreFailed(logger, records.Count, e.Message);
             return null;
-        }
-    }
-
-    /// <summary>Parses a message from another peer.</summary>
-    /// <exception cref="RpcException">The message is malformed.</exception>
-    public static T Parse<T>(MessageParser<T> parser, ReadOnlySpan<byte> bytes)
-        where T : IMessage<T>
-    {
-        try
-        {
-            return parser.ParseFrom(bytes);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {typeof(T).Name}.", e);
         }
     }
 

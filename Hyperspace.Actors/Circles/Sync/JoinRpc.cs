@@ -177,7 +177,7 @@ internal sealed class JoinRpc(
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
     {
-        var (request, caller) = (CircleRecords.Parse(CircleJoinRequest.Parser, call.Payload.Span), call.Caller.ToString());
+        var (request, caller) = (CircleJoinRequest.Parser.ParsePayload(call.Payload.Span), call.Caller.ToString());
 
         // Guessed tickets never reach the actor's mailbox. The proof names the caller, so a member that sees it cannot use the ticket.
         var isProven =

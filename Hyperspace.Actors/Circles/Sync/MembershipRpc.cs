@@ -96,7 +96,7 @@ internal sealed class MembershipRpc(
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
     {
-        var request = CircleRecords.Parse(CircleLogRequest.Parser, call.Payload.Span);
+        var request = CircleLogRequest.Parser.ParsePayload(call.Payload.Span);
         var (circleId, caller, reply) = (Convert.ToHexStringLower(request.CircleId.Span), call.Caller.ToString(), new CircleLogReply());
         var rejected = await MergeAsync(circleId, caller, request.Entries).ConfigureAwait(false);
 
@@ -166,7 +166,7 @@ internal sealed class MembershipRpc(
     /// <summary>Calls another peer and parses its reply.</summary>
     public async Task<TReply> CallAsync<TReply>(PeerId peer, string method, IMessage request, MessageParser<TReply> parser)
         where TReply : IMessage<TReply> =>
-        CircleRecords.Parse(parser, (await rpc.CallUnaryAsync(peer, method, request.ToByteArray(), Timeout).ConfigureAwait(false)).Span);
+        parser.ParsePayload((await rpc.CallUnaryAsync(peer, method, request.ToByteArray(), Timeout).ConfigureAwait(false)).Span);
 
     private async Task PersistAsync(object message)
     {

@@ -223,16 +223,9 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
 
     private static string ParseHash(ReadOnlyMemory<byte> payload)
     {
-        try
-        {
-            var hash = TrajectoryBodyRequest.Parser.ParseFrom(payload.Span).Hash;
-            return hash.Length == HashBytes
-                ? Convert.ToHexStringLower(hash.Span)
-                : throw new RpcException(RpcStatus.InvalidArgument, $"Invalid hash: expected {HashBytes} bytes.");
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, "The payload is not a valid TrajectoryBodyRequest.", e);
-        }
+        var hash = TrajectoryBodyRequest.Parser.ParsePayload(payload.Span).Hash;
+        return hash.Length == HashBytes
+            ? Convert.ToHexStringLower(hash.Span)
+            : throw new RpcException(RpcStatus.InvalidArgument, $"Invalid hash: expected {HashBytes} bytes.");
     }
 }

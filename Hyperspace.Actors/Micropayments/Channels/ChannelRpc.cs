@@ -94,7 +94,9 @@ internal sealed partial class ChannelRpc(
 
         async IAsyncEnumerable<ReadOnlyMemory<byte>> Handle(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
         {
-            yield return (await handler(Parse(parser, call), new PayerId(call.Caller.ToString()), cancellationToken).ConfigureAwait(false)).ToByteArray();
+            yield return (
+                await handler(parser.ParsePayload(call.Payload.Span), new PayerId(call.Caller.ToString()), cancellationToken).ConfigureAwait(false)
+            ).ToByteArray();
         }
     }
 
@@ -304,17 +306,4 @@ internal sealed partial class ChannelRpc(
                 refusal.Message
             )
             : new InvalidOperationException($"Unexpected reply from the payee channel: {result.Refusal?.Message ?? result.Value!.GetType().Name}");
-
-    private static T Parse<T>(MessageParser<T> parser, RpcCall call)
-        where T : IMessage<T>
-    {
-        try
-        {
-            return parser.ParseFrom(call.Payload.Span);
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The '{call.Method}' request could not be parsed.");
-        }
-    }
 }

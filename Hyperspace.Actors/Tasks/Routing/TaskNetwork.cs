@@ -193,7 +193,7 @@ internal sealed class TaskNetwork(
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleBidAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var bid = Parse(TaskBid.Parser, call);
+        var bid = TaskBid.Parser.ParsePayload(call.Payload.Span);
         if (_offers.TryGetValue(bid.OfferId, out var bids) && bid.PriceMicro <= Amount.MaxMicroUnits && Currency.TryParse(bid.Currency, out var currency))
         {
             var definition = new ToolDefinition(bid.Tool, "", [], WorkerInput.Schema, new Amount(bid.PriceMicro, currency.Value));
@@ -207,7 +207,7 @@ internal sealed class TaskNetwork(
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleProgressAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var progress = Parse(TaskProgress.Parser, call);
+        var progress = TaskProgress.Parser.ParsePayload(call.Payload.Span);
         var (task, peer) = (new TaskId(progress.TaskId), call.Caller.ToString());
         if (_progressSubscriptions.ContainsKey((task, peer)))
         {
@@ -222,24 +222,11 @@ internal sealed class TaskNetwork(
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleCancelAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // A caller can cancel only its own work.
-        var request = Parse(TaskCancel.Parser, call);
+        var request = TaskCancel.Parser.ParsePayload(call.Payload.Span);
         var cancel = new WorkerCommands.Cancel(call.Caller.ToString(), request.WorkId) { IsReplaced = request.Replaced };
         registry.Get<ActorKeys.Workers>().Tell(cancel, ActorRefs.NoSender);
         await Task.CompletedTask.ConfigureAwait(false);
         yield return ReadOnlyMemory<byte>.Empty;
-    }
-
-    private static T Parse<T>(MessageParser<T> parser, RpcCall call)
-        where T : IMessage<T>
-    {
-        try
-        {
-            return parser.ParseFrom(call.Payload.Span);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The {call.Method} request could not be parsed.", e);
-        }
     }
 
     private sealed class ProgressSubscription(Action onDispose) : IDisposable

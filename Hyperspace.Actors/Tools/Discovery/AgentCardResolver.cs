@@ -26,7 +26,7 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
     /// <summary>Serves <c>capabilities.card</c>.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var request = Parse(call.Payload);
+        var request = AgentCardRequest.Parser.ParsePayload(call.Payload.Span);
         await catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
         var tool = catalog.State.Tools.GetValueOrDefault(request.Tool)?.Definition;
         var card = tool is not null && peer.Directory.IsInAudience(call.Caller.ToString(), tool.Audience) ? tool.Card : null;
@@ -78,18 +78,6 @@ internal sealed class AgentCardResolver(PeerServices peer, ToolCatalog catalog, 
         catch (Exception e) when (e is RpcException or OperationCanceledException)
         {
             return new Refusal(ErrorCodes.PeerUnreachable, $"Could not fetch the agent card from the provider of '{id}': {e.Message}");
-        }
-    }
-
-    private static AgentCardRequest Parse(ReadOnlyMemory<byte> payload)
-    {
-        try
-        {
-            return AgentCardRequest.Parser.ParseFrom(payload.Span);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {nameof(AgentCardRequest)}: {e.Message}", e);
         }
     }
 

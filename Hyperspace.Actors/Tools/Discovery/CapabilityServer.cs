@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Google.Protobuf;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
@@ -15,7 +14,7 @@ internal sealed class CapabilityServer(ProviderServices peer, ToolCatalog catalo
     /// <summary>Serves <c>capabilities.get</c>. The response is empty if the caller has the current record.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var request = Parse(call.Payload);
+        var request = CapabilityRequest.Parser.ParsePayload(call.Payload.Span);
         await catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
         var record = own.Current();
         if (request.Follow is FollowMode.WhileConnected or FollowMode.InUse)
@@ -28,17 +27,5 @@ internal sealed class CapabilityServer(ProviderServices peer, ToolCatalog catalo
         }
 
         yield return request.KnownSequence == record.Sequence ? ReadOnlyMemory<byte>.Empty : record.Envelope.Bytes;
-    }
-
-    private static CapabilityRequest Parse(ReadOnlyMemory<byte> payload)
-    {
-        try
-        {
-            return CapabilityRequest.Parser.ParseFrom(payload.Span);
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {nameof(CapabilityRequest)}: {e.Message}", e);
-        }
     }
 }

@@ -57,22 +57,15 @@ internal sealed class InboundToolCalls(ProviderServices peer, ToolCatalog catalo
             throw new RpcException(RpcStatus.ResourceExhausted, $"The tool invocation exceeds {maxBytes} bytes.");
         }
 
-        try
-        {
-            var request = parser.ParseFrom(payload.Span);
+        var request = parser.ParsePayload(payload.Span);
 
-            // The id is part of the key of stored outcomes, and PostgreSQL cannot store text that contains NUL.
-            return requestIdOf(request) is { Length: >= 1 and <= MaxRequestIdLength } id && !id.Any(char.IsControl)
-                ? request
-                : throw new RpcException(
-                    RpcStatus.InvalidArgument,
-                    $"Invalid request id: expected 1 to {MaxRequestIdLength} characters and no control characters."
-                );
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new RpcException(RpcStatus.InvalidArgument, $"The payload is not a valid {typeof(TRequest).Name}: {e.Message}", e);
-        }
+        // The id is part of the key of stored outcomes, and PostgreSQL cannot store text that contains NUL.
+        return requestIdOf(request) is { Length: >= 1 and <= MaxRequestIdLength } id && !id.Any(char.IsControl)
+            ? request
+            : throw new RpcException(
+                RpcStatus.InvalidArgument,
+                $"Invalid request id: expected 1 to {MaxRequestIdLength} characters and no control characters."
+            );
     }
 
     /// <summary>The refusal for a call that arrives while this peer is shutting down. The call has no effect.</summary>
