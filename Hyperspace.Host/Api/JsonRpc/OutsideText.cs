@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client.Api;
+using Hyperspace.Libp2p;
 using TaskView = Hyperspace.Contracts.Tasks.TaskView;
 using TextOrigin = Hyperspace.Contracts.Wire.TextOrigin;
 
@@ -73,7 +74,10 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
             RecalledMemory note => If(note.Origin == Stranger || (note.Audience == PeerDirectoryExtensions.PublicName && isStranger(note.Author))),
             KeptMemory note => If(note.Origin == Stranger || (note.Audience == PeerDirectoryExtensions.PublicName && isStranger(note.Author))),
             Run run => run.Steps.Where(step => step.Output is not null || step.Error is not null).Max(step => OfTool(step.Name)),
-            Session session => session.Trace.Where(step => step.Kind == Contracts.State.StepKinds.Tool).Max(step => OfTool(step.Name)),
+
+            // A task's step does not name its workers. MCP tools read their run's session without showing its results.
+            Session session => OfAll(session.Trace.Where(step => session.AgentId != "mcp" || step.Kind != Contracts.State.StepKinds.Task)),
+            TraceStep step => step.Kind == Contracts.State.StepKinds.Task ? If(step.Output is not null || step.Error is not null) : OfTool(step.Name),
 
             // The workers of a nested plan are not listed.
             TaskResult task => task.Steps.Max(step =>
@@ -93,7 +97,10 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
 
         static TextOrigin? If(bool isOutside) => isOutside ? TextOrigin.Stranger : null;
         TextOrigin? OfAll(params IEnumerable<object> items) => items.Max(item => Classify(item, request, isStranger));
-        TextOrigin? OfTool(string? id) => id?.Split('/') is [var peer, .., var name] ? If(isStranger(peer)) ?? (IsWebTool(name) ? TextOrigin.Web : null) : null;
+        TextOrigin? OfTool(string? id) =>
+            id?.Split('/') is [var peer, .., var name] && PeerId.TryParse(peer, out _)
+                ? If(isStranger(peer)) ?? (IsWebTool(name) ? TextOrigin.Web : null)
+                : null;
     }
 
     [GeneratedRegex(

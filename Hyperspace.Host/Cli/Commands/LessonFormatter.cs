@@ -74,7 +74,9 @@ internal static class LessonFormatter
                         [$"{r.Kind} by {NameAuthor(r.Author, r.AuthorName)}", $"circle {r.Audience}", OutsideText.GetLabel(r.Origin)]
                     )
                 )
-            ) + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'.";
+            )
+                + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'."
+                + (page.Records.Any(r => r.Origin == OutsideText.Stranger) ? " Remove held text with 'lessons delete' or 'memory forget'." : "");
 
     /// <summary>Formats the lessons, runs and notes that match a query.</summary>
     public static string FormatMatches(IReadOnlyList<RecalledItem> items) =>

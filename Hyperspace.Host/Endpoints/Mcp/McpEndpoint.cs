@@ -116,7 +116,7 @@ internal static class McpEndpoint
 
         var (playbooks, traces) = (
             services.GetRequiredService<PlaybookPrompts>(),
-            new SessionTraceResources(caller, services.GetRequiredService<IHyperspaceApi>())
+            new SessionTraceResources(caller, services.GetRequiredService<IHyperspaceApi>(), services.GetRequiredService<OutsideText>())
         );
         options.Handlers = new McpServerHandlers
         {

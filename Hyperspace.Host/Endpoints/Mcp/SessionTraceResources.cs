@@ -2,6 +2,7 @@ using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Api.JsonRpc;
 using ModelContextProtocol;
 using ModelContextProtocol.Protocol;
 
@@ -10,7 +11,8 @@ namespace Hyperspace.Host.Endpoints.Mcp;
 /// <summary>Exposes sessions and their traces as MCP resources. A trace lists each call with its result and cost.</summary>
 /// <param name="caller">The calling agent, whose current session is listed.</param>
 /// <param name="api">The peer's API.</param>
-internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi api)
+/// <param name="outside">The tracker of outside text.</param>
+internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi api, OutsideText outside)
 {
     private const string UriPrefix = "hyperspace://session/";
     private const string JsonMediaType = "application/json";
@@ -70,6 +72,7 @@ internal sealed class SessionTraceResources(AgentCaller caller, IHyperspaceApi a
                     $"Resource '{uri}' not found. Read a session as {UriPrefix}ID, or a link from one of your recent tool calls. "
                         + "A link is unreadable if its server did not return the contents in time, or if they exceed the size limit of a result."
                 );
+            outside.Watch()(session.Trace);
             session = session with { Trace = session.Trace.Select(step => caller.Directory.IsStrangerCall(step) ? StrangerTools.Mark(step) : step).ToList() };
             return new ReadResourceResult
             {
