@@ -55,7 +55,7 @@ internal static partial class KnownTypes
     private static bool IsRecord(Type type) =>
         type is { IsVisible: true, IsAbstract: false, ContainsGenericParameters: false }
         && type.Namespace?.StartsWith("Hyperspace.Contracts", StringComparison.Ordinal) == true
-        && type.Namespace != typeof(Envelope).Namespace;
+        && (type.Namespace != typeof(Envelope).Namespace || type == typeof(TextOrigin));
 
     /// <summary>
     /// Holds the list of types that may be sent between processes. The list is built when the first message is serialized, so a single-process peer never has
