@@ -66,7 +66,8 @@ export const Hyperspace = async ({ directory }) => {
 
         for (const part of message.parts.filter((part) => part.type === "tool" && part.state.status === "error")) {
           if (message === messages.at(-1) && !added.has(part.id)) {
-            remember(added, part.id, await send(part.sessionID, "PostToolUseFailure", { tool_name: part.tool, error: part.state.error }));
+            const failure = { tool_name: part.tool, tool_input: part.state.input, error: part.state.error };
+            remember(added, part.id, await send(part.sessionID, "PostToolUseFailure", failure));
           }
 
           part.state.error += added.get(part.id) ?? "";
