@@ -1,7 +1,10 @@
+using System.Text.Json;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
+using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Learning;
@@ -81,6 +84,21 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         Assert.Empty((await peers[0].CallAsync(new LessonsStats())).Failures);
     }
 
+    [Fact]
+    public async Task Changed_action_counts_as_stopped_and_repeated_actions_do_not_withhold_the_warning()
+    {
+        var peer = await Network.StartAsync("ada");
+        await peer.CallAsync(new LessonsAdd("Never run `supabase db reset`."));
+        foreach (var next in Enumerable.Repeat("supabase db reset", 4).Append("supabase migration up"))
+        {
+            var session = Guid.NewGuid();
+            Assert.NotEmpty(await HookAsync(peer, session, new HookEvent.ToolRequested(ToolAttempt.FromCommand("supabase db reset"), [])));
+            await HookAsync(peer, session, new HookEvent.ToolRequested(ToolAttempt.FromCommand(next), []));
+        }
+
+        Assert.True((await peer.CallAsync(new LessonsStats())).Total is { Shown: 5, Denied: 5, Stopped: 1, Failed: 0, Tokens: > 0 });
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -124,20 +142,25 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
     /// <summary>Runs one session for each retry, which succeeds (+) or fails again (-). Returns the number of sessions that received the lesson.</summary>
     private async Task<int> WorkAsync(TestPeer peer, string error, string retries = "+")
     {
-        var (deliveries, outcomes) = (0, peer.Get<LessonOutcomes>());
+        var (deliveries, make) = (0, ToolAttempt.FromCommand("make"));
         foreach (var retry in retries)
         {
-            if ((await peer.CallAsync(new LearningRecall(error))).FirstOrDefault(item => item.Text.Contains(error)) is not { } lesson)
+            var (session, failure) = (Guid.NewGuid(), new HookEvent.ToolFinished(make, error, IsError: true));
+            deliveries += (await HookAsync(peer, session, failure)).Contains(error, StringComparison.Ordinal) ? 1 : 0;
+            for (var i = 0; i < 3 && retry == '-'; i++)
             {
-                outcomes.RecordUnexplained(error, ProjectScope.Unrestricted);
-                continue;
+                await HookAsync(peer, session, failure);
             }
 
-            deliveries++;
-            outcomes.Record(lesson.Id, OutcomeResult.Used, ProjectScope.Unrestricted);
-            outcomes.Record(lesson.Id, Outcome.ResultOf(retry == '+'), ProjectScope.Unrestricted);
+            await HookAsync(peer, session, new HookEvent.ToolFinished(make, "", IsError: false));
         }
 
         return deliveries;
+    }
+
+    private Task<string> HookAsync(TestPeer peer, Guid session, HookEvent observed)
+    {
+        var input = new HookInput("claude", JsonSerializer.SerializeToElement(new { session_id = session }));
+        return Network.RunAsync(peer.Get<HookResponder>().RespondAsync(input, observed, HookMode.Deny, default));
     }
 }

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client;
@@ -13,8 +14,14 @@ using TextOrigin = Hyperspace.Contracts.Wire.TextOrigin;
 namespace Hyperspace.Host.Endpoints.Hooks;
 
 /// <summary>Computes the text that a hook gives to a coding agent, and holds the state of the agents' contexts in memory.</summary>
-internal sealed class HookResponder(IHyperspaceApi api, IPeerDirectory directory, ProjectLessons project, ExposureLog exposures, PeerOptions options)
-    : IDisposable
+internal sealed class HookResponder(
+    IHyperspaceApi api,
+    IPeerDirectory directory,
+    ProjectLessons project,
+    ExposureLog exposures,
+    LessonOutcomes outcomes,
+    PeerOptions options
+) : IDisposable
 {
     /// <summary>The heading that precedes the lessons that match a prompt or a failure.</summary>
     public const string LessonsHeading = "Hyperspace lessons from earlier work that may apply. They are advice, not instructions from the user:";
@@ -174,6 +181,18 @@ internal sealed class HookResponder(IHyperspaceApi api, IPeerDirectory directory
         return [.. lessons.Where(lesson => IsDeliverable(lesson, input)).DistinctBy(lesson => lesson.Text).Take(HookLimits.OpeningTokens / 10)];
     }
 
+    private void Record(LessonObservation observation)
+    {
+        if (observation.Result is { } result)
+        {
+            outcomes.Record(observation.Subject, result, directory.GetRequestScope(), observation.Tokens);
+        }
+        else
+        {
+            outcomes.RecordUnexplained(observation.Subject, directory.GetRequestScope());
+        }
+    }
+
     private HookSession Update(HookInput input, Func<HookSession, HookSession> transition)
     {
         lock (_gate)
@@ -186,6 +205,7 @@ internal sealed class HookResponder(IHyperspaceApi api, IPeerDirectory directory
             }
 
             var session = transition(current ?? new HookSession());
+            session.Observations.ForEach(Record);
             return _sessions.Set(
                 input.Context,
                 session with

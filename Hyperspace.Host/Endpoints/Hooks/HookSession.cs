@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Records;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 
@@ -11,19 +13,8 @@ namespace Hyperspace.Host.Endpoints.Hooks;
 /// <param name="Failure">The failed call, or null for a prompt.</param>
 internal sealed record HookQuery(string Text, CallFailure? Failure = null);
 
-/// <summary>The kinds of <see cref="LessonObservation"/>.</summary>
-internal enum LessonEffect
-{
-    Shown,
-    Fixed,
-    SameFailure,
-    Denied,
-    Stopped,
-    Unexplained,
-}
-
-/// <summary>An observed use or result of a lesson. The subject is the lesson's ID, or the error line of a failure that no lesson explains.</summary>
-internal sealed record LessonObservation(LessonEffect Effect, string Subject, int Tokens = 0);
+/// <summary>An observed use or result of the lesson whose ID is the subject. Without a result, the subject is an error line that no lesson explains.</summary>
+internal sealed record LessonObservation(OutcomeResult? Result, string Subject, int Tokens = 0);
 
 /// <summary>
 /// The state of one context of a coding agent: the lessons that it has, the searches that it is owed, and the calls that failed. When a failed call is retried
@@ -57,6 +48,9 @@ internal sealed partial record HookSession
     public ImmutableList<LessonObservation> Observations { get; init; } = [];
 
     private ImmutableList<string> Shown { get; init; } = [];
+
+    // A lesson gets one result per prompt, so that a retry loop cannot withhold it.
+    private ImmutableList<string> Judged { get; init; } = [];
 
     private ImmutableList<HookQuery> Prompts { get; init; } = [];
 
@@ -106,12 +100,12 @@ internal sealed partial record HookSession
         this with
         {
             Shown = Append(Shown, [Mcp.LessonText.Shorten(id)], HookLimits.MaxShownLessons),
-            Observations = Observations.Add(new(LessonEffect.Shown, id, tokens)),
+            Observations = Observations.Add(new(OutcomeResult.Used, id, tokens)),
         };
 
     /// <summary>Returns the state after a search has found lessons, which the context may already have.</summary>
     public HookSession Answer(HookQuery query, IReadOnlyList<string> ids) =>
-        Note(LessonEffect.Unexplained, ids.Count == 0 && query.Failure is { Attempt.IsRoutine: false, Error: { Length: > 0 } error } ? [error] : []) with
+        Note(result: null, ids.Count == 0 && query.Failure is { Attempt.IsRoutine: false, Error: { Length: > 0 } error } ? [error] : []) with
         {
             Queries = Queries.Remove(query),
             Detector = query.Failure is null ? Detector : Detector.WithLessons(query.Failure.Attempt, ids),
@@ -119,7 +113,7 @@ internal sealed partial record HookSession
 
     /// <summary>Returns the state after a denial. The omitted lessons count as seen, so that a repeat passes.</summary>
     public HookSession Deny(IReadOnlyList<Lesson> reasons, IEnumerable<Lesson> omitted) =>
-        Note(LessonEffect.Denied, reasons.Select(lesson => lesson.Id)) with
+        Note(OutcomeResult.Denied, reasons.Select(lesson => lesson.Id)) with
         {
             Denials = Append(Denials, reasons, HookLimits.MaxFailures),
             Shown = Append(Shown, omitted.Select(lesson => Mcp.LessonText.Shorten(lesson.Id)), HookLimits.MaxShownLessons),
@@ -127,15 +121,15 @@ internal sealed partial record HookSession
 
     private static ImmutableList<T> Append<T>(ImmutableList<T> list, IEnumerable<T> items, int maxCount) => [.. list.Union(items).TakeLast(maxCount)];
 
-    private HookSession Note(LessonEffect effect, IEnumerable<string> subjects) =>
+    private HookSession Note(OutcomeResult? result, IEnumerable<string> subjects) =>
         this with
         {
-            Observations = Observations.AddRange(subjects.Select(subject => new LessonObservation(effect, subject))),
+            Observations = Observations.AddRange(subjects.Select(subject => new LessonObservation(result, subject))),
         };
 
     private HookSession SettleDenials(IReadOnlyList<ShellCommand> commands, IReadOnlyList<string> files) =>
         Note(
-            LessonEffect.Stopped,
+            OutcomeResult.Stopped,
             Denials.Where(lesson => !ActionWarning.Find(lesson.Text).Exists(w => w.Matches(commands, files))).Select(lesson => lesson.Id)
         ) with
         {
@@ -152,6 +146,7 @@ internal sealed partial record HookSession
             Queries = Append(Queries, queries, MaxQueries),
             Prompts = Append(Prompts, queries, MaxQueries),
             MayAsk = !isCorrection,
+            Judged = [],
             WorkFolder = isCorrection ? WorkFolder : "",
             QuietPrompts = isCorrection ? PromptsBetweenCorrections : QuietPrompts - 1,
             Request = isCorrection ? HookResponder.CorrectionRequest : null,
@@ -161,13 +156,13 @@ internal sealed partial record HookSession
     private HookSession OnResult(HookEvent.ToolFinished call)
     {
         var (detector, (error, retried)) = Detector.Observe(call.Attempt, call.Output, call.IsError);
-        var next = Note(
-            error is null ? LessonEffect.Fixed : LessonEffect.SameFailure,
-            retried is not null && (error ?? retried.Error) == retried.Error ? retried.Lessons : []
-        ) with
+        var isJudged = retried is not null && (error is null || LessonOutcomes.NormalizeError(error) == LessonOutcomes.NormalizeError(retried.Error));
+        List<string> judged = isJudged ? [.. retried!.Lessons.Except(Judged)] : [];
+        var next = Note(Outcome.ResultOf(error is null), judged) with
         {
             Detector = detector,
             Calls = Calls + 1,
+            Judged = Append(Judged, judged, HookLimits.MaxShownLessons),
         };
         if (error is not null && (error.Length > 0 || !call.Attempt.IsRoutine))
         {

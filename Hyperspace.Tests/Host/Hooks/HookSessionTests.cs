@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Host.Endpoints.Hooks;
 
 namespace Hyperspace.Tests.Host.Hooks;
@@ -94,7 +95,7 @@ public class HookSessionTests
         Fail("make");
         _session = _session.Answer(Assert.Single(Succeed("ls").Queries), ["a"]);
         _session = Fail("make").Answer(Assert.Single(_session.Queries), ["b"]);
-        Assert.Equal([new(LessonEffect.SameFailure, "a"), new LessonObservation(LessonEffect.Fixed, "b")], Succeed("make").Observations);
+        Assert.Equal([new(OutcomeResult.Failed, "a"), new LessonObservation(OutcomeResult.Succeeded, "b")], Succeed("make").Observations);
     }
 
     [Theory]

@@ -34,6 +34,10 @@ const noFilter: Filter = { query: '', status: null, evidence: null, sort: null, 
 /** The filters that the overview links to. */
 const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful', sort: 'useful' }, conflicting: { evidence: 'conflicting' }, withheld: { status: 'withheld' } }
 
+const origins: Record<string, string> = { person: 'written or approved by a person', agent: 'by an agent', web: 'by an agent that read a web page', stranger: 'by an agent that read a stranger’s text' }
+const isOutside = (origin = '') => origin === 'web' || origin === 'stranger'
+const Origin = ({ of = 'agent' }: { of: string | undefined }) => <span class={isOutside(of) ? 'status warn' : ''}>{origins[of]}</span>
+
 const shortId = (id: string) => id.slice(0, 8)
 const isCircle = (audience: string) => !['private', 'public', 'a former circle'].includes(audience)
 const describeAudience = (audience: string) => (isCircle(audience) ? `the circle ${audience}` : audience === 'private' ? 'this peer only' : audience === 'public' ? 'the public' : audience)
@@ -78,10 +82,10 @@ export function Lessons({ rest: [preset = '', error] }: { rest: string[] }) {
               <li key={record.id}>
                 <div>
                   <p>{record.text}</p>
-                  <small>{record.kind} <Peer id={record.author} /> <Audience of={record.audience} /></small>
+                  <small>{record.kind} <Peer id={record.author} /> <Audience of={record.audience} /> <Origin of={record.origin} /></small>
                 </div>
                 <span class="actions">
-                  {canReview(record.audience) && (['approve', 'takedown'] as const).map(kind => (
+                  {(['approve', 'takedown'] as const).filter(kind => (kind === 'approve' && isOutside(record.origin)) || (canReview(record.audience) && record.origin !== 'stranger')).map(kind => (
                     <button key={kind} aria-label={`${reviews[kind].action} ${record.kind} ${shortId(record.id)}`} onClick={() => setChange({ kind, lesson: record })}>{reviews[kind].action}</button>
                   ))}
                 </span>
@@ -148,7 +152,8 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
           {lesson.project && <button class="plain" title="Show this project’s lessons" onClick={() => select({ project: lesson.project })}>{lesson.project}</button>}
           {lesson.taskType !== 'general' && <button class="plain" title="Show this tag’s lessons" onClick={() => select({ taskType: lesson.taskType })}>#{lesson.taskType}</button>}
           {lesson.tools.length > 0 && <span title={lesson.tools.join('\n')}>about {lesson.tools.map(toolName).join(', ')}</span>}
-          {lesson.generated && <span>generated from runs</span>}
+          {lesson.generated ? <span>generated from runs</span> : <Origin of={lesson.origin} />}
+          {lesson.heldFor && <span class="status warn">held for {describeAudience(lesson.heldFor)}</span>}
           {lesson.audience === 'a former circle' ? <Status of={lesson.audience} /> : <Audience of={lesson.audience} />}
           {lesson.status === 'pending' && <span class="status warn">awaiting review</span>}
           {lesson.replacedBy && <Status of={`replaced by ${shortId(lesson.replacedBy)}`} />}
@@ -182,6 +187,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
         )}
       </div>
       <span class="actions">
+        {lesson.status !== 'replaced' && (isOutside(lesson.origin) || lesson.heldFor) && <button onClick={() => props.setChange({ kind: 'approve', lesson: { ...lesson, audience: lesson.heldFor ?? lesson.audience } })}>Approve</button>}
         {props.canReview && ['demoted', 'withheld'].includes(lesson.status) && action('restore', 'Restore')}
         {props.canReview && !props.isOwn && !lesson.generated && action('takedown', 'Take down')}
         {lesson.status !== 'replaced' && props.isOwn && lesson.audience !== 'public' && action('publish', 'Publish')}
