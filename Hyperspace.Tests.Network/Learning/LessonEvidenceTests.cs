@@ -161,6 +161,8 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
     private Task<string> HookAsync(TestPeer peer, Guid session, HookEvent observed)
     {
         var input = new HookInput("claude", JsonSerializer.SerializeToElement(new { session_id = session }));
-        return Network.RunAsync(peer.Get<HookResponder>().RespondAsync(input, observed, HookMode.Deny, default));
+        return Network.RunAsync(
+            peer.Get<HookResponder>().RespondAsync(input, observed with { AcceptsContext = observed is not HookEvent.ToolRequested }, HookMode.Deny, default)
+        );
     }
 }

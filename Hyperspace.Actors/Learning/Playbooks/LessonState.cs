@@ -177,14 +177,15 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var (helpful, wrong) = ((ulong)ratings.Count(rating => rating.Helpful > 0), (ulong)ratings.Count(rating => rating.Wrong > 0));
         var isDoubted = votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.Verdict == LessonVerdict.Wrong) && reports.Exists(IsOwn);
         var isOutvoted = wrong > helpful && !isRestored;
-        var observed = Evidence.Weigh(_outcomes[id], GetAudiences(lesson), directory, self, _today, isRestored);
+        var tests = GetTests(GetAudiences(lesson), votes);
+        var observed = Evidence.Weigh(_outcomes[id], GetAudiences(lesson), directory, self, _today, isRestored).With(tests);
         lesson = lesson with
         {
             Helpful = lesson.Helpful + helpful,
             Harmful = lesson.Harmful + wrong,
             Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Successes, lesson.Harmful + (isRestored ? 0 : wrong) + observed.Failures),
             Ratings = ratings,
-            Tests = GetTests(GetAudiences(lesson), votes),
+            Tests = tests,
             IsDisputed = isOutvoted || (isDoubted && !isRestored),
             IsCompatible = votes.Exists(vote => vote.Vote!.IsCompatible && (vote.Audience.IsPrivate || GetAudiences(lesson).Contains(vote.Audience))),
             ReplacedBy = replacement?.LessonId,

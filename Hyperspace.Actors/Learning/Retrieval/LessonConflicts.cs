@@ -51,7 +51,7 @@ public sealed partial class LessonConflicts
 
     private static bool Precedes(LessonEntry other, LessonEntry entry) =>
         (other.CreatedAt, other.Id).CompareTo((entry.CreatedAt, entry.Id)) < 0
-        && !other.Lesson.IsGenerated
+        && other.Lesson is { IsGenerated: false, Origin: not Contracts.Wire.TextOrigin.Stranger }
         && (other.Audience.CircleId is null || entry.Audience.CircleId is null || other.Audience == entry.Audience)
         && (other.Lesson.Project is not { } project || GitRepository.Matches(entry.Lesson.Project ?? project, project));
 

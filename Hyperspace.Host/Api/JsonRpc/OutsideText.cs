@@ -88,6 +88,7 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
             Either<IReadOnlyList<Tool>, Discovery> found => OfAll(found.List ?? found.Record!.Tools),
             PlaybookBullets playbook => OfAll(playbook.Bullets, playbook.PublicBullets),
             RunContext context => OfAll(context.Bullets, context.PublicBullets, context.Notes, context.Exemplars),
+            LessonStatistics stats => OfAll(stats.MostUseful),
             LessonPage page => OfAll(page.Lessons),
             PendingPage page => OfAll(page.Records),
             ExportedMemories(var notes, _) => OfAll(notes),
