@@ -26,6 +26,7 @@ using Hyperspace.Actors.Reputation;
 using Hyperspace.Actors.Retention;
 using Hyperspace.Actors.Search;
 using Hyperspace.Actors.Sharing;
+using Hyperspace.Actors.Skills;
 using Hyperspace.Actors.State;
 using Hyperspace.Actors.Tasks;
 using Hyperspace.Actors.Tasks.Routing;
@@ -128,7 +129,10 @@ public static class PeerExtensions
                     .WithRetention()
                     .WithBootstrap()
             )
-            .AddPublicExchange(kinds);
+            .AddPublicExchange(kinds)
+            .AddSingleton<SkillLibrary>()
+            .AddSingleton<SkillService>()
+            .AddHostedService(s => s.GetRequiredService<SkillService>());
     }
 
     private static void StartSearch(ActorSystem system, IServiceProvider services)

@@ -72,6 +72,15 @@ public static class EnvelopeTypes
     /// <summary>The envelope type for a <c>LessonRecord</c> payload.</summary>
     public const string Lesson = "hyperspace.lesson";
 
+    /// <summary>The envelope type for a <c>SkillManifest</c> payload.</summary>
+    public const string Skill = "hyperspace.skill";
+
+    /// <summary>The type of an envelope whose payload is a part of a skill's file.</summary>
+    public const string SkillFile = "hyperspace.skill-file";
+
+    /// <summary>The envelope type for a <c>SkillInstallation</c> payload. Always private.</summary>
+    public const string SkillInstallation = "hyperspace.skill-installation";
+
     /// <summary>The envelope type for a <c>RecordList</c> payload.</summary>
     public const string RecordList = "hyperspace.record-list";
 

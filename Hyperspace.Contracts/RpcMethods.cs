@@ -111,6 +111,9 @@ public static class RpcMethods
     /// <summary>Searches a circle member's capability index. Unary: <c>MatrixSearchRequest</c> → <c>MatrixSearchReply</c>.</summary>
     public const string MatrixSearch = "matrix.search";
 
+    /// <summary>Returns the manifest or a file of the callee's public skill. Unary: <c>SkillRequest</c> → <c>Envelope</c> or the file's bytes.</summary>
+    public const string SkillsGet = "skills.get";
+
     /// <summary>Bids on an offered task. Unary: <c>TaskBid</c> → empty.</summary>
     public const string TaskBid = "task.bid";
 

@@ -97,15 +97,9 @@ public sealed class AnnouncedNetwork : IAsyncLifetime
             }
         );
 
-    private Task DescribeAsync(string name, string description) =>
-        Provider.Api.CallAsync(
-            "matrix.register",
-            new JsonObject
-            {
-                ["type"] = "skill",
-                ["name"] = name,
-                ["description"] = description,
-                ["audience"] = "public",
-            }
-        );
+    private async Task DescribeAsync(string name, string description)
+    {
+        using var skill = new TestSkill(name, description);
+        await Provider.Api.CallAsync(skill.Add with { Audience = "public" });
+    }
 }

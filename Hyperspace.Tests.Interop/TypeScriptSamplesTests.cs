@@ -106,6 +106,21 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
     }
 
     [SkippableFact]
+    public async Task Matrix_sample_runs_on_a_new_peer()
+    {
+        var peer = new Host.PeerProcessFixture();
+        await peer.InitializeAsync();
+        try
+        {
+            Assert.Equal("[]", (await sdk.RunAsync($"{Client}{Matrix}\nconsole.log(JSON.stringify(results))\n", peer.DataDirectory)).ToJsonString());
+        }
+        finally
+        {
+            await peer.DisposeAsync();
+        }
+    }
+
+    [SkippableFact]
     public async Task MCP_sample_registers_the_tools_of_an_MCP_server()
     {
         Skip.If(OperatingSystem.IsWindows(), "The server at the sample's path is a script with a shebang line.");

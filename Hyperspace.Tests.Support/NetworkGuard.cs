@@ -15,6 +15,7 @@ internal static class NetworkGuard
 
             // Hundreds of test peers would each load the model, and rank differently until their backlog is embedded.
             ["HYPERSPACE_EMBEDDER"] = "none",
+            ["HYPERSPACE_SKILLS_HOME"] = "off",
             [KnownChains.UrlOverrideVariable] = "http://127.0.0.1:1",
             ["HYPERSPACE_PUBLIC_BOOTSTRAP"] = "/ip4/127.0.0.1/tcp/1/p2p/12D3KooWEGiCKVJDBPRtN8PEPQnQ1Nq6GLbxFcaJxZV8KzCeSvHH",
         };

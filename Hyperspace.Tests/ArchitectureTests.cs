@@ -77,6 +77,7 @@ public partial class ArchitectureTests
         ["Sharing"] = ["Guard"],
         ["Chain"] = [],
         ["State"] = ["Guard"],
+        ["Skills"] = ["Guard"],
         ["Micropayments"] = ["Chain"],
         ["Reputation"] = [],
         ["Memory"] = ["Guard", "Reputation"],

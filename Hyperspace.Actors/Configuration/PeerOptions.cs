@@ -79,6 +79,9 @@ public sealed record PeerOptions
     /// <summary>The name that the members of this peer's circles see. Other peers never receive it. The default is the host name.</summary>
     public string DisplayName { get; init; } = Environment.MachineName;
 
+    /// <summary>The user's folders for skills. The default is none, so that an embedded peer never touches a home directory.</summary>
+    public SkillFolders SkillFolders { get; init; } = SkillFolders.None;
+
     /// <summary>The data about runs that strangers receive by default. The default is <see cref="ShareMode.Outlines"/>.</summary>
     public ShareMode Share { get; init; } = ShareMode.Outlines;
 

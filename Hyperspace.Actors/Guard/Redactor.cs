@@ -36,10 +36,16 @@ public sealed partial class Redactor(Audience audience)
     public static string Apply(string text, Audience audience) => new Redactor(audience).Redact("text", text);
 
     /// <summary>Returns the kind of a credential in JSON or plain text, such as <c>api-key</c>, or null if none is recognized.</summary>
-    public static string? FindCredential(string text)
+    public static string? FindCredential(string text) => FindCredentials(text).FirstOrDefault().Kind;
+
+    /// <summary>Returns the kind, position and value of every credential in JSON or plain text.</summary>
+    internal static IEnumerable<(string Kind, int Index, string Value)> FindCredentials(string text)
     {
-        var decoded = Decode(text).Text;
-        return Array.Find(CredentialRules, rule => Find(decoded, rule).Any())?.Kind;
+        var (decoded, offsets) = Decode(text);
+        return CredentialRules.SelectMany(
+            rule => Find(decoded, rule),
+            (rule, found) => (rule.Kind, offsets?[found.Start] ?? found.Start, decoded[found.Start..found.End])
+        );
     }
 
     /// <summary>Returns a refusal if a field that cannot be redacted, such as an ID, contains a credential. Otherwise returns null.</summary>

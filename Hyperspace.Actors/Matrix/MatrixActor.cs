@@ -77,6 +77,12 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
         Receive<MatrixCommands.Feedback>(OnFeedback);
         Receive<MatrixCommands.Observe>(OnObserve);
         Receive<MatrixMessages.Offered>(OnOffered);
+        Receive<MatrixCommands.SetSkills>(set =>
+        {
+            _state.Index.Ids.Where(MatrixCommands.SetSkills.Owns).Except(set.Skills.Select(skill => skill.Id)).ToList().ForEach(_state.Index.Remove);
+            set.Skills.ToList().ForEach(skill => _state.Index.Put(skill, long.MaxValue));
+            _commits.Schedule();
+        });
         Receive<MatrixMessages.Fetch>(fetch => Fetch(fetch.Capabilities));
         Receive<PublicSums>(OnPublicSums);
         Receive<RecordChanges>(changes =>

@@ -219,7 +219,13 @@ internal sealed class MatrixState : IDisposable
     public int ReplaceOffered(MatrixMessages.Offered offered)
     {
         var valid = offered.Capabilities.Where(c => c.PeerId == offered.PeerId && MatrixModel.IsOfferedBy(offered.PeerId, c.Id)).ToList();
-        foreach (var removed in Index.GetIdsByPeer(offered.PeerId).Except(valid.Select(c => c.Id), StringComparer.Ordinal).ToList())
+        foreach (
+            var removed in Index
+                .GetIdsByPeer(offered.PeerId)
+                .Where(id => !MatrixCommands.SetSkills.Owns(id))
+                .Except(valid.Select(c => c.Id), StringComparer.Ordinal)
+                .ToList()
+        )
         {
             Index.Remove(removed);
         }

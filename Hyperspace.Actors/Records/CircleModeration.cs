@@ -37,9 +37,16 @@ public sealed class CircleModeration
     public IEnumerable<(string Slot, string? Id)> ListReviewable(string circleId) =>
         _store
             .ListCircle(circleId)
-            .Where(row => row.IsServed && row.Type != EnvelopeTypes.Tombstone && !CirclePolicy.ControlTypes.Contains(row.Type))
-            .Select(row => (Slot: row.Type == EnvelopeTypes.Capabilities ? row.ReviewId : row.Slot, Id: (string?)row.ReviewId))
+            .Where(row => row.IsServed && row.Type is not (EnvelopeTypes.Tombstone or EnvelopeTypes.SkillFile) && !CirclePolicy.ControlTypes.Contains(row.Type))
+            .SelectMany(row =>
+                row.Type == EnvelopeTypes.Skill && row.Slot.Split('#') is [var key, var version]
+                    ? [(key, null), (version, row.ReviewId)]
+                    : new[] { (Slot: row.Type == EnvelopeTypes.Capabilities ? row.ReviewId : row.Slot, Id: (string?)row.ReviewId) }
+            )
             .Concat(_store.GetPolicy(circleId).RuledSlots.Select(slot => (Slot: slot, Id: (string?)null)));
+
+    /// <summary>Returns whether an admin has restored a slot, so that other members' outcomes no longer withhold it.</summary>
+    public bool IsRestored(string circleId, string slot) => _store.GetPolicy(circleId).GetRuling(slot) == true;
 
     /// <summary>Approves records by their IDs. A later version of a record needs its own approval.</summary>
     public Task<Reply<Publication>> ApproveAsync(string circleId, IEnumerable<string> ids) =>
@@ -52,7 +59,9 @@ public sealed class CircleModeration
     public Task<Reply<Publication>> RenewAsync(string circleId, string admin)
     {
         var policy = _store.GetPolicy(circleId);
-        var endorsed = _store.ListCircle(circleId).Where(row => row is { IsServed: true, Type: EnvelopeTypes.Lesson } && policy.IsEndorsed(row.Id, row.Author));
+        var endorsed = _store
+            .ListCircle(circleId)
+            .Where(row => row is { IsServed: true, Type: EnvelopeTypes.Lesson or EnvelopeTypes.Skill } && policy.IsEndorsed(row.Id, row.Author));
         return PublishAsync(
             circleId,
             [

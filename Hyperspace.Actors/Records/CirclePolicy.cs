@@ -70,7 +70,7 @@ internal sealed class CirclePolicy
     public static readonly string[] ControlTypes = [EnvelopeTypes.RecordList, EnvelopeTypes.Ruling];
 
     /// <summary>The types of the records whose text reaches agents.</summary>
-    public static readonly string[] TextTypes = [EnvelopeTypes.Lesson, EnvelopeTypes.Memory, EnvelopeTypes.Trajectory];
+    public static readonly string[] TextTypes = [EnvelopeTypes.Lesson, EnvelopeTypes.Skill, EnvelopeTypes.Memory, EnvelopeTypes.Trajectory];
 
     /// <summary>The types of the records that need review: text, and descriptions of tools.</summary>
     public static readonly string[] ReviewedTypes = [.. TextTypes, EnvelopeTypes.Capabilities];
@@ -175,9 +175,12 @@ internal sealed class CirclePolicy
 
     /// <summary>Returns true if a slot was restored, false if it is taken down, and null if no admin has ruled on it.</summary>
     public bool? GetRuling(string slot) =>
-        _rulings.Contains(slot)
+        // A slot of the form A#B belongs to both A and B, so that one ruling covers a skill's versions and files.
+        slot.Contains('#', StringComparison.Ordinal) && slot.Split('#').Any(part => GetRuling(part) == false)
+            ? false
+        : _rulings.Contains(slot)
             ? _rulings[slot].All(r => r.Ruling.Restores || _rulings[slot].Any(later => later.Ruling.Supersedes.Select(ToId).Contains(r.Id)))
-            : null;
+        : null;
 
     /// <summary>Returns a ruling that supersedes all known rulings about a slot.</summary>
     public Ruling CreateRuling(string slot, bool restores, IEnumerable<string> authors) =>

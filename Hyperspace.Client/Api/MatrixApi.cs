@@ -17,38 +17,40 @@ namespace Hyperspace.Client.Api;
 /// The absolute path of the agent's working directory, which selects the circle to query. If the folder's default audience is private, fallback searches
 /// are skipped.
 /// </param>
+/// <param name="SuitableOnly">Whether to return only the suitable results that this peer already knows, without waiting for the network.</param>
 [Method("matrix.search"), Repeatable]
 public sealed record MatrixSearch(
     [MaxLength(2048)] string Query,
     [MaxLength(3), MaxItemLength(16)] IReadOnlyList<string>? Types = null,
     [Range(1, 100)] int Limit = 10,
     bool LocalOnly = false,
-    [MaxLength(4096)] string? Folder = null
+    [MaxLength(4096)] string? Folder = null,
+    bool SuitableOnly = false
 ) : IRequest<IReadOnlyList<Hit>>;
 
-/// <summary>Registers the description of a skill or agent of this peer, so that its audience can find it.</summary>
-/// <param name="Type">The capability type. To register a tool, use tool.register.</param>
+/// <summary>Registers the description of an agent of this peer, so that its audience can find it.</summary>
+/// <param name="Type">The capability type. To register a tool, use tool.register. To add a skill, use skills.add.</param>
 /// <param name="Name">The capability name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.</param>
 /// <param name="Description">A description of the capability, written for agents.</param>
 /// <param name="Tags">Lowercase tags for discovery.</param>
 /// <param name="Audience">
-/// The peers that can find the skill or agent: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
+/// The peers that can find the agent: "public", "private" or a circle's name. Defaults to your circle, or to private without one.
 /// A replacement keeps its audience, but stays public only if you pass "public" again.
 /// </param>
 [Method("matrix.register"), Repeatable]
 public sealed record MatrixRegister(
-    [AllowedValues("skill", "agent")] string Type,
+    [AllowedValues("agent")] string Type,
     [MaxLength(128)] string Name,
     [MaxLength(8192)] string Description,
     [MaxLength(32), MaxItemLength(128)] IReadOnlyList<string>? Tags = null,
     [MaxLength(64)] string? Audience = null
 ) : IRequest<CapabilityOffer>;
 
-/// <summary>Withdraws a skill or agent that this peer registered with matrix.register.</summary>
+/// <summary>Withdraws an agent that this peer registered with matrix.register.</summary>
 /// <param name="Type">The capability type.</param>
 /// <param name="Name">The capability name.</param>
 [Method("matrix.unregister"), Repeatable]
-public sealed record MatrixUnregister([AllowedValues("skill", "agent")] string Type, [MaxLength(128)] string Name) : IRequest<CapabilityName>;
+public sealed record MatrixUnregister([AllowedValues("agent")] string Type, [MaxLength(128)] string Name) : IRequest<CapabilityName>;
 
 /// <summary>
 /// Votes on a search result. The query goes only to the vote's audience. For a public capability, any peer can also fetch the number of up and down votes,
@@ -107,13 +109,13 @@ public sealed record Hit(
     string Source
 );
 
-/// <summary>A skill or agent that was registered.</summary>
+/// <summary>An agent that was registered.</summary>
 /// <param name="Id">The capability ID, in the form PEER/TYPE/NAME.</param>
 /// <param name="Audience">The peers that can use the offer: "public", "private" or a circle's name.</param>
 /// <param name="Access">A description of who can use the offer, and of how to publish it.</param>
 public sealed record CapabilityOffer(string Id, string Audience, string Access);
 
-/// <summary>Identifies a skill or agent that was withdrawn.</summary>
+/// <summary>Identifies an agent that was withdrawn.</summary>
 /// <param name="Id">The capability ID, in the form PEER/TYPE/NAME.</param>
 public sealed record CapabilityName(string Id);
 

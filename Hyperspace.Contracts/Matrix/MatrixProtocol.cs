@@ -62,6 +62,13 @@ public static class MatrixCommands
     /// <summary>Searches for capabilities that match a task, best first. Replies with <see cref="MatrixHits"/> or a <see cref="Refusal"/>.</summary>
     public sealed record Search(string Query, IReadOnlyList<string> Types, int Limit) : ScopedCommand;
 
+    /// <summary>Replaces all private and circle skills in the index. They stay while their authors are offline. No reply is sent.</summary>
+    public sealed record SetSkills(IReadOnlyList<Capability> Skills)
+    {
+        /// <summary>Returns whether an ID belongs to such a skill. No advertised name contains an at sign.</summary>
+        public static bool Owns(string id) => id.Contains('@', StringComparison.Ordinal);
+    }
+
     /// <summary>Persists a vote on a search result and shares it. Replies with <see cref="MatrixVoteRecorded"/> or a <see cref="Refusal"/>.</summary>
     /// <param name="Id">The capability ID.</param>
     /// <param name="Query">The search query that produced the result.</param>

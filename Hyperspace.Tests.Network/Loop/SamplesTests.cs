@@ -87,17 +87,11 @@ public sealed class SamplesTests : VirtualTimeTest
     [Fact]
     public async Task Sample_searches_and_feedback_changes_the_ranking_on_both_peers()
     {
-        await CallAsync(
-            _payee,
-            "matrix.register",
-            """{"audience":"public","type":"skill","name":"kubernetes-deployment-patterns","description":"Patterns to deploy apps to kubernetes."}"""
-        );
+        using var kubernetes = new TestSkill("kubernetes-deployment-patterns", "Patterns to deploy apps to kubernetes.");
+        await _payee.CallAsync(kubernetes.Add with { Audience = "public" });
         await OfferAsync(_payee, "helm-deploy", "Deploys an app to kubernetes with helm.", "kubernetes", "{}");
-        await CallAsync(
-            _payee,
-            "matrix.register",
-            """{"audience":"public","type":"skill","name":"monitoring-setup","description":"Sets up monitoring of an app."}"""
-        );
+        using var monitoring = new TestSkill("monitoring-setup", "Sets up monitoring of an app.");
+        await _payee.CallAsync(monitoring.Add with { Audience = "public" });
 
         // matrix.search('…') → [{ name, type, score }]
         string[] expected = ["helm-deploy tool", "kubernetes-deployment-patterns skill", "monitoring-setup skill"];

@@ -34,7 +34,7 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
                 "matrix.register",
                 new
                 {
-                    type = "skill",
+                    type = "agent",
                     name,
                     description = "Forecasts the tides.",
                     audience = "public",
@@ -140,7 +140,7 @@ public sealed class MatrixAudienceTests : VirtualTimeTest
         };
 
     private static async Task<JsonArray> SearchAsync(TestPeer peer, string query) =>
-        (await peer.CallAsync("matrix.search", new JsonObject { ["query"] = query, ["types"] = new JsonArray("skill") })).AsArray();
+        (await peer.CallAsync("matrix.search", new JsonObject { ["query"] = query, ["types"] = new JsonArray("agent") })).AsArray();
 
     private static bool HasReceivedTerm(TestPeer peer, string word) =>
         Encoding.Latin1.GetString(BitConverter.GetBytes(SearchTokenizer.GetTermSet(word).Single())) is var term

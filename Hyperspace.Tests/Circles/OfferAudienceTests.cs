@@ -35,7 +35,7 @@ public sealed class OfferAudienceTests(McpAccountFixture fixture) : RealTimeTest
             "tool.register" => """{"name":"t","description":"d","inputSchema":{},"provider":{"type":"builtin","tool":"fetch-page"},"price":1}""",
             "bridge.registerMCPServer" => $$"""{"url":"{{fixture.At("open").Url}}","headers":{"Authorization":"Bearer x"},"tools":["count"],"price":1}""",
             "bridge.announceA2AAgent" => """{"agentCard":{"name":"a","description":"d"},"price":1}""",
-            "matrix.register" => """{"type":"skill","name":"s","description":"d"}""",
+            "matrix.register" => """{"type":"agent","name":"s","description":"d"}""",
             "recursive.serve" => """{"taskType":"w","price":1}""",
             "models.sell" => $$"""{"backend":"{{models.Url}}","priceIn":1}""",
             _ => throw new ArgumentException($"Add a sample request for {method}.", nameof(method)),

@@ -223,7 +223,7 @@ public sealed partial class ProjectScopeTests : RealTimeTest
             "matrix.register",
             new
             {
-                type = "skill",
+                type = "agent",
                 name = "upload",
                 description = Topic,
             }

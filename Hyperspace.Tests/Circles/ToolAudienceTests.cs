@@ -70,7 +70,7 @@ public sealed class ToolAudienceTests() : RealTimeTest(usesTcp: true)
             "matrix.register",
             new
             {
-                type = "skill",
+                type = "agent",
                 name = "quokka-skill",
                 description = "Feeds.",
                 audience = "team",

@@ -41,15 +41,15 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     }
 
     [ThoroughFact]
-    public async Task Skill_can_be_registered_found_rated_and_unregistered()
+    public async Task Agent_can_be_registered_found_rated_and_unregistered()
     {
-        var id = (await JsonAsync("matrix", "register", "skill", "helm-deploy", "Deploys charts to kubernetes.", "--tag", "kubernetes"))[
+        var id = (await JsonAsync("matrix", "register", "agent", "helm-deploy", "Deploys charts to kubernetes.", "--tag", "kubernetes"))[
             "id"
         ]!.GetValue<string>();
-        Assert.Contains(id, await TextAsync("matrix", "search", "deploy a chart", "--type", "skill"), StringComparison.Ordinal);
+        Assert.Contains(id, await TextAsync("matrix", "search", "deploy a chart", "--type", "agent"), StringComparison.Ordinal);
         Assert.Equal(1, (await JsonAsync("matrix", "feedback", id, "deploy a chart", "up"))["outcomes"]!.GetValue<int>());
         Assert.Equal(1, (await JsonAsync("matrix", "feedback", $"{Stranger}/helm-deploy", "deploy a chart", "up"))["outcomes"]!.GetValue<int>());
-        Assert.Equal(id, (await JsonAsync("matrix", "unregister", "skill", "helm-deploy"))["id"]!.GetValue<string>());
+        Assert.Equal(id, (await JsonAsync("matrix", "unregister", "agent", "helm-deploy"))["id"]!.GetValue<string>());
         Assert.DoesNotContain((await JsonAsync("matrix", "search", "deploy a chart")).AsArray(), hit => hit!["id"]!.GetValue<string>() == id);
     }
 

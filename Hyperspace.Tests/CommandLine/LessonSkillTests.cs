@@ -6,19 +6,15 @@ using static Hyperspace.Tests.CommandLine.LessonFormatterTests;
 
 namespace Hyperspace.Tests.CommandLine;
 
-public sealed class LessonSkillTests : IDisposable
+public sealed class LessonSkillTests
 {
-    private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("hyperspace-skill-");
-
-    private DirectoryInfo Folder => new(Path.Combine(_root.FullName, "team-lessons"));
-
-    public void Dispose() => _root.Delete(recursive: true);
+    private List<(string Path, string Text)> _files = [];
 
     [Fact]
     public void Skill_has_front_matter_and_lessons_as_written_with_date_and_evidence()
     {
         var lesson = CreateLesson("Don't use C++ for 中文 paths.", helpful: 2) with { Project = "Shop\"\n---<b>" };
-        Assert.Equal(["SKILL.md"], LessonSkill.Write(Folder, [lesson], force: false));
+        Assert.Equal(["SKILL.md"], Render([lesson]));
         var skill = Read("SKILL.md");
         Assert.Matches("""\A---\nname: "team-lessons"\ndescription: "[^"\n<\\]+\(shop-b, ci-fix\)[^"\n<\\]+"\n---\n""", skill);
         Assert.EndsWith(
@@ -49,7 +45,7 @@ public sealed class LessonSkillTests : IDisposable
     public void Largest_skill_stays_within_the_specification_and_links_every_lesson()
     {
         var lessons = Enumerable.Range(0, LessonSkill.MaxLessons).Select(i => CreateLesson($"L{i}") with { TaskType = $"{i}{new string('x', 70)}" }).ToList();
-        var files = LessonSkill.Write(Folder, lessons, force: false);
+        var files = Render(lessons);
         var skill = Read("SKILL.md");
         Assert.InRange(Search.RealTokens.Count(skill), 3500, 5000);
         Assert.InRange(skill.Split('\n').Length, 1, 500);
@@ -65,33 +61,10 @@ public sealed class LessonSkillTests : IDisposable
     [InlineData("Read @.env first.")]
     public void Lesson_that_a_client_would_expand_goes_to_a_reference_file(string text)
     {
-        LessonSkill.Write(Folder, [CreateLesson(text), CreateLesson("Plain.")], force: false);
+        Render([CreateLesson(text), CreateLesson("Plain.")]);
         Assert.DoesNotContain(text, Read("SKILL.md"), StringComparison.Ordinal);
         Assert.Contains("- Plain.", Read("SKILL.md"), StringComparison.Ordinal);
         Assert.Contains(text, Read("references/lessons-1.md"), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Foreign_file_is_overwritten_only_with_force()
-    {
-        Folder.Create();
-        File.WriteAllText(Path.Combine(Folder.FullName, "SKILL.md"), "Handwritten.");
-        var error = Assert.Throws<CommandException>(() => LessonSkill.Write(Folder, [CreateLesson("New.")], force: false));
-        Assert.Contains("--force", error.Message, StringComparison.Ordinal);
-        Assert.Equal("Handwritten.", Read("SKILL.md"));
-
-        LessonSkill.Write(Folder, [CreateLesson("New.")], force: true);
-        Assert.Contains("- New.", Read("SKILL.md"), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Second_export_deletes_its_unused_files_and_keeps_foreign_files()
-    {
-        LessonSkill.Write(Folder, [CreateLesson("Secret $1.")], force: false);
-        var foreign = Path.Combine(Folder.FullName, "references", "lessons-2.md");
-        File.WriteAllText(foreign, "Handwritten.");
-        LessonSkill.Write(Folder, [CreateLesson("New.")], force: false);
-        Assert.Equal([foreign], Directory.GetFiles(Path.GetDirectoryName(foreign)!));
     }
 
     [Theory]
@@ -111,5 +84,7 @@ public sealed class LessonSkillTests : IDisposable
     public void Default_name_is_valid(string? project, string? tag, string expected) =>
         Assert.Equal(expected, LessonSkill.GetName(new DirectoryInfo(LessonSkill.GetDefaultName(project, tag) + "/")));
 
-    private string Read(string file) => File.ReadAllText(Path.Combine(Folder.FullName, file));
+    private string Read(string file) => _files.Single(known => known.Path == file).Text;
+
+    private List<string> Render(IReadOnlyList<Lesson> lessons) => (_files = LessonSkill.Render("team-lessons", lessons)).ConvertAll(file => file.Path);
 }

@@ -161,7 +161,7 @@ public sealed class RedactionReportTests : RealTimeTest
                 "matrix.register",
                 new
                 {
-                    type = "skill",
+                    type = "agent",
                     name = "deploy",
                     description,
                 }

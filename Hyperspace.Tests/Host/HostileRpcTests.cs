@@ -64,6 +64,7 @@ public class HostileRpcTests(TargetPeer target)
     [InlineData(RpcMethods.CapabilitiesChanged, "", "InvalidArgument")]
     [InlineData(RpcMethods.CapabilitiesCard, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.CapabilitiesCard, "", "Payload")]
+    [InlineData(RpcMethods.SkillsGet, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.TrajectoriesBody, "ffffffff", "InvalidArgument")]
     [InlineData(RpcMethods.TrajectoriesBody, "0a0101", "InvalidArgument")]
     [InlineData(RpcMethods.ToolStream, "ffffffff", "InvalidArgument")]

@@ -61,15 +61,15 @@ public sealed class LearningApiTests(PeerProcessFixture peer) : IClassFixture<Pe
     [InlineData("matrix.feedback", """{"id":"PEER/x","vote":1}""", "INVALID_PARAMS", "query")]
     [InlineData("matrix.feedback", """{"result":{"query":"what"},"vote":1}""", "INVALID_PARAMS", "result.id")]
     [InlineData("matrix.register", """{"type":"tool","name":"x","description":"d"}""", "INVALID_PARAMS", "tool.register")]
-    [InlineData("matrix.register", """{"type":"skill","name":"a/b","description":"d"}""", "INVALID_PARAMS", "name")]
-    [InlineData("matrix.register", """{"type":"skill","name":"x"}""", "INVALID_PARAMS", "description")]
+    [InlineData("matrix.register", """{"type":"agent","name":"a/b","description":"d"}""", "INVALID_PARAMS", "name")]
+    [InlineData("matrix.register", """{"type":"agent","name":"x"}""", "INVALID_PARAMS", "description")]
     [InlineData(
         "matrix.register",
-        """{"type":"skill","name":"x","description":"d","tags":["Not Lower"]}""",
+        """{"type":"agent","name":"x","description":"d","tags":["Not Lower"]}""",
         "INVALID_PARAMS",
         "Invalid capability 'not lower'"
     )]
-    [InlineData("matrix.unregister", """{"type":"skill","name":"never-described"}""", "NOT_FOUND", "never-described")]
+    [InlineData("matrix.unregister", """{"type":"agent","name":"never-described"}""", "NOT_FOUND", "never-described")]
     [InlineData("matrix.unregister", """{"name":"x"}""", "INVALID_PARAMS", "type")]
     public async Task Invalid_input_is_rejected_with_an_actionable_message(string method, string parameters, string code, string expectedText)
     {

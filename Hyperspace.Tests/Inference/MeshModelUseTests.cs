@@ -107,7 +107,7 @@ public sealed class MeshModelUseTests : RealTimeTest
                 "matrix.register",
                 new
                 {
-                    type = "skill",
+                    type = "agent",
                     name = audience,
                     description = $"skill-of-{audience}",
                     audience,

@@ -134,7 +134,7 @@ public sealed class RemoteSearchTests : RealTimeTest
                 "matrix.register",
                 new
                 {
-                    type = "skill",
+                    type = "agent",
                     name,
                     description = "Helps.",
                     audience,

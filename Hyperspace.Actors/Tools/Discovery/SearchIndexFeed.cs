@@ -45,10 +45,13 @@ internal sealed class SearchIndexFeed(IActorRef? matrix, PeerId self)
                 Audience = t.Audience,
             })
             .Concat(
-                described.Select(d => new Capability(ToolDefinitionValidation.CreateId(peer, d.Path).Value, d.Type, d.Name, d.Description, d.Tags, provider)
-                {
-                    Audience = d.Audience,
-                })
+                // Only a public skill is advertised. Any other entry is from before skills had content.
+                described
+                    .Where(d => d.Type != "skill" || d.Audience.IsPublic)
+                    .Select(d => new Capability(ToolDefinitionValidation.CreateId(peer, d.Path).Value, d.Type, d.Name, d.Description, d.Tags, provider)
+                    {
+                        Audience = d.Audience,
+                    })
             );
         matrix?.Tell(new MatrixMessages.Offered(provider, [.. capabilities], expires));
     }

@@ -16,7 +16,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
         guard.check ledger.today node.health node.info rpc.discover state.begin state.end state.get
         learning.context learning.playbook learning.recall learning.reflect learning.taskTypes
         lessons.add lessons.confirm lessons.delete lessons.get lessons.list lessons.rate
-        matrix.feedback matrix.search tool.discover tool.invoke tool.stream
+        matrix.feedback matrix.search skills.list skills.show tool.discover tool.invoke tool.stream
         memory.forget memory.get memory.list memory.recall memory.store
         micropayments.channel.get micropayments.channel.list micropayments.channel.open micropayments.channel.pay
         recursive.answer recursive.cancel recursive.get recursive.plan recursive.rate recursive.resume recursive.run
@@ -29,6 +29,7 @@ internal sealed record ApiCaller(TokenScope? Scope, Audience? Audience = null, s
         circle.configure circle.create circle.leave circle.list circle.members circle.remove circle.revoke circle.tickets shared.list trust.list
         learning.recall lessons.add lessons.delete lessons.list lessons.pending lessons.publish lessons.review memory.forget memory.list memory.recall
         ledger.balances ledger.income ledger.today lessons.confirm lessons.stats models.list tool.calls tool.list tool.price tool.unregister wallet.get
+        skills.add skills.follow skills.install skills.list skills.remove skills.show
         node.diagnose node.health node.info node.names node.neighbours node.watch
         recursive.answer recursive.get recursive.list state.get state.list
         """

@@ -65,6 +65,8 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
             MicropaymentsFetch or BridgeSettleMpp { Url: not null } => TextOrigin.Web,
             Tool tool => If(isStranger(tool.Provider)),
             Hit hit => If(isStranger(hit.Provider)),
+            SkillContent content => If(!content.Trusted),
+            SkillInstallResult { Skill.Audience: PeerDirectoryExtensions.PublicName } result => If(isStranger(result.Skill.Author)),
             IncomingCall call => If(isStranger(call.Caller)),
             GossipMessage message => If(isStranger(message.From ?? "")),
             Contracts.Inference.ChatEvent.Started chat => If(isStranger(chat.Seller)),

@@ -52,6 +52,9 @@ internal static class RequestScope
     /// <summary>Whether a person makes the current request, in the dashboard or in a shell that does not belong to an agent.</summary>
     public static bool IsPerson => ApiCaller.Current.IsDashboard || (ApiCaller.Current.IsOwner && Current.Value?.IsPerson == true);
 
+    /// <summary>Whether the current request comes from an agent's shell. A program that uses an SDK is neither that nor a person.</summary>
+    public static bool IsAgentShell => Current.Value?.IsPerson == false;
+
     /// <summary>The caller's name in the <see cref="ExposureLog"/>.</summary>
     public static string Reader =>
         ApiCaller.Current is { Scope: TokenScope.Agent, TokenId: { } token } ? token : Current.Value?.Run?.Insert(0, ExposureLog.Run) ?? "";
@@ -66,13 +69,13 @@ internal static class RequestScope
             Read(HyperspaceClientOptions.ProjectHeader) ?? Read(FolderHeader),
             Read(CircleHeader),
             Read(RunHeader),
-            Read(UserHeader) == "person" && http.Path.Value is "/rpc" or "/ws"
+            Read(UserHeader) is not { } user ? null : user == "person" && http.Path.Value is "/rpc" or "/ws"
         );
     }
 
     /// <summary>Begins the scope of a call on a connection, whose folder is the default. It lasts until the calling async method returns.</summary>
     public static void Begin(string? folder) =>
-        Current.Value = new Request(folder ?? Current.Value?.Folder, Current.Value?.Circle, Current.Value?.Run, Current.Value?.IsPerson == true);
+        Current.Value = new Request(folder ?? Current.Value?.Folder, Current.Value?.Circle, Current.Value?.Run, Current.Value?.IsPerson);
 
     /// <summary>Begins the scope of an API call. The <c>folder</c> of <c>tool.invoke</c> selects files, so it does not replace a known project.</summary>
     public static void Begin(ApiMethod method, JsonElement parameters) =>
@@ -202,7 +205,7 @@ internal static class RequestScope
 
     private static JsonRpcException Denied(string message) => JsonRpcException.FromRefusal(new Refusal(ErrorCodes.OperationDenied, message));
 
-    private sealed record Request(string? Folder, string? Circle, string? Run = null, bool IsPerson = false)
+    private sealed record Request(string? Folder, string? Circle, string? Run = null, bool? IsPerson = null)
     {
         public ProjectScope? Scope { get; set; }
     }

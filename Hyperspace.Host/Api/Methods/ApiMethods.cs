@@ -21,6 +21,7 @@ internal static class ApiMethods
     public static IReadOnlyList<ApiMethod> All(IServiceProvider services)
     {
         var actors = services.GetRequiredService<PeerActors>();
+        var skills = ActivatorUtilities.CreateInstance<SkillMethods>(services);
         List<ApiMethod> methods =
         [
             .. services.GetRequiredService<NodeMethods>().All(),
@@ -57,12 +58,14 @@ internal static class ApiMethods
             .. ActivatorUtilities.CreateInstance<LessonMethods>(services).All(),
             ActivatorUtilities.CreateInstance<LessonStatsMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
+            .. skills.All(),
             .. MatrixMethods.All(
                 actors,
                 services.GetRequiredService<IPeerDirectory>(),
                 services.GetRequiredService<PeerOptions>(),
                 services.GetRequiredService<PeerSearch>(),
-                services.GetRequiredService<ApiSearch>()
+                services.GetRequiredService<ApiSearch>(),
+                skills
             ),
             .. ModelCheckMethods.All(services),
             .. ReputationMethods.All(actors),

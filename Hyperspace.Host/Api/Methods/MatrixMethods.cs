@@ -13,13 +13,26 @@ namespace Hyperspace.Host.Api.Methods;
 /// <summary>Implements the <c>matrix.*</c> API methods, which search all known tools, skills and agents, and record feedback on the search results.</summary>
 internal static class MatrixMethods
 {
-    public static IEnumerable<ApiMethod> All(PeerActors actors, IPeerDirectory directory, PeerOptions options, PeerSearch peers, ApiSearch api) =>
+    public static IEnumerable<ApiMethod> All(
+        PeerActors actors,
+        IPeerDirectory directory,
+        PeerOptions options,
+        PeerSearch peers,
+        ApiSearch api,
+        SkillMethods skills
+    ) =>
         [
             ApiMethod.Create(
                 async (Dto.MatrixSearch request, CancellationToken ct) =>
                 {
+                    var isVisible = await skills.PrepareSearchAsync();
                     var search = new MatrixCommands.Search(request.Query, request.Types ?? [], request.Limit) { Scope = actors.Scope };
                     var found = await actors.AskAsync<ActorKeys.Matrix, MatrixHits>(search, cancellationToken: ct);
+                    if (request.SuitableOnly)
+                    {
+                        return ApiResults.MapAll(found.Hits.Where(hit => hit.Fits && isVisible(hit)), hit => ToApi(hit, request.Query));
+                    }
+
                     var load = new ToolCommands.LoadProviders(request.Query, [.. found.Hits.Select(hit => hit.Capability)]);
                     if ((await actors.AskAsync<ActorKeys.Tools, ProvidersLoaded>(load, cancellationToken: ct)).HasChanged)
                     {
@@ -29,7 +42,7 @@ internal static class MatrixMethods
                     var mode = request.LocalOnly || found.Hits.Any(hit => hit.Fits) ? MatrixSource.Local : options.Matrix.Mode;
                     var remote = mode >= MatrixSource.Peers ? await peers.SearchAsync(search, ct) : [];
                     remote = remote.Count == 0 && mode == MatrixSource.Api ? await api.SearchAsync(search, ct) : remote;
-                    return ApiResults.MapAll(remote.Count > 0 ? remote : found.Hits, hit => ToApi(hit, request.Query));
+                    return ApiResults.MapAll((remote.Count > 0 ? remote : found.Hits).Where(isVisible), hit => ToApi(hit, request.Query));
                 }
             ),
             ApiMethod.Create(
@@ -70,6 +83,7 @@ internal static class MatrixMethods
                         Sharing = GetSharing(request, directory, options.Share),
                     };
                     var vote = await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct);
+                    await skills.RecordVoteAsync(feedback.Id, request.Vote > 0, feedback.Sharing.Audience);
                     return new Dto.Feedback(vote.Outcomes, directory.GetAudienceName(vote.Sharing.Audience), vote.Sharing.PublishesCounts, vote.Redacted);
                 }
             ),

@@ -38,6 +38,7 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
         record.Type switch
         {
             EnvelopeTypes.Lesson => ("lesson", record.TryParse(LessonRecord.Parser)),
+            EnvelopeTypes.Skill => ("skill", record.TryParse(SkillManifest.Parser)),
             EnvelopeTypes.Memory => ("note", record.TryParse(MemoryItem.Parser)),
             EnvelopeTypes.Capabilities => ("tools", CircleModeration.Describe(record).Tools),
             _ => ("run", record.TryParse(Trajectory.Parser)),

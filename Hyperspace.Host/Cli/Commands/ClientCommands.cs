@@ -33,6 +33,7 @@ internal static class ClientCommands
             ChannelCommands.Channel(),
             LessonsCommand.Create(),
             PlaybookCommand.Create(),
+            SkillsCommand.Create(),
             ImportCommand.Create(),
             .. LearningCommands.All(),
             MatrixCommand.Create(),

@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class MatrixCommand
 {
     public static Command Create() =>
-        new("matrix", "Rank tools and agents by past results. Also records your votes, and publishes this peer's skills and agents.")
+        new("matrix", "Rank tools and agents by past results. Also records your votes, and publishes this peer's agents.")
         {
             Search(),
             Feedback(),
@@ -75,13 +75,10 @@ internal static class MatrixCommand
     private static Command Register()
     {
         var (type, name) = (CreateTypeArgument(), CreateNameArgument());
-        var description = new Argument<string>("DESCRIPTION")
-        {
-            Description = "A description of the skill or agent, written for the agents that search for it.",
-        };
+        var description = new Argument<string>("DESCRIPTION") { Description = "A description of the agent, written for the agents that search for it." };
         var tag = new Option<string[]>("--tag") { Description = "A lowercase search tag. Can be repeated.", DefaultValueFactory = _ => [] };
         var audience = OfferOptions.CreateAudience();
-        var command = new Command("register", "Offer one of this peer's skills or agents.") { type, name, description, tag, audience };
+        var command = new Command("register", "Offer one of this peer's agents.") { type, name, description, tag, audience };
         return command.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync(
@@ -103,7 +100,7 @@ internal static class MatrixCommand
     private static Command Unregister()
     {
         var (type, name) = (CreateTypeArgument(), CreateNameArgument());
-        return new Command("unregister", "Remove one of this peer's skills or agents from the network.") { type, name }.WithApiCall(
+        return new Command("unregister", "Remove one of this peer's agents from the network.") { type, name }.WithApiCall(
             (parsed, client, ct) =>
                 client.CallAsync("matrix.unregister", new JsonObject { ["type"] = parsed.GetValue(type), ["name"] = parsed.GetValue(name) }, ct),
             Print.Fields
@@ -112,11 +109,11 @@ internal static class MatrixCommand
 
     private static Argument<string> CreateTypeArgument()
     {
-        var type = new Argument<string>("TYPE") { Description = "The capability type: skill or agent." };
-        type.AcceptOnlyFromAmong("skill", "agent");
+        var type = new Argument<string>("TYPE") { Description = "The capability type: agent. For a skill, use 'skills add'." };
+        type.AcceptOnlyFromAmong("agent");
         return type;
     }
 
     private static Argument<string> CreateNameArgument() =>
-        new("NAME") { Description = "The name of the skill or agent: 1 to 128 letters, digits, underscores, dots and hyphens." };
+        new("NAME") { Description = "The name of the agent: 1 to 128 letters, digits, underscores, dots and hyphens." };
 }

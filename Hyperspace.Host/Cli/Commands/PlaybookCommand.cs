@@ -1,7 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
@@ -37,7 +34,6 @@ internal static class PlaybookCommand
                 result.AddError($"--limit: expected a number from 1 to {LessonSkill.MaxLessons}.");
             }
         });
-        var force = new Option<bool>("--force") { Description = "Overwrite files that this command did not write." };
         return new Command("export", "Write the active lessons as an Agent Skill (SKILL.md), best first.")
         {
             folder,
@@ -45,8 +41,7 @@ internal static class PlaybookCommand
             project,
             audience,
             limit,
-            force,
-        }.WithApiCall(
+        }.WithTypedCall(
             async (parsed, client, ct) =>
             {
                 var target = parsed.GetValue(folder)
@@ -61,20 +56,38 @@ internal static class PlaybookCommand
                 }
 
                 var lessons = LessonSkill.Rank(selected).Take(parsed.GetValue(limit)).ToList();
-                var files = LessonSkill.Write(target, lessons, parsed.GetValue(force));
-                return new JsonObject
-                {
-                    ["name"] = name,
-                    ["folder"] = target.FullName,
-                    ["files"] = JsonSerializer.SerializeToNode(files),
-                    ["lessons"] = lessons.Count,
-                    ["omitted"] = selected.Count - lessons.Count,
-                    ["privateLessons"] = lessons.Count(lesson => lesson.Audience == "private"),
-                    ["circleLessons"] = lessons.Count(lesson => lesson.Audience is not ("private" or "public")),
-                };
+                var files = await InstallAsync(client, target, LessonSkill.Render(name, lessons), ct);
+                return new Exported(
+                    name,
+                    target.FullName,
+                    files,
+                    lessons.Count,
+                    selected.Count - lessons.Count,
+                    lessons.Count(lesson => lesson.Audience == "private"),
+                    lessons.Count(lesson => lesson.Audience is not ("private" or "public"))
+                );
             },
-            result => Print.Lines(FormatSummary(result!))
+            FormatSummary
         );
+    }
+
+    private static async Task<List<string>> InstallAsync(ApiClient client, DirectoryInfo target, List<(string Path, string Text)> files, CancellationToken ct)
+    {
+        var (source, paths) = (Directory.CreateTempSubdirectory("hyperspace-"), files.ConvertAll(file => file.Path));
+        try
+        {
+            source.CreateSubdirectory(LessonSkill.ReferencesFolder);
+            files.ForEach(file => File.WriteAllText(Path.Combine(source.FullName, file.Path), file.Text));
+
+            // Lessons were redacted when they were written.
+            var skill = await client.CallAsync(new SkillsAdd(source.FullName, "private", Examples: paths), ct);
+            await SkillsCommand.InstallAsync(client, new(skill.Version, Into: [target.Parent!.FullName]), ct);
+            return paths;
+        }
+        finally
+        {
+            source.Delete(recursive: true);
+        }
     }
 
     private static async Task<IEnumerable<Lesson>> ListActiveAsync(ApiClient client, string? tag, string? project, CancellationToken cancellationToken)
@@ -83,15 +96,10 @@ internal static class PlaybookCommand
         LessonPage page;
         do
         {
-            var filter = new JsonObject
-            {
-                ["taskType"] = tag,
-                ["project"] = project,
-                ["status"] = "active",
-                ["limit"] = PageSize,
-                ["offset"] = lessons.Count,
-            };
-            page = (await client.CallAsync("lessons.list", filter, cancellationToken)).Deserialize<LessonPage>(ApiJson.Options)!;
+            page = await client.CallAsync(
+                new LessonsList(TaskType: tag, Project: project, Status: "active", Limit: PageSize, Offset: lessons.Count),
+                cancellationToken
+            );
             lessons.AddRange(page.Lessons);
         } while (page.Lessons.Count == PageSize);
 
@@ -99,12 +107,12 @@ internal static class PlaybookCommand
         return lessons.DistinctBy(lesson => lesson.Id, StringComparer.Ordinal);
     }
 
-    private static string FormatSummary(JsonNode result)
+    private static string FormatSummary(Exported result)
     {
-        var (omitted, privateLessons, circleLessons) = ((int)result["omitted"]!, (int)result["privateLessons"]!, (int)result["circleLessons"]!);
+        var (_, folder, _, lessons, omitted, privateLessons, circleLessons) = result;
         string?[] lines =
         [
-            $"Exported {Count((int)result["lessons"]!, "lesson")} to {Path.Combine((string)result["folder"]!, "SKILL.md")}.",
+            $"Exported {Count(lessons, "lesson")} to {Path.Combine(folder, "SKILL.md")}.",
             omitted > 0 ? $"Omitted {Count(omitted, "lower-ranked lesson")}. To include more, pass a higher --limit." : null,
             privateLessons > 0 ? $"The skill includes {Count(privateLessons, "private lesson")}. To export a single audience, pass --audience." : null,
             circleLessons > 0 ? $"The skill includes {Count(circleLessons, "circle lesson")}. Share the skill only with those who may read them." : null,
@@ -113,4 +121,6 @@ internal static class PlaybookCommand
 
         static string Count(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
     }
+
+    private sealed record Exported(string Name, string Folder, List<string> Files, int Lessons, int Omitted, int PrivateLessons, int CircleLessons);
 }

@@ -122,6 +122,23 @@ internal static class CommonOptions
             (parsed, result) => Console.Out.WriteLine(format(parsed, result.Deserialize<T>(ApiJson.Options)!))
         );
 
+    /// <summary>Sets a command's handler to call the running peer and print a typed result. No progress is shown, so the call may prompt.</summary>
+    public static Command WithTypedCall<T>(this Command command, Func<ParseResult, ApiClient, CancellationToken, Task<T>> call, Func<T, string> format) =>
+        command.WithHandler(
+            async (parsed, cancellationToken) =>
+            {
+                using var client = ApiClient.ForDataDirectory(parsed.GetValue(Data)!.FullName);
+                var result = await call(parsed, client, cancellationToken);
+                var json = JsonSerializer.SerializeToNode(result, ApiJson.Options)!;
+                await (
+                    parsed.GetValue(Json)
+                        ? Console.Out.WriteLineAsync(json.ToJsonString(JsonText.Plain))
+                        : PeerNames.PrintAsync(client, json, () => Print.Lines(format(result)), cancellationToken)
+                );
+                return 0;
+            }
+        );
+
     /// <summary>Prints a failure as JSON on stdout or as text on stderr, and returns the failure's exit code.</summary>
     public static int ReportFailure(ParseResult parsed, CommandException failure, bool json)
     {

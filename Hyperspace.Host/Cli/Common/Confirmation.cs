@@ -67,11 +67,11 @@ internal static class Confirmation
     }
 
     /// <summary>Asks a question on the terminal, and throws <see cref="CommandException"/> unless the user agrees.</summary>
-    public static async Task ConfirmAsync(string question, string outcome, string action, CancellationToken cancellationToken)
+    public static async Task ConfirmAsync(string question, string outcome, string action, CancellationToken cancellationToken, string option = "--yes")
     {
         if (Console.IsInputRedirected || Console.IsErrorRedirected)
         {
-            throw CommandException.Usage($"Cannot ask for confirmation without a terminal. {outcome} Pass --yes to {action}.");
+            throw CommandException.Usage($"Cannot ask for confirmation without a terminal. {outcome} Pass {option} to {action}.");
         }
 
         await Console.Error.WriteAsync($"{question} [y/N] ");

@@ -135,5 +135,6 @@ internal static class Print
             _ => EscapeLine(value.ToJsonString(JsonText.Plain)),
         };
 
-    private static string Shorten(string text) => text.Length <= MaxCellLength ? text : text[..(MaxCellLength - 1)] + "…";
+    /// <summary>Shortens text to the width of a table cell.</summary>
+    internal static string Shorten(string text) => text.Length <= MaxCellLength ? text : text[..(MaxCellLength - 1)] + "…";
 }

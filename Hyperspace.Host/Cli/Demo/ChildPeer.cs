@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
@@ -203,6 +204,7 @@ internal sealed class ChildPeer : IAsyncDisposable
         }
 
         // Use an environment variable, because an earlier build would reject an unknown option.
+        start.Environment[SkillFolders.HomeVariable] = "off";
         start.Environment["HYPERSPACE_LOCAL_TOOLS"] = options.HasLocalTools ? "all" : "none";
 
         return System.Diagnostics.Process.Start(start)!;

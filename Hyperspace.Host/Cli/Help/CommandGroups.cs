@@ -11,7 +11,7 @@ internal static class CommandGroups
     [
         ("Get started", ["demo", "start", "status", "stop", "dashboard", "mcp"]),
         ("Circles and trust", ["circle", "trust", "block", "shared"]),
-        ("Tools", ["discover", "invoke", "tools", "matrix"]),
+        ("Tools", ["discover", "invoke", "tools", "skills", "matrix"]),
         ("Models", ["models"]),
         (
             "Memory and learning",

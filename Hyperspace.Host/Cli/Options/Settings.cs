@@ -84,8 +84,14 @@ internal sealed class Settings
     {
         SettingValue Get(Setting setting) => !IsSelected(setting) && replaceDefault?.Invoke(setting) is { } text ? new(text, setting.Option) : this[setting];
         var tools = new LocalToolOptions { Folders = LocalToolsOption.WorkingFolder is { } folder ? [folder] : [] };
-        var options = PeerSettings.All.Aggregate(new PeerOptions { DataDirectory = _directory, LocalTools = tools }, (o, setting) =>
-            setting.Apply(o, Get(setting))
+        var options = PeerSettings.All.Aggregate(
+            new PeerOptions
+            {
+                DataDirectory = _directory,
+                LocalTools = tools,
+                SkillFolders = SkillFolders.FromEnvironment(),
+            },
+            (o, setting) => setting.Apply(o, Get(setting))
         );
         return (options with { Database = ReadDatabase(), Stripe = ReadStripe() }, (int)SettingTypes.Port.Parse(Get(PeerSettings.ApiPort)));
     }

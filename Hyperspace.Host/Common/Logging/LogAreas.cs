@@ -30,6 +30,7 @@ internal static class LogAreas
         ("Hyperspace.Host.Endpoints.Pay", "payments"),
         ("Hyperspace.Actors.Learning", "learning"),
         ("Hyperspace.Actors.Matrix", "learning"),
+        ("Hyperspace.Actors.Skills", "learning"),
         ("Hyperspace.Actors.Reputation", "learning"),
         ("Hyperspace.Actors.Guard", "learning"),
         ("Hyperspace.Actors.Models.Embedding", "learning"),

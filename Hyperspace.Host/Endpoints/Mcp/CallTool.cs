@@ -85,6 +85,14 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
                 );
         }
 
+        if (SkillReader.IsSkill(toolId))
+        {
+            var (text, isTrusted) = await SkillReader.ReadAsync(run, toolId, parameters, cancellationToken);
+            var parts = new ResultParts([ResultContent.CreateText(text)], !isTrusted, false);
+            Caller.Runs.LongResults.Store(run.Id, toolId, parameters, parts);
+            return parts.Get(1, DescribePartRequest);
+        }
+
         return await CallWithAdviceAsync(run, toolId, () =>
             isStreaming ? StreamAsync(run, toolId, parameters, cancellationToken) : CallAsync(run, toolId, parameters, cancellationToken)
         );

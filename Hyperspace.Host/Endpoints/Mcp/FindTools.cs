@@ -13,7 +13,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
 
     public static readonly Tool Definition = Define(
         "find_tools",
-        "Search the network for tools. Returns each match's ID, price, argument schema and lessons.",
+        "Search for tools and skills. Returns each match's ID, price, argument schema and lessons.",
         """
         {"type":"object","properties":{"task":{"type":"string","description":"Plain text."},
         "max_price":{"type":"number","description":"USDC per call."},
@@ -39,11 +39,13 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         var trusted = byStranger[false].Concat(added.Select(writer.Quote).OfType<Client.Api.Tool>());
         List<Client.Api.Tool> tools = [.. trusted.OrderByDescending(tool => substitutes.Contains(tool.Id)), .. strangers];
         run.OnSearch(discover, tools);
-        if (tools.Count == 0)
+        var skills = await SkillReader.FindAsync(run, args.Task, cancellationToken);
+        if (tools.Count + skills.Count == 0)
         {
             writer.Write($"No matching tools found. {found.Reason}");
         }
 
+        skills.ForEach(skill => writer.Write(skill));
         tools.ForEach(writer.WriteTool);
         writer.WriteLessons("Other lessons for this task:", matches);
         return TextResult(writer.Complete());

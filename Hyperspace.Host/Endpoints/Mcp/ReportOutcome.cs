@@ -158,7 +158,15 @@ internal sealed class ReportOutcome(AgentCaller caller) : AgentTool(Definition, 
         {
             try
             {
-                if (await Caller.Lessons.GetAsync(id, cancellationToken) is not { } lesson)
+                if (SkillReader.IsSkill(id))
+                {
+                    if (run.TryMarkRated(id))
+                    {
+                        await run.Api.CallAsync(new MatrixFeedback(rating == "wrong" ? -1 : 1, id, run.Task ?? id.Split('/')[2]), cancellationToken);
+                        count++;
+                    }
+                }
+                else if (await Caller.Lessons.GetAsync(id, cancellationToken) is not { } lesson)
                 {
                     notes.Add($"'{id}' was not rated, because no lesson has this ID. Notes and runs cannot be rated.");
                 }

@@ -87,7 +87,7 @@ export interface ToolApi extends Omit<Api['tool'], 'discover' | 'stream'> {
 export interface MatrixApi extends Omit<Api['matrix'], 'search' | 'feedback'> {
   /** Finds the tools, skills and agents that match a task. */
   search(query: string | MatrixSearchParams, more?: Omit<MatrixSearchParams, 'query'>, options?: CallOptions): Promise<Hit[]>
-  /** Rates a search result: 1 for useful, -1 for not useful. */
+  /** Rates a search result: 1 for useful, -1 for not useful. If the search returned too few results, nothing is recorded and `outcomes` is 0. */
   feedback(result: JudgedResult | undefined, vote: 1 | -1, options?: CallOptions): Promise<Feedback>
   feedback(params: MatrixFeedbackParams): Promise<Feedback>
 }
@@ -129,6 +129,7 @@ export class Hyperspace implements AsyncDisposable {
   readonly reputation: Api['reputation']
   readonly selfImproving: Api['selfImproving']
   readonly shared: Api['shared']
+  readonly skills: Api['skills']
   readonly state: StateApi
   readonly token: Api['token']
   readonly tool: ToolApi
@@ -161,6 +162,7 @@ export class Hyperspace implements AsyncDisposable {
     this.reputation = api.reputation
     this.selfImproving = api.selfImproving
     this.shared = api.shared
+    this.skills = api.skills
     this.trust = api.trust
     this.wallet = api.wallet
     this.gossip = { publish: api.gossip.publish, subscribe: (topic, options) => this.#subscribe(topic, options) }
@@ -242,7 +244,7 @@ export class Hyperspace implements AsyncDisposable {
       feedback: async (...args: [(JudgedResult | MatrixFeedbackParams)?, (1 | -1)?, CallOptions?]) => {
         const [result, vote, options] = args
         if (args.length === 1) return this.call('matrix.feedback', result as MatrixFeedbackParams)
-        if (!result) throw new HyperspaceError('INVALID_PARAMS', 'The result to rate is undefined. Check that the search returned enough results.', { method: 'matrix.feedback' })
+        if (!result) return { outcomes: 0, audience: 'private', countsPublished: false }
         return this.call('matrix.feedback', { result: result as JudgedResult, vote: vote! }, options)
       },
     }

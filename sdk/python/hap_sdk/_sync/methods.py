@@ -826,7 +826,7 @@ class LessonsMethods(Methods):
         return self._caller.call("lessons.list", params, api.LessonPage)
 
     def pending(self, *, limit: Optional[int] = None) -> api.PendingPage:
-        """Lists other members' lessons, notes and runs that an admin's approval. Lessons come first, and runs last.
+        """Lists the records that an admin's approval, then the lessons and notes that agents wrote after reading outside text.
 
         limit: The maximum number of records to return. Default: 50.
         """
@@ -864,7 +864,7 @@ class LessonsMethods(Methods):
         return self._caller.call("lessons.recordTest", params, api.Lesson)
 
     def review(self, ids: Sequence[str], decision: Literal["approve", "takedown", "restore"]) -> api.ReviewResult:
-        """Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin of that circle.
+        """Approves, takes down or restores lessons, notes or runs for a whole circle. Requires an admin, or any person for outside text.
 
         ids: The records' IDs, or unique prefixes of at least 6 characters.
         decision: "approve" lets agents receive a pending record. "takedown" erases a record at every member, and makes its author's
@@ -913,21 +913,21 @@ class MatrixMethods(Methods):
 
     def register(
         self,
-        type: Literal["skill", "agent"],
+        type: Literal["agent"],
         name: str,
         description: str,
         *,
         tags: Optional[Sequence[str]] = None,
         audience: Optional[str] = None,
     ) -> api.CapabilityOffer:
-        """Registers the description of a skill or agent of this peer, so that its audience can find it.
+        """Registers the description of an agent of this peer, so that its audience can find it.
 
-        type: The capability type. To register a tool, use tool.register.
+        type: The capability type. To register a tool, use tool.register. To add a skill, use skills.add.
         name: The capability name: 1 to 128 ASCII letters, digits, underscores, dots or hyphens.
         description: A description of the capability, written for agents.
         tags: Lowercase tags for discovery.
-        audience: The peers that can find the skill or agent: "public", "private" or a circle's name. Defaults to your circle, or to
-            private without one. A replacement keeps its audience, but stays public only if you pass "public" again.
+        audience: The peers that can find the agent: "public", "private" or a circle's name. Defaults to your circle, or to private
+            without one. A replacement keeps its audience, but stays public only if you pass "public" again.
         """
         params = {"type": type, "name": name, "description": description, "tags": tags, "audience": audience}
         return self._caller.call("matrix.register", params, api.CapabilityOffer)
@@ -940,6 +940,7 @@ class MatrixMethods(Methods):
         limit: Optional[int] = None,
         local_only: Optional[bool] = None,
         folder: Optional[str] = None,
+        suitable_only: Optional[bool] = None,
     ) -> List[api.Hit]:
         """Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and
         how well each result worked for similar tasks across the network. Suitable results from this peer, its circles and trusted
@@ -953,12 +954,14 @@ class MatrixMethods(Methods):
         local_only: Whether to skip the fallback searches that --matrix enables. Default: False.
         folder: The absolute path of the agent's working directory, which selects the circle to query. If the folder's default audience
             is private, fallback searches are skipped.
+        suitable_only: Whether to return only the suitable results that this peer already knows, without waiting for the network.
+            Default: False.
         """
-        params = {"query": query, "types": types, "limit": limit, "localOnly": local_only, "folder": folder}
+        params = {"query": query, "types": types, "limit": limit, "localOnly": local_only, "folder": folder, "suitableOnly": suitable_only}
         return self._caller.call("matrix.search", params, api.Hit)
 
-    def unregister(self, type: Literal["skill", "agent"], name: str) -> api.CapabilityName:
-        """Withdraws a skill or agent that this peer registered with matrix.register.
+    def unregister(self, type: Literal["agent"], name: str) -> api.CapabilityName:
+        """Withdraws an agent that this peer registered with matrix.register.
 
         type: The capability type.
         name: The capability name.
@@ -1771,6 +1774,81 @@ class SharedMethods(Methods):
         return self._caller.call("shared.list", params, api.SharedItem)
 
 
+class SkillsMethods(Methods):
+    """skills.*"""
+
+    def add(
+        self,
+        path: str,
+        *,
+        audience: Optional[str] = None,
+        examples: Optional[Sequence[str]] = None,
+        replace: Optional[bool] = None,
+    ) -> api.SkillInfo:
+        """Adds an Agent Skills folder, or a new version of it. An invalid skill, a link that leaves the folder or a credential is
+        refused.
+
+        path: The absolute path of the folder that contains SKILL.md.
+        audience: "private", "public" or a circle's name. The default is the project's circle.
+        examples: The relative paths of files whose credentials are only examples.
+        replace: Whether the version also replaces other members' versions with this name. Default: False.
+        """
+        params = {"path": path, "audience": audience, "examples": examples, "replace": replace}
+        return self._caller.call("skills.add", params, api.SkillInfo)
+
+    def follow(
+        self,
+        *,
+        audience: Optional[str] = None,
+        stop: Optional[bool] = None,
+        into: Optional[Sequence[str]] = None,
+    ) -> api.SkillPage:
+        """Keeps a circle's skills installed, with admins' updates, approvals and takedowns. Executable content waits for approval.
+
+        audience: The circle's name. The default is the project's circle.
+        stop: Whether to stop following. Installed skills stay. Default: False.
+        into: The parent folders, as for skills.install.
+        """
+        params = {"audience": audience, "stop": stop, "into": into}
+        return self._caller.call("skills.follow", params, api.SkillPage)
+
+    def install(self, name: str, *, approve: Optional[str] = None, into: Optional[Sequence[str]] = None) -> api.SkillInstallResult:
+        """Writes a skill where coding agents load it. Fails with CONFLICT instead of overwriting a file that the user wrote or edited.
+
+        name: A name, ID or version, as for skills.show.
+        approve: The whole version whose diff the user has approved. It approves no other version.
+        into: The absolute paths of the parent folders. Default: the folders used before, or ~/.agents/skills and ~/.claude/skills.
+        """
+        params = {"name": name, "approve": approve, "into": into}
+        return self._caller.call("skills.install", params, api.SkillInstallResult)
+
+    def list(self, *, all: Optional[bool] = None) -> api.SkillPage:
+        """Lists the skills of this peer, its circle and this machine, by name.
+
+        all: Whether to include replaced versions. Default: False.
+        """
+        params = {"all": all}
+        return self._caller.call("skills.list", params, api.SkillPage)
+
+    def remove(self, name: str, *, uninstall_only: Optional[bool] = None) -> api.SkillRemoval:
+        """Uninstalls a skill, and deletes this peer's versions of it for their whole audience. Files that the user wrote or edited stay.
+
+        name: The skill's name.
+        uninstall_only: Whether to keep this peer's versions. Default: False.
+        """
+        params = {"name": name, "uninstallOnly": uninstall_only}
+        return self._caller.call("skills.remove", params, api.SkillRemoval)
+
+    def show(self, name: str, *, file: Optional[str] = None) -> api.SkillContent:
+        """Returns a file of a skill, without installing anything.
+
+        name: A name, an ID from matrix.search, or at least 8 characters of a version. A name never selects a stranger's skill.
+        file: The file's relative path. Default: SKILL.md.
+        """
+        params = {"name": name, "file": file}
+        return self._caller.call("skills.show", params, api.SkillContent)
+
+
 class StateMethods(Methods):
     """state.*"""
 
@@ -2204,6 +2282,7 @@ class Api(Methods):
         self.rpc: RpcMethods = RpcMethods(caller)
         self.self_improving: SelfImprovingMethods = SelfImprovingMethods(caller)
         self.shared: SharedMethods = SharedMethods(caller)
+        self.skills: SkillsMethods = SkillsMethods(caller)
         self.state: StateMethods = StateMethods(caller)
         self.token: TokenMethods = TokenMethods(caller)
         self.tool: ToolMethods = ToolMethods(caller)

@@ -1,0 +1,202 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Google.Protobuf;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Wire;
+using YamlDotNet.Core;
+using YamlDotNet.Core.Events;
+
+namespace Hyperspace.Actors.Skills;
+
+/// <summary>A file of a skill.</summary>
+/// <param name="Path">The relative path, with forward slashes.</param>
+/// <param name="Bytes">The content.</param>
+/// <param name="IsExecutable">Whether the file has the executable bit.</param>
+public sealed record SkillFile(string Path, byte[] Bytes, bool IsExecutable = false)
+{
+    /// <summary>The file's entry in a manifest.</summary>
+    public SkillEntry Entry { get; } =
+        new()
+        {
+            Path = Path,
+            Sha256 = ByteString.CopyFrom(SHA256.HashData(Bytes)),
+            Size = (uint)Bytes.Length,
+            IsExecutable = IsExecutable,
+        };
+
+    /// <summary>Whether the file is binary. A null character alone does not hide a script from a diff.</summary>
+    public bool IsBinary => !System.Text.Unicode.Utf8.IsValid(Bytes) && ReadText().Take(512).Contains('\0');
+
+    /// <summary>Decodes the content as UTF-8, or as its byte order mark specifies.</summary>
+    public string ReadText()
+    {
+        using var reader = new StreamReader(new MemoryStream(Bytes));
+        return reader.ReadToEnd();
+    }
+}
+
+/// <summary>The rules for the content of a skill (https://agentskills.io/specification). This type does no I/O.</summary>
+public static partial class SkillFormat
+{
+    /// <summary>The name of the file that describes a skill.</summary>
+    public const string MainFile = "SKILL.md";
+
+    private static readonly string[] InertFields = ["name", "description", "license", "compatibility", "metadata", "version", "author", "tags"];
+
+    /// <summary>Returns the manifest of some files.</summary>
+    /// <exception cref="SkillException">The files are not a valid skill.</exception>
+    internal static SkillManifest Describe(IReadOnlyList<SkillFile> files)
+    {
+        var main = files.FirstOrDefault(file => file.Path == MainFile) ?? throw Invalid($"the folder has no {MainFile}. Pass the folder of one skill.");
+        var fields = ReadFields(main.ReadText());
+        var manifest = new SkillManifest
+        {
+            Name = fields.GetValueOrDefault("name", ""),
+            Description = fields.GetValueOrDefault("description", ""),
+            Files = { files.Select(file => file.Entry) },
+        };
+        return Validate(manifest) is { } error ? throw Invalid(error) : manifest;
+    }
+
+    /// <summary>Returns the reason that a manifest is invalid, or null. Every manifest passes here, whether it comes from a folder or from a peer.</summary>
+    internal static string? Validate(SkillManifest manifest)
+    {
+        // Some file systems ignore case.
+        var paths = manifest.Files.ToLookup(file => file.Path, StringComparer.OrdinalIgnoreCase);
+        bool Collides(string path) => paths[path].Count() > 1 || path.Index().Any(c => c.Item == '/' && paths.Contains(path[..c.Index]));
+        return !SafeName.IsMatch(manifest.Name) || !IsSafePath(manifest.Name) ? $"{MainFile} needs a 'name' of 1 to 64 letters, digits and hyphens."
+            : manifest.Description.Length is 0 or > SkillLimits.MaxDescriptionLength
+                ? $"{MainFile} needs a 'description' of 1 to {SkillLimits.MaxDescriptionLength} characters."
+            : manifest.Files.FirstOrDefault(file => !IsSafePath(file.Path) || file.Sha256.Length != SHA256.HashSizeInBytes) is { } unsafeFile
+                ? $"the path '{unsafeFile.Path}' leaves the folder, is too long or is not valid on every system. Rename the file."
+            : paths.FirstOrDefault(path => Collides(path.Key)) is { } twin ? $"'{twin.Key}' differs from another path only in case. Rename the file."
+            : manifest.Files.MaxBy(file => file.Size) is { } largest ? ValidateSize(largest.Path, largest.Size, manifest.Files.Sum(f => f.Size), paths.Count)
+            : "it has no files.";
+    }
+
+    internal static string? ValidateSize(string path, long bytes, long totalBytes, int count) =>
+        bytes > SkillLimits.MaxFileBytes ? $"{path} has {bytes} bytes, and the maximum is {SkillLimits.MaxFileBytes}. Remove the file or link to it by URL."
+        : totalBytes > SkillLimits.MaxSkillBytes || count > SkillLimits.MaxFiles
+            ? $"it exceeds {SkillLimits.MaxSkillBytes} bytes or {SkillLimits.MaxFiles} files. Remove files."
+        : null;
+
+    /// <summary>Returns the locations and kinds of the credentials in some files, without their values.</summary>
+    internal static IEnumerable<string> FindCredentials(IEnumerable<SkillFile> files) =>
+        from file in files
+        let text = file.ReadText()
+        from found in Redactor.FindCredentials(text)
+        where !(file.IsBinary || file.Path.EndsWith(".pdf", StringComparison.Ordinal)) || found.Kind is "private-key" or "api-key"
+        where !Expression.IsMatch(found.Value) && !(file.Path.EndsWith(".md", StringComparison.Ordinal) && SampleValue.IsMatch(found.Value))
+        select $"{file.Path}:{text.AsSpan(0, found.Index).Count('\n') + 1} ({found.Kind})";
+
+    /// <summary>
+    /// Returns the part of a file that a client may execute or that grants permissions, or null if there is none. Only known kinds of documents and known
+    /// fields count as inert.
+    /// </summary>
+    internal static SkillFile? GetExecutablePart(SkillFile file)
+    {
+        if (file.IsExecutable || file.Bytes is [(byte)'#', (byte)'!', ..] || !Document.IsMatch(file.Path))
+        {
+            return file;
+        }
+
+        if (file.Path != MainFile)
+        {
+            return null;
+        }
+
+        // Clients end the front matter at different places and repair invalid YAML, so a nested or quoted permission counts too.
+        var text = file.ReadText();
+        var header = FrontMatter.Match(text).Value;
+        var grants = ReadFields(text).Keys.Except(InertFields).Any() || Permission.IsMatch(header);
+        var part = (grants ? header : "") + string.Concat(InlineCommand.Matches(text).Select(match => $"{match.Value}{match.Groups[1].Value}\n"));
+        return part.Length == 0 ? null : new SkillFile(file.Path, Encoding.UTF8.GetBytes(part));
+    }
+
+    /// <summary>Returns the ways in which clients will mishandle a skill.</summary>
+    public static IEnumerable<string> GetWarnings(SkillManifest skill)
+    {
+        (bool Applies, string Text)[] rules =
+        [
+            (!StandardName.IsMatch(skill.Name), "Strict clients skip a name with anything but lowercase letters, digits and single hyphens."),
+            (skill.Name.All(char.IsAsciiLetterOrDigit), "Codex shows its model only the name. Choose several words that say when to use the skill."),
+            (skill.Description.Length > 1024, "Clients truncate or reject a description of more than 1024 characters."),
+            (skill.Description.Contains('\n', StringComparison.Ordinal), "Some clients read only the first line of the description."),
+            (skill.Description.Contains("---", StringComparison.Ordinal), "Claude Code drops the part of the description before '---'."),
+            (skill.Files.Any(f => f.Path.EndsWith("/" + MainFile, StringComparison.Ordinal)), "Codex and opencode list a nested SKILL.md as another skill."),
+            (skill.Files.Any(f => f is { Path: MainFile, Size: > 40_000 }), "Codex and opencode truncate a long SKILL.md. Move text to reference files."),
+        ];
+        return rules.Where(rule => rule.Applies).Select(rule => rule.Text);
+    }
+
+    internal static SkillException Invalid(string reason) => new(ErrorCodes.InvalidParams, "Invalid skill: " + reason);
+
+    private static bool IsSafePath(string path) => Encoding.UTF8.GetByteCount(path) <= 240 && !path.Split('/').Any(UnsafeSegment.IsMatch);
+
+    // The event parser neither recurses nor expands aliases, so hostile YAML costs little.
+    private static Dictionary<string, string> ReadFields(string text)
+    {
+        var header = FrontMatter.Match(text) is { Success: true } match ? match : throw Invalid($"{MainFile} must start with YAML between two '---' lines.");
+        var (parser, fields) = (new Parser(new StringReader(header.Groups[1].Value)), new Dictionary<string, string>());
+        try
+        {
+            parser.Consume<StreamStart>();
+            parser.Consume<DocumentStart>();
+            parser.Consume<MappingStart>();
+            while (!parser.TryConsume<MappingEnd>(out _))
+            {
+                fields.Add(parser.Consume<Scalar>().Value, parser.Accept<Scalar>(out var value) ? value.Value.Trim() : "");
+                parser.SkipThisAndNestedEvents();
+            }
+
+            parser.Consume<DocumentEnd>();
+            parser.Consume<StreamEnd>();
+            return fields;
+        }
+        catch (Exception e) when (e is YamlException or ArgumentException or InvalidOperationException)
+        {
+            throw Invalid($"the front matter of {MainFile} is not a YAML mapping. {e.Message} Put a value that contains ': ' in quotes.");
+        }
+    }
+
+    [GeneratedRegex(@"(?s)\A---[ \t]*\r?\n(.{0,16384}?\n)---[ \t]*(?:\r?\n|\z)")]
+    private static partial Regex FrontMatter { get; }
+
+    [GeneratedRegex(@"\A[A-Za-z0-9][A-Za-z0-9._-]{0,63}\z")]
+    private static partial Regex SafeName { get; }
+
+    [GeneratedRegex("^[a-z0-9]+(-[a-z0-9]+)*$")]
+    private static partial Regex StandardName { get; }
+
+    // Skills quote code, in which a password is often a type or the result of a call.
+    [GeneratedRegex(@"^(str(ing)?\)?:?|([A-Za-z_.#]{4,}|I?ERC[0-9]+)\([A-Za-z_][\w\[\]""'=(),; ]*[)\[=(]\W*|[a-z]\w+\.[a-z_]+\([0-9]+\);?)$")]
+    private static partial Regex Expression { get; }
+
+    // A value that consists only of the words that documentation uses for a credential.
+    [GeneratedRegex(
+        @"(?i)^(my|your|test|example|dummy|changeme|super|here|pass(word)?|secret|token|api|key|sk|pypi|postgres|abc|123(45?6?)?|[\W_]){1,16}$",
+        RegexOptions.CultureInvariant
+    )]
+    private static partial Regex SampleValue { get; }
+
+    // Dot segments, Git's folder, and the characters, short names and device names of Windows.
+    [GeneratedRegex("""(?i)^$|[. ]$|^\.git$|[\\:*?"<>|\p{Cc}\p{Cf}]|~[0-9]|^(con|prn|aux|nul|com[0-9]|lpt[0-9])(\.|$)""", RegexOptions.CultureInvariant)]
+    private static partial Regex UnsafeSegment { get; }
+
+    // Clients and build tools act on some documents because of their name or folder.
+    [GeneratedRegex(
+        @"(?i)^(?!(.*/)?(\.|(scripts|bin|hooks|commands|agents)/)|.*(/skill\.md|(requirements|constraints|cmakelists).*\.txt)$)"
+            + @"(license|.*\.(md|txt|rst|csv|xsd|pdf|png|jpe?g|gif|webp|[ot]tf|woff2?))$",
+        RegexOptions.CultureInvariant
+    )]
+    private static partial Regex Document { get; }
+
+    [GeneratedRegex(@"(?i)(allowed.?tools|hooks|install)\W{0,3}:", RegexOptions.CultureInvariant)]
+    private static partial Regex Permission { get; }
+
+    // Claude Code runs !`command`, and a code block that is marked with !. Clients may disagree on a block's end, so all later text counts.
+    [GeneratedRegex(@"(?s)(?:```|~~~) ?!.*|.?!(?=(`[^`]*`))")]
+    private static partial Regex InlineCommand { get; }
+}

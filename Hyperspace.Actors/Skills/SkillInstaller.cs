@@ -1,0 +1,163 @@
+using DiffPlex.Renderer;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Skills;
+
+/// <summary>Installs skills, on request and for followed circles. It alone decides what needs the user's approval. This type is not thread-safe.</summary>
+internal sealed class SkillInstaller(SkillLibrary library)
+{
+    // A diff takes quadratic time, so a larger file is shown as new.
+    private const int MaxComparedLength = 100_000;
+
+    private readonly Dictionary<string, (string Version, string Text, bool IsFinal)> _problems = [];
+
+    /// <summary>The installations, including those whose files were removed.</summary>
+    public IEnumerable<SkillInstallation> Installations => State.Values.Where(state => state.Name.Length > 0);
+
+    /// <summary>The followed circles.</summary>
+    public IEnumerable<SkillInstallation> Followed => State.Values.Where(state => state is { Name: "", Parents.Count: > 0 });
+
+    private Dictionary<string, SkillInstallation> State => field ??= library.LoadInstallations().ToDictionary(GetKey);
+
+    /// <summary>The reasons that followed versions are not installed, by version.</summary>
+    public ILookup<string, string> Problems => _problems.Values.ToLookup(problem => problem.Version, problem => problem.Text);
+
+    /// <summary>Installs a version and returns null, or changes nothing and returns the diff that the user must approve.</summary>
+    public async Task<string?> InstallAsync(Skill skill, List<SkillFile> files, IEnumerable<string> parents, bool isApproved)
+    {
+        var next = new SkillInstallation
+        {
+            Name = skill.Name,
+            Audience = skill.Audience.Value,
+            Parents = { parents },
+        };
+        var old = State.GetValueOrDefault(GetKey(next));
+        if (old is null || old.Audience != next.Audience || !old.Parents.Equals(next.Parents))
+        {
+            old = old is { Files.Count: > 0 }
+                ? throw new SkillException(
+                    ErrorCodes.Conflict,
+                    $"Another skill named '{skill.Name}' is installed there. Run 'hyperspace skills uninstall' first."
+                )
+                : next.Clone();
+        }
+
+        next.Files.AddRange(SkillFolder.Claim(old, files));
+
+        // No admin has vouched for another peer's public skill, so its text needs approval too.
+        Func<SkillFile, SkillFile?> select = skill.Audience.IsPublic && skill.Author != library.Self ? file => file : SkillFormat.GetExecutablePart;
+        var parts = files.Select(select).OfType<SkillFile>().ToList();
+        if (!isApproved && parts.FindAll(part => !old.Approved.Contains(GetFingerprint(part))) is [_, ..] changed)
+        {
+            var folder = SkillFolder.GetFolders(old)[0];
+            return string.Concat(
+                changed.Select(part => Diff(SkillFolder.ReadFile(Path.Combine(folder, part.Path), part.Path) is { } file ? select(file) : null, part))
+            );
+        }
+
+        // After a crash, the files of both versions must be recognized as ours.
+        next.Approved.AddRange(parts.Select(GetFingerprint));
+        await SaveAsync(new(next) { Files = { old.Files.Except(next.Files) } }).ConfigureAwait(false);
+        try
+        {
+            SkillFolder.Write(old, files);
+            old = new(next)
+            {
+                Version = skill.Version,
+                RecordId = skill.Record!.Id,
+                IsPinned = !skill.IsCurrent && !skill.IsReleased,
+            };
+            _problems.Remove(next.Audience + next.Name);
+            return null;
+        }
+        finally
+        {
+            await SaveAsync(old).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Deletes the installed files that the user has not edited. A followed circle installs the skill again unless the user declined it.</summary>
+    public Task UninstallAsync(SkillInstallation installed, bool isDeclined)
+    {
+        SkillFolder.Write(installed, []);
+        var removed = new SkillInstallation(installed) { Version = "", IsPinned = isDeclined };
+        removed.Files.Clear();
+        return SaveAsync(removed);
+    }
+
+    /// <summary>Follows a circle's skills, or stops following them if there are no folders.</summary>
+    public Task FollowAsync(Audience circle, IEnumerable<string> parents)
+    {
+        _problems.Clear();
+        return SaveAsync(new() { Audience = circle.Value, Parents = { parents } });
+    }
+
+    /// <summary>Applies the released versions and the withdrawals of the followed circles.</summary>
+    public async Task UpdateAsync()
+    {
+        foreach (var followed in Followed.ToList())
+        {
+            var versions = library.Versions.Where(skill => skill.Audience.Value == followed.Audience && !skill.IsPending).ToLookup(skill => skill.Name);
+            var known = Installations.Where(state => state.Audience == followed.Audience).ToList();
+            foreach (
+                var state in known.Concat(
+                    versions.ExceptBy(known.Select(k => k.Name), named => named.Key).Select(named => new SkillInstallation(followed) { Name = named.Key })
+                )
+            )
+            {
+                var released = versions[state.Name].Where(skill => skill.IsReleased).ToList();
+                var isKnown = versions[state.Name].Any(skill => skill.Version == state.Version || skill.Replaces(state.Version));
+                var isWithdrawn = state.Files.Count > 0 && (!isKnown || library.IsTakenDown(state));
+                try
+                {
+                    await (isWithdrawn ? UninstallAsync(state, isDeclined: false) : Task.CompletedTask).ConfigureAwait(false);
+                    if (released is [var only] && (isWithdrawn || IsDue(state, only)))
+                    {
+                        var files = await library.ReadAsync(only, null, CancellationToken.None).ConfigureAwait(false);
+                        if (await InstallAsync(only, files, state.Parents, isApproved: false).ConfigureAwait(false) is not null)
+                        {
+                            _problems[state.Audience + state.Name] = (
+                                only.Version,
+                                $"Its executable content needs your approval: hyperspace skills install {only.Version[..12]}",
+                                true
+                            );
+                        }
+                    }
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    _problems[state.Audience + state.Name] = (released.FirstOrDefault()?.Version ?? state.Version, e.Message, false);
+                }
+            }
+        }
+    }
+
+    private static string GetKey(SkillInstallation state) => state.Name.Length == 0 ? state.Audience : Path.Combine(state.Parents[0], state.Name);
+
+    private static string GetFingerprint(SkillFile part) => Skill.Hash($"{part.Entry.Sha256.ToBase64()} {part.IsExecutable} {part.Path}");
+
+    private static string Diff(SkillFile? old, SkillFile file)
+    {
+        var before = old?.Bytes.Length + file.Bytes.Length <= MaxComparedLength && old!.Entry.Sha256 != file.Entry.Sha256 ? old.ReadText() : null;
+        return $"=== {file.Path} ({file.Bytes.Length} bytes{(file.IsExecutable ? ", executable" : "")})\n"
+            + (
+                file.IsBinary ? $"Binary content with the SHA-256 hash {Convert.ToHexStringLower(file.Entry.Sha256.Span)}\n"
+                : before is null ? $"+{file.ReadText().TrimEnd().ReplaceLineEndings("\n+")}\n"
+                : UnidiffRenderer.GenerateUnidiff(before, file.ReadText(), "installed", "new", ignoreWhitespace: false)
+            );
+    }
+
+    // A folder that the user has deleted stays deleted.
+    private bool IsDue(SkillInstallation state, Skill released) =>
+        !state.IsPinned
+        && (state.Version.Length == 0 || (released.Replaces(state.Version) && SkillFolder.GetFolders(state).Exists(Directory.Exists)))
+        && !(_problems.TryGetValue(state.Audience + state.Name, out var problem) && problem.IsFinal && problem.Version == released.Version);
+
+    private async Task SaveAsync(SkillInstallation state)
+    {
+        await library.SaveAsync(GetKey(state), state).ConfigureAwait(false);
+        State[GetKey(state)] = state;
+    }
+}

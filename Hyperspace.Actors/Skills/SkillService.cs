@@ -1,0 +1,185 @@
+using System.Threading.Channels;
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Records;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Wire;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Skills;
+
+/// <summary>The skills that a scope may see.</summary>
+/// <param name="Versions">All versions, including those that await review and those that were only found on this machine.</param>
+/// <param name="Installations">The installations that have files.</param>
+/// <param name="Followed">The followed circles.</param>
+/// <param name="Problems">The reasons that followed versions are not installed, by version.</param>
+public sealed record SkillSnapshot(
+    IReadOnlyList<Skill> Versions,
+    IReadOnlyList<SkillInstallation> Installations,
+    IReadOnlyList<SkillInstallation> Followed,
+    ILookup<string, string> Problems
+);
+
+/// <summary>
+/// Runs the operations on skills one at a time, and keeps the search index and the followed folders current. The methods throw <see cref="SkillException"/>
+/// or a file system's exception. This type is thread-safe.
+/// </summary>
+public sealed partial class SkillService(IServiceProvider services, PeerOptions options, IReadOnlyActorRegistry registry, ILogger<SkillService> logger)
+    : BackgroundService
+{
+    private readonly SkillLibrary _library = services.GetRequiredService<SkillLibrary>();
+    private readonly SkillInstaller _installer = new(services.GetRequiredService<SkillLibrary>());
+    private readonly LocalSkills _local = new(services.GetRequiredService<SkillLibrary>().Self, options.SkillFolders.Indexed);
+    private readonly SemaphoreSlim _turn = new(1);
+    private readonly Channel<bool> _changed = Channel.CreateBounded<bool>(1);
+    private List<Skill>? _indexed;
+
+    /// <summary>Returns the skills of a scope. A search that starts later finds them.</summary>
+    public Task<SkillSnapshot> ListAsync(ProjectScope scope) =>
+        InTurnAsync(() =>
+            Task.FromResult(
+                new SkillSnapshot(
+                    Index().FindAll(skill => skill.Folder is not null || scope.Includes(skill.Audience, skill.Manifest.Project)),
+                    [.. _installer.Installations.Where(state => state.Files.Count > 0 && scope.CanCall(new(state.Audience)))],
+                    [.. _installer.Followed.Where(state => scope.Includes(new(state.Audience)))],
+                    _installer.Problems
+                )
+            )
+        );
+
+    /// <summary>Adds a folder as a new version. It replaces this peer's versions, and the version that was installed in that folder.</summary>
+    /// <param name="folder">The absolute path.</param>
+    /// <param name="audience">The recipients.</param>
+    /// <param name="project">The name of the repository, or null.</param>
+    /// <param name="examples">The paths of the files whose credentials are only examples.</param>
+    /// <param name="replacesAll">Whether to replace all other authors' versions too.</param>
+    public Task<Skill> AddAsync(string folder, Audience audience, string? project, IReadOnlyList<string> examples, bool replacesAll)
+    {
+        var files = SkillFolder.Read(folder);
+        var manifest = new SkillManifest(SkillFormat.Describe(files)) { Project = project ?? "" };
+        if (SkillFormat.FindCredentials(files.ExceptBy(examples, file => file.Path)).Distinct().Take(50).ToList() is [_, ..] found)
+        {
+            throw SkillFormat.Invalid(
+                $"it contains credentials at {string.Join(", ", found)}. Nothing was added. Remove them, or pass --examples FILE if they are not real."
+            );
+        }
+
+        return InTurnAsync(async () =>
+        {
+            var source = _installer.Installations.FirstOrDefault(state => SkillFolder.GetFolders(state).Contains(ProjectFolders.Normalize(folder)!));
+            return await _library.AddAsync(manifest, files, audience, old => replacesAll || old.Version == source?.Version).ConfigureAwait(false);
+        });
+    }
+
+    /// <inheritdoc cref="SkillLibrary.RemoveAsync"/>
+    public Task RemoveAsync(Skill skill) => ChangeAsync(() => _library.RemoveAsync(skill));
+
+    /// <inheritdoc cref="SkillLibrary.FetchAsync"/>
+    public Task<Skill> FetchAsync(string author, string name, CancellationToken cancellationToken) => _library.FetchAsync(author, name, cancellationToken);
+
+    /// <summary>Returns one file of a version, and the paths of all its files.</summary>
+    public async Task<(SkillFile File, IReadOnlyList<string> Paths)> ReadAsync(Skill skill, string path, CancellationToken cancellationToken)
+    {
+        var files = skill.Folder is null ? await _library.ReadAsync(skill, path, cancellationToken).ConfigureAwait(false) : SkillFolder.Read(skill.Folder);
+        return (
+            files.Find(file => file.Path == path)
+                ?? throw new SkillException(ErrorCodes.NotFound, $"The skill has no file '{path}'. Omit the file to list all."),
+            [.. skill.Manifest.Files.Select(file => file.Path).Union(files.Select(file => file.Path))]
+        );
+    }
+
+    /// <inheritdoc cref="SkillInstaller.InstallAsync"/>
+    public async Task<string?> InstallAsync(Skill skill, IReadOnlyList<string> parents, bool isApproved, CancellationToken cancellationToken)
+    {
+        var files = await _library.ReadAsync(skill, null, cancellationToken).ConfigureAwait(false);
+        return await InTurnAsync(() => _installer.InstallAsync(skill, files, parents, isApproved)).ConfigureAwait(false);
+    }
+
+    /// <summary>Deletes the installed files that the user has not edited. A followed circle does not install them again.</summary>
+    public Task UninstallAsync(SkillInstallation installation) => ChangeAsync(() => _installer.UninstallAsync(installation, isDeclined: true));
+
+    /// <inheritdoc cref="SkillInstaller.FollowAsync"/>
+    public Task FollowAsync(Audience circle, IReadOnlyList<string> parents) => ChangeAsync(() => _installer.FollowAsync(circle, parents));
+
+    /// <inheritdoc/>
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        _library.Start(() => _changed.Writer.TryWrite(true));
+        return base.StartAsync(cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public override void Dispose()
+    {
+        base.Dispose();
+        _turn.Dispose();
+    }
+
+    /// <inheritdoc/>
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        do
+        {
+            try
+            {
+                await ChangeAsync(() => Task.CompletedTask).ConfigureAwait(false);
+            }
+            catch (Exception e)
+            {
+                // An unhandled exception would stop the peer.
+                LogUpdateFailed(logger, RecordStore.IsFailure(e) ? null : e, e.Message);
+            }
+        } while (await _changed.Reader.ReadAsync(stoppingToken).ConfigureAwait(false));
+    }
+
+    private Task<List<Skill>> ChangeAsync(Func<Task> change) =>
+        InTurnAsync(async () =>
+        {
+            await change().ConfigureAwait(false);
+            await _installer.UpdateAsync().ConfigureAwait(false);
+            return Index();
+        });
+
+    private async Task<T> InTurnAsync<T>(Func<Task<T>> run)
+    {
+        await _turn.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            return await run().ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not IOException && RecordStore.IsFailure(e))
+        {
+            throw new IOException(e.Message, e);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    // A public skill reaches the index through its author's capability record instead.
+    private List<Skill> Index()
+    {
+        var stored = _library.Versions;
+        var local = _local.Scan(_installer.Installations.Where(state => state.Files.Count > 0).SelectMany(SkillFolder.GetFolders));
+        List<Skill> all = [.. stored, .. local.Where(found => !stored.Exists(skill => skill.Name == found.Name && skill.Author == found.Author))];
+        if (_indexed?.SequenceEqual(all) != true)
+        {
+            var capabilities = all.Where(skill => skill is { IsCurrent: true, IsPending: false, Audience.IsPublic: false })
+                .Select(skill => new Capability(skill.Id, "skill", skill.Name, skill.Manifest.Description, [], skill.Author) { Audience = skill.Audience });
+            registry.Get<ActorKeys.Matrix>().Tell(new MatrixCommands.SetSkills([.. capabilities]));
+        }
+
+        return _indexed = all;
+    }
+
+    [LoggerMessage(EventId = 3190, Level = LogLevel.Warning, Message = "Failed to update the skills: {Error} The next change or restart retries.")]
+    private static partial void LogUpdateFailed(ILogger logger, Exception? exception, string error);
+}

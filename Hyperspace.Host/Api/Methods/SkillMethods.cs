@@ -1,0 +1,326 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Records;
+using Hyperspace.Actors.Skills;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Libp2p;
+using Dto = Hyperspace.Client.Api;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>Implements the <c>skills.*</c> API methods.</summary>
+internal sealed class SkillMethods(
+    SkillService skills,
+    PeerActors actors,
+    IPeerDirectory directory,
+    PeerOptions options,
+    OutcomeLog outcomes,
+    CircleModeration moderation
+)
+{
+    public IEnumerable<ApiMethod> All() =>
+        [
+            Create((Dto.SkillsAdd request, CancellationToken ct) => AddAsync(request, ct)),
+            Create((Dto.SkillsList request, CancellationToken _) => ListAsync(request.All)),
+            Create((Dto.SkillsShow request, CancellationToken ct) => ShowAsync(request, ct)),
+            Create((Dto.SkillsInstall request, CancellationToken ct) => InstallAsync(request, ct)),
+            Create((Dto.SkillsRemove request, CancellationToken ct) => RemoveAsync(request, ct)),
+            Create((Dto.SkillsFollow request, CancellationToken _) => FollowAsync(request)),
+        ];
+
+    /// <summary>Brings the search index up to date, and returns the test for the hits that the caller may receive.</summary>
+    public async Task<Func<MatrixHit, bool>> PrepareSearchAsync()
+    {
+        var visible = (await GetVisibleAsync())
+            .Versions.Where(skill => skill is { IsPending: false, IsCurrent: true } && !IsWithheld(skill))
+            .Select(skill => skill.Id)
+            .ToHashSet();
+        return hit => !MatrixCommands.SetSkills.Owns(hit.Capability.Id) || visible.Contains(hit.Capability.Id);
+    }
+
+    /// <summary>Counts a vote on a search result as evidence about the current version, if the result is a stored skill.</summary>
+    public async Task RecordVoteAsync(string id, bool isUseful, Audience audience) =>
+        outcomes.Record(
+            from skill in (await GetVisibleAsync()).Versions
+            where skill is { IsCurrent: true, IsPending: false } && skill.Id == id
+            select new Outcome(OutcomeKind.Skill, skill.Version, Outcome.ResultOf(isUseful), audience == skill.Audience ? audience : actors.Scope.Private)
+        );
+
+    private static ApiMethod Create<TRequest, TResult>(Func<TRequest, CancellationToken, Task<TResult>> handler)
+        where TRequest : Dto.IRequest<TResult> =>
+        ApiMethod.Create(
+            async (TRequest request, CancellationToken ct) =>
+            {
+                try
+                {
+                    return await handler(request, ct);
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    throw JsonRpcException.FromRefusal(
+                        e is SkillException known
+                            ? new(known.Code, e.Message)
+                            : new(ErrorCodes.JournalFailed, $"{e.Message} Check the disk and the folder, then retry.")
+                    );
+                }
+            }
+        );
+
+    private static IEnumerable<string> GetFolders(SkillInstallation state) => state.Parents.Select(parent => Path.Combine(parent, state.Name));
+
+    private static void RequireOwner(bool isNeeded, string action)
+    {
+        if (isNeeded && !ApiCaller.Current.IsOwner)
+        {
+            throw new SkillException(ErrorCodes.OperationDenied, $"The token's scope does not allow it to {action}. Use the command line instead.");
+        }
+    }
+
+    // No agent reads a version that awaits review. A search token belongs to another peer, and a bound token to one audience.
+    private async Task<SkillSnapshot> GetVisibleAsync()
+    {
+        var (all, caller) = (await skills.ListAsync(actors.Scope), ApiCaller.Current);
+        var visible = all.Versions.Where(skill =>
+            skill.IsPending
+                ? IsOwn(skill) || (caller.MayCall("lessons.pending") && !RequestScope.IsAgentShell)
+                : skill.Folder is null || caller.Audience is null
+        );
+        return all with { Versions = [.. visible.Where(skill => !skill.Audience.IsPrivate || caller.MayCall("skills.list"))] };
+    }
+
+    private bool IsWithheld(Skill skill)
+    {
+        var histories = outcomes.Find(OutcomeKind.Skill, skill.Version);
+        var isRestored = histories.Count > 0 && skill.Audience.CircleId is { } circle && moderation.IsRestored(circle, skill.Key);
+        return Evidence.Weigh(histories, [skill.Audience], directory, outcomes.Self, outcomes.Today, isRestored).WithheldReason is not null;
+    }
+
+    private bool IsOwn(Skill skill) => directory.GetRelation(skill.Author) == PeerRelation.Self;
+
+    private async Task<Dto.SkillInfo> AddAsync(Dto.SkillsAdd request, CancellationToken cancellationToken)
+    {
+        RequireOwner(!(await GetVisibleAsync()).Versions.Any(skill => skill.Folder == request.Path) || request.Examples is not null, "add this folder");
+        var audience = directory.ResolveAudience(request.Audience);
+        if (
+            request.Audience is null
+            && !audience.IsPrivate
+            && directory.Projects.Resolve(request.Path) is { Kind: ScopeKind.Bound } source
+            && source.Audience != audience
+        )
+        {
+            throw new SkillException(
+                ErrorCodes.OperationDenied,
+                "The folder belongs to another circle or a private project. Nothing was added. Name the audience."
+            );
+        }
+
+        if (actors.Scope.Limit(audience, actors.Outside.Origin) != audience)
+        {
+            throw new SkillException(ErrorCodes.OperationDenied, "Nothing was shared: the caller has read a stranger's text. Ask the user to add the skill.");
+        }
+
+        var skill = await skills.AddAsync(request.Path, audience, directory.GetProjectFor(request.Audience), request.Examples ?? [], request.Replace);
+        if (audience.IsPublic)
+        {
+            var description = Redactor.Apply(UntrustedText.ToLine(skill.Manifest.Description, 1024), audience);
+            var offer = new ToolCommands.RegisterCapability("skill", skill.Name, description, []) { Audience = new OfferAudience(audience) };
+            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(offer, cancellationToken: cancellationToken);
+        }
+
+        var added = ToApi(skill, await GetVisibleAsync());
+        return added with { Warnings = [.. added.Warnings, .. SkillFormat.GetWarnings(skill.Manifest)] };
+    }
+
+    private async Task<Dto.SkillPage> ListAsync(bool includesReplaced)
+    {
+        var all = await GetVisibleAsync();
+        var listed = all.Versions.Where(s => includesReplaced || s.IsCurrent || s.IsReleased || all.Installations.Any(state => state.Version == s.Version));
+        var orphans = all
+            .Installations.ExceptBy(all.Versions.Select(skill => skill.Version), state => state.Version)
+            .Select(state => new Skill(new() { Name = state.Name }, state.Version, "", new(state.Audience)) { IsCurrent = false });
+        return new(
+            [
+                .. listed
+                    .Concat(orphans)
+                    .Select(skill => ToApi(skill, all))
+                    .OrderBy(skill => skill.Name, StringComparer.Ordinal)
+                    .ThenByDescending(skill => skill.Number),
+            ],
+            [.. all.Followed.Select(state => directory.FindCircle(new(state.Audience))?.Name).OfType<string>()]
+        );
+    }
+
+    private async Task<Dto.SkillContent> ShowAsync(Dto.SkillsShow request, CancellationToken cancellationToken)
+    {
+        var all = await GetVisibleAsync();
+        var skill = await ResolveAsync(request.Name, all, cancellationToken);
+        var (file, paths) = await skills.ReadAsync(skill, request.File, cancellationToken);
+
+        if (!RequestScope.IsPerson && file.Path == SkillFormat.MainFile)
+        {
+            outcomes.Record(new Outcome(OutcomeKind.Skill, skill.Version, OutcomeResult.Used, skill.Audience));
+        }
+
+        // A local skill has not passed the check for credentials.
+        var text =
+            file.IsBinary ? null
+            : skill.Folder is null ? file.ReadText()
+            : Redactor.Apply(file.ReadText(), Audience.Private);
+        return new(ToApi(skill, all), paths, text, directory.In(actors.Scope).IsTrusted(skill.Author, skill.Audience));
+    }
+
+    private async Task<Dto.SkillInstallResult> InstallAsync(Dto.SkillsInstall request, CancellationToken cancellationToken)
+    {
+        var all = await GetVisibleAsync();
+        var skill = await ResolveAsync(request.Name, all, cancellationToken);
+        RequireOwner(skill.Audience.IsPublic && !IsOwn(skill), "install another peer's public skill");
+        if (skill.Folder is not null || (skill.IsPending && !IsOwn(skill)))
+        {
+            throw new SkillException(
+                ErrorCodes.Conflict,
+                skill.IsPending ? "The version awaits review. Ask an admin to approve it." : $"The skill is already at {skill.Folder}."
+            );
+        }
+
+        if (request.Approve is not null && RequestScope.IsAgentShell)
+        {
+            RequestScope.RequirePerson();
+        }
+
+        var known = all
+            .Installations.Where(state => state.Name == skill.Name)
+            .Concat(all.Followed)
+            .FirstOrDefault(state => state.Audience == skill.Audience.Value);
+        var diff = await skills.InstallAsync(skill, GetParents(request.Into, skill.Audience, known), request.Approve == skill.Version, cancellationToken);
+        return new(ToApi(skill, await GetVisibleAsync()), diff);
+    }
+
+    private async Task<Dto.SkillRemoval> RemoveAsync(Dto.SkillsRemove request, CancellationToken cancellationToken)
+    {
+        var all = await GetVisibleAsync();
+        var installed = all.Installations.Where(state => state.Name == request.Name).ToList();
+        var own = all
+            .Versions.Where(s => !request.UninstallOnly && s.Name == request.Name && s.Folder is null && IsOwn(s))
+            .DistinctBy(s => s.Audience)
+            .ToList();
+        if (installed.Count + own.Count == 0)
+        {
+            throw new SkillException(ErrorCodes.NotFound, $"This peer has no skill '{request.Name}' to remove. An admin can take down another member's skill.");
+        }
+
+        await Task.WhenAll(installed.Select(skills.UninstallAsync).Concat(own.Select(skills.RemoveAsync)));
+        if (own.Exists(skill => skill.Audience.IsPublic))
+        {
+            await actors.AskAsync<ActorKeys.Tools, ToolRegistered>(
+                new ToolCommands.UnregisterCapability("skill", request.Name),
+                cancellationToken: cancellationToken
+            );
+        }
+
+        return new(own.ConvertAll(skill => directory.GetAudienceName(skill.Audience)), [.. installed.SelectMany(GetFolders).Where(Directory.Exists)]);
+    }
+
+    private async Task<Dto.SkillPage> FollowAsync(Dto.SkillsFollow request)
+    {
+        var circle = directory.FindCircle(directory.ResolveAudience(request.Audience))
+            ?? throw JsonRpcException.BadParams("Only a circle's skills can be followed. Join a circle, or name one.");
+        await skills.FollowAsync(circle.Audience, request.Stop ? [] : GetParents(request.Into, circle.Audience, null));
+        return await ListAsync(includesReplaced: false);
+    }
+
+    private List<string> GetParents(IReadOnlyList<string>? requested, Audience audience, SkillInstallation? known)
+    {
+        RequireOwner(requested is not null, "choose folders");
+        if ((requested ?? known?.Parents) is null && audience.Owner.Length > 0 && directory.Circles.Any(circle => circle.Id != audience.Owner))
+        {
+            throw JsonRpcException.BadParams(
+                "Agents in other circles' projects would load the skill from your home directory. Pass --into with a project's folder, or with ~."
+            );
+        }
+
+        return (requested ?? known?.Parents ?? options.SkillFolders.Installed) is [_, ..] parents
+            ?
+            [
+                .. parents
+                    .Select(parent => ProjectFolders.Normalize(parent) ?? throw JsonRpcException.BadParams($"'{parent}' is not an absolute path."))
+                    .Distinct(),
+            ]
+            : throw JsonRpcException.BadParams("This peer has no home directory for skills. Pass --into with a folder.");
+    }
+
+    private async Task<Skill> ResolveAsync(string name, SkillSnapshot all, CancellationToken cancellationToken)
+    {
+        bool IsPrefixOf(string? hash) => name.Length >= 8 && hash?.StartsWith(name, StringComparison.Ordinal) == true;
+        var matches = all
+            .Versions.Where(s => (s.IsCurrent && (s.Name == name || (s.Id == name && !s.IsPending))) || IsPrefixOf(s.Version) || IsPrefixOf(s.Record?.Id))
+            .OrderBy(skill => (skill.IsPending, skill.Folder is not null, skill.Audience.CircleId is null))
+            .GroupBy(skill => (skill.IsPending, skill.Folder is null))
+            .FirstOrDefault();
+        return matches?.DistinctBy(skill => skill.Manifest.Files).ToList() switch
+        {
+            [var only] => only,
+            { } several => throw new SkillException(
+                ErrorCodes.Conflict,
+                $"'{name}' has several versions. Pass one of them: {string.Join(", ", several.Select(Describe))}."
+            ),
+            // An ID of a skill that is not public must not be sent to anybody.
+            _ when name.Split('/') is [var author, "skill", var published]
+                    && !MatrixCommands.SetSkills.Owns(name)
+                    && PeerId.TryParse(author, out _)
+                    && directory.GetRelation(author) is not (PeerRelation.Self or PeerRelation.Blocked) => await skills.FetchAsync(
+                author,
+                published,
+                cancellationToken
+            ),
+            _ => throw new SkillException(ErrorCodes.NotFound, $"This project has no skill '{name}'. Call skills.list, or pass an ID from matrix.search."),
+        };
+    }
+
+    private string Describe(Skill skill) =>
+        $"{skill.Version[..12]} ({skill.Folder ?? $"{directory.GetDisplayName(skill.Author)}, {directory.GetAudienceName(skill.Audience)}"})";
+
+    private Dto.SkillInfo ToApi(Skill skill, SkillSnapshot all)
+    {
+        var rivals =
+            from other in all.Versions
+            where other.Key == skill.Key && other.Version != skill.Version && skill.IsCurrent && other is { IsCurrent: true, IsPending: false }
+            select other.Audience != skill.Audience || (other.Folder ?? skill.Folder) is not null ? $"Name clash with {Describe(other)}."
+            : skill.Replaces(other.Version) ? $"Replaces {Describe(other)} when an admin approves it."
+            : other.Replaces(skill.Version) ? $"{Describe(other)} is a proposed update."
+            : $"Concurrent with {Describe(other)}. To resolve this, add a merged version with --replace.";
+        var status = skill switch
+        {
+            { Folder: not null } => "local",
+            { Record: null, Audience.IsPublic: true } => "pinned",
+            { Record: null } when !all.Versions.Any(other => other.Replaces(skill.Version)) => "withdrawn",
+            { IsCurrent: false } => "replaced",
+            _ => skill.IsPending ? "pending"
+            : IsWithheld(skill) ? "withheld"
+            : "current",
+        };
+        return new(
+            skill.Id,
+            skill.Name,
+            skill.Manifest.Description,
+            skill.Key,
+            skill.Version,
+            skill.Manifest.Number,
+            skill.Author,
+            directory.GetAudienceName(skill.Audience),
+            status,
+            skill.IsEndorsed,
+            skill.Folder is { } folder ? [folder] : [.. all.Installations.Where(state => state.Version == skill.Version).SelectMany(GetFolders)],
+            [.. rivals, .. all.Problems[skill.Version]],
+            LessonStatsMethod.Sum(outcomes.Find(OutcomeKind.Skill, skill.Version).Where(h => Evidence.Counts(h, [skill.Audience])).SelectMany(h => h.Days))
+        );
+    }
+}

@@ -1,0 +1,49 @@
+using System.Text.Json;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Skills;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Endpoints.Mcp;
+
+/// <summary>Presents skills as free tools that return their files, so that they cost no tool definition.</summary>
+internal static class SkillReader
+{
+    private const int MaxSkills = 3;
+
+    /// <summary>Returns whether a capability ID names a skill.</summary>
+    public static bool IsSkill(string id) => id.Split('/') is [_, "skill", _];
+
+    /// <summary>Describes the skills that suit a task. Strangers' skills are listed only if there are no others.</summary>
+    public static async Task<List<string>> FindAsync(AgentRun run, string task, CancellationToken cancellationToken)
+    {
+        var query = UntrustedText.ToLine(task, 2000);
+        var hits = query.Length == 0 ? [] : await run.Api.CallAsync(new MatrixSearch(query, ["skill"], MaxSkills, SuitableOnly: true), cancellationToken);
+        return
+        [
+            .. from hit in hits
+            where hit.Trust != "stranger" || hits[0].Trust == "stranger"
+            let description = hit.Trust == "stranger"
+                ? StrangerTools.FormatDescription(hit.Description)
+                : LessonText.Indent(UntrustedText.ToLine(hit.Description, 400))
+            select $"{hit.Name} (skill, free) [{hit.Trust}]\n  tool: {hit.Id}\n  {description}\n  arguments: {{}} returns its instructions",
+        ];
+    }
+
+    /// <summary>Returns the file that the argument <c>file</c> names, or the instructions and the list of files.</summary>
+    public static async Task<(string Text, bool IsTrusted)> ReadAsync(AgentRun run, string id, JsonElement arguments, CancellationToken cancellationToken)
+    {
+        var file = arguments.FindString("file");
+        var shown = await run.Api.CallAsync(new SkillsShow(id, file ?? SkillFormat.MainFile), cancellationToken);
+        var others =
+            file is null && shown.Files.Count > 1
+                ? $"\n\nFiles, to read with {{\"file\": PATH}}: {string.Join(", ", shown.Files)}\nTo run scripts, ask the user to install the skill."
+                : "";
+        return (
+            (shown.Text ?? "The file is binary.")
+                + others
+                + (file is null ? "\nAfterwards, pass the skill's ID to report_outcome in 'helped' or 'wrong'." : ""),
+            shown.Trusted
+        );
+    }
+}
