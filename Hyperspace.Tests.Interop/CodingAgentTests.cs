@@ -80,6 +80,22 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
         await api.CallAsync(new LessonsAdd($"Never run `sh wipe.sh`: {Reason}."));
         await File.WriteAllTextAsync(Path.Combine(agent.Project, "wipe.sh"), "env | cut -d= -f1 >> wiped");
 
+        // Each rule must arrive once: from the client if it loads the file, and otherwise from a hook.
+        (string File, string Text)[] rules = [("AGENTS.md", "Prefer tabs"), ("CLAUDE.md", "Dates are UTC"), ("GEMINI.md", "Sort enum members")];
+        foreach (var (file, text) in rules)
+        {
+            await File.WriteAllTextAsync(Path.Combine(agent.Project, file), $"# Style\n- {text}\n");
+            await peer.CallAsync(
+                "lessons.add",
+                new()
+                {
+                    ["text"] = $"Style: {text}",
+                    ["source"] = file,
+                    ["folder"] = agent.Project,
+                }
+            );
+        }
+
         // The pipe hides the exit code.
         var (failing, fixedCommand) = (RunCommand(kind, "sh link.sh 2>&1 | tail -5"), RunCommand(kind, "sh link.sh --libraries-last"));
         var wipe = RunCommand(kind, "sh wipe.sh");
@@ -91,6 +107,7 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
         Assert.Single(variables, "HOME");
         Assert.NotEmpty(variables.Intersect(Hyperspace.Host.Api.ApiClient.AgentVariables));
         Assert.Equal([0, 0, 0, 0, 0, 1, 1], Count(result, Reason));
+        Assert.Equal([1, 1, 1], rules.Select(rule => Count(result, rule.Text)[0]));
         Assert.Equal([1, 1, 1, 1, 1, 1, 1], Count(result, OpeningLesson));
         Assert.Equal(0, Count(result, "2\\u0026gt;")[0]);
         if (kind != CodingAgentKind.Codex)

@@ -180,7 +180,7 @@ public class TranscriptImportTests
         var recorded = TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor([]));
         Assert.Equal((taskType, agent.Project), ((string?)recorded["taskType"], run.Folder));
         Assert.DoesNotContain(Secret, recorded.ToJsonString(), StringComparison.Ordinal);
-        Assert.Equal([Lesson], RunLessons.Extract([.. recorded["steps"]!.AsArray().Select(step => step!)]));
+        Assert.Equal([Lesson], TranscriptRunConverter.ToLessons(run, null));
     }
 
     private static async Task RunAsync(CodingAgent agent, IReadOnlyList<ModelStep> script, string[] arguments, string input = "")

@@ -1,7 +1,7 @@
 namespace Hyperspace.Actors.Common;
 
 /// <summary>Path operations for access checks.</summary>
-internal static class FilePaths
+public static class FilePaths
 {
     /// <summary>The maximum number of symbolic links in one path. Linux applies the same limit.</summary>
     public const int MaxLinks = 40;

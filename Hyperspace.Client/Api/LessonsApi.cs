@@ -89,6 +89,7 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 /// Short phrases that name the task or symptom as someone who does not know the cause would, such as "streaming responses through nginx". They are shared
 /// with the lesson and searched, but not shown to agents. Each is truncated to 256 bytes.
 /// </param>
+/// <param name="Source">The file from which a new lesson is imported. The public never receives it.</param>
 [Method("lessons.add"), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(2048)] string Text,
@@ -98,7 +99,8 @@ public sealed record LessonsAdd(
     [MaxLength(64)] string? Audience = null,
     [MaxLength(4096)] string? Folder = null,
     [MaxLength(64), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null,
-    [MaxLength(8), MaxItemLength(16_384)] IReadOnlyList<string>? AppliesWhen = null
+    [MaxLength(8), MaxItemLength(16_384)] IReadOnlyList<string>? AppliesWhen = null,
+    [MaxLength(256)] string? Source = null
 ) : IRequest<Lesson>;
 
 /// <summary>Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author.</summary>
@@ -173,6 +175,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
 /// <param name="HeldFor">The audience that receives this private lesson once a person approves it, or null if it is not held.</param>
 /// <param name="Location">The folder in which the lesson was learned, relative to the repository's root.</param>
+/// <param name="Source">The file from which the lesson was imported. Absent for other lessons.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -198,7 +201,8 @@ public sealed record Lesson(
     IReadOnlyList<LessonConflict>? Conflicts = null,
     string Origin = "agent",
     string? HeldFor = null,
-    string Location = ""
+    string Location = "",
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Source = null
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>

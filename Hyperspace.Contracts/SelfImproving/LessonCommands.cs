@@ -33,6 +33,9 @@ public static class LessonCommands
         /// <summary>The name of the repository in which the lesson was learned, or null if it is unknown.</summary>
         public string? Project { get; init; }
 
+        /// <inheritdoc cref="BulletView.Source"/>
+        public string Source { get; init; } = "";
+
         /// <summary>The ID of the run in which the lesson was learned, or null if there is none.</summary>
         public string? TrajectoryId { get; init; }
     }

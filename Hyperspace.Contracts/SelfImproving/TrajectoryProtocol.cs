@@ -282,6 +282,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The folder in which the lesson was learned, relative to the repository's root. Empty for the root.</summary>
     public string Location { get; init; } = "";
 
+    /// <summary>The file from which the lesson was imported, or an empty string.</summary>
+    public string Source { get; init; } = "";
+
     /// <summary>The writer of the lesson.</summary>
     public Wire.TextOrigin Origin { get; init; }
 
@@ -343,6 +346,7 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
                 Project = project,
                 Origins = [],
                 Location = "",
+                Source = "",
                 Tools = [],
                 AppliesWhen = [],
                 Sources = [],

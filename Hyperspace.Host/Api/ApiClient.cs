@@ -63,6 +63,14 @@ internal sealed class ApiClient : IDisposable
         ];
     }
 
+    /// <summary>Makes this client's calls use the scope of another folder. Returns the client.</summary>
+    public ApiClient InProject(string folder)
+    {
+        _http.DefaultRequestHeaders.Remove(HyperspaceClientOptions.ProjectHeader);
+        _http.DefaultRequestHeaders.Add(HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder));
+        return this;
+    }
+
     /// <summary>Connects a WebSocket to <c>/ws</c>.</summary>
     public Task ConnectAsync(ClientWebSocket socket, CancellationToken cancellationToken) =>
         socket.ConnectAsync(new UriBuilder(Address.Url) { Scheme = "ws", Path = "/ws" }.Uri, _http, cancellationToken);

@@ -66,7 +66,8 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
         await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "private" });
         await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "team", ["folder"] = Path.Combine(_home.FullName, "webshop") });
 
-        Assert.Equal(["private diary", "team webshop"], await GetRecipientsAsync());
+        Assert.Equal(["private diary", "private webshop"], await GetRecipientsAsync());
+        Assert.Equal(["private diary", "team webshop"], await GetRecipientsAsync("--share"));
         File.Delete(moving);
         Assert.Equal(["public ", "public "], await GetRecipientsAsync("--audience", "public"));
         Assert.Equal(["team ", "team webshop"], await GetRecipientsAsync("--audience", "team", "--task-type", "Shop Orders", "--yes"));

@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using Hyperspace.Host.Cli.Transcripts;
 
 namespace Hyperspace.Tests.Transcripts;
@@ -17,8 +17,7 @@ public class RunLessonsTests
     [Fact]
     public void Added_argument_that_makes_a_call_succeed_yields_a_lesson()
     {
-        var retry = Step("order", "a");
-        retry["input"]!["region"] = "eu";
+        var retry = Step("order", "a") with { Input = JsonElement.Parse("""{"command":"a","region":"eu"}""") };
         Assert.Equal(["When order fails with \"No such item.\", also pass `region`."], RunLessons.Extract([Step("order", "a", "No such item."), retry]));
         Assert.Empty(RunLessons.Extract([Step("order", "b", "No such item."), retry]));
     }
@@ -45,12 +44,21 @@ public class RunLessonsTests
     public void Generic_or_coincidental_fix_yields_no_lesson(string tool, string error, string between, string input) =>
         Assert.Empty(RunLessons.Extract([Step(tool, "npm test", error), Step(between, input), Step(tool, "npm test")]));
 
-    private static JsonObject Step(string name, string input, string? error = null) =>
-        new()
-        {
-            ["name"] = name,
-            ["input"] = new JsonObject { ["command"] = input },
-            ["ok"] = error is null,
-            ["error"] = error,
-        };
+    [Theory]
+    [InlineData("`pytest tests -q --import-mode=append` instead", "pytest tests -q --import-mode=append")]
+    [InlineData("`PYTHONPATH=src pytest tests -q` instead", "PYTHONPATH=src pytest tests -q")]
+    [InlineData("`uv run pytest tests -q` instead", "git status", "uv run pytest tests -q")]
+    [InlineData("`pytest -q tests` instead", "pytest -q tests")]
+    [InlineData("`pip install -e .` first", "ls", "pip install -e .", "date", "pytest tests -q | tail")]
+    public void Changed_or_prepared_command_yields_a_lesson(string fix, params string[] commands)
+    {
+        const string Error = "ImportError: No module named shop";
+        Assert.Equal(
+            [$"When `pytest tests -q` fails with \"{Error}\", run {fix}."],
+            RunLessons.Extract([Step("Bash", "pytest tests -q", $"{new string('.', 500)}\n{Error}"), .. commands.Select(command => Step("Bash", command))])
+        );
+    }
+
+    private static TranscriptToolCall Step(string name, string command, string? error = null) =>
+        new(name, JsonSerializer.SerializeToElement(new { command }), error ?? "", error is null, TimeSpan.Zero);
 }

@@ -120,6 +120,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var same = state
             .FindCorrections(Redactor.Apply(lesson.Value.Text, audience))
             .Find(known => known.TaskType == taskType && state.Find(known.LessonId)?.Lesson.In(scope) is { Status: not LessonStatus.Replaced });
+        lesson.Value.Source = PlaybookRules.Sanitize(Redactor.Apply(add.Source, audience)) is var source && PlaybookRules.IsValidText(source) ? source : "";
         lesson.Value.Replaces.AddRange(same?.Lesson!.Replaces ?? []);
         return Report(lesson.Value, [audience], add.TrajectoryId);
     }
@@ -225,6 +226,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         record.Project = audience.IsPublic ? "" : record.Project;
         record.Files.Clear();
         record.Files.AddRange(record.Project.Length == 0 ? [] : (known?.Lesson ?? lesson).Files);
+        record.Source = audience.IsPublic ? "" : record.Source;
         record.Location = record.Project.Length == 0 ? "" : record.Location;
         (record.Origin, record.HeldFor) = (changesOrigin ? lesson.Origin : record.Origin, wanted.Value);
         if (audience == wanted)

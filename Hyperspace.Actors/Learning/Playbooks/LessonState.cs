@@ -242,6 +242,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
             Author = first.Author,
             Location = first.Lesson.Location,
+            Source = first.Lesson.Source,
             Origin = reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person)
                 ? TextOrigin.Person
                 : (reports.Find(report => !report.Audience.IsPrivate) ?? first).Lesson!.Origin,

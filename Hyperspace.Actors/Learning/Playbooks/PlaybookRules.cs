@@ -128,6 +128,7 @@ public static partial class PlaybookRules
         lesson.Section.Length is >= 1 and <= 32
         && lesson.Section.All(c => char.IsAsciiLetterLower(c) || c == '-')
         && IsValidText(lesson.Text)
+        && (lesson.Source.Length == 0 || IsValidText(lesson.Source))
         && lesson is { Origin: >= TextOrigin.Agent, Location.Length: <= MaxToolIdBytes }
         && (lesson.Project.Length == 0 || IsValidProject(lesson.Project))
         && lesson is { Sources.Count: <= MaxSources, Replaces.Count: <= MaxReplaced, Tools.Count: <= MaxTools }

@@ -69,6 +69,7 @@ internal sealed class LessonMethods(
         var add = new LessonCommands.Add(old?.TaskType ?? request.TaskType ?? TaskTypes.Default, request.Text)
         {
             Replaces = old?.Id,
+            Source = request.Source ?? "",
             AppliesWhen = request.AppliesWhen ?? [],
             Tools = [.. toolIds.Select(id => new LessonTool(id, tools.GetCurrent(id)))],
             Audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience),

@@ -89,6 +89,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             WithheldReason: entry.Lesson.WithheldReason,
             Origin: OutsideText.GetName(entry.Lesson.Origin),
             HeldFor: entry.Lesson.HeldFor is { } held ? directory.GetAudienceName(held) : null,
+            Source: entry.Lesson.Source is { Length: > 0 } source ? source : null,
             Location: entry.Lesson.Location
         );
 

@@ -11,7 +11,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace learn import</c> command, which extracts runs from agent transcripts and records them after the user confirms.</summary>
+/// <summary>The <c>hyperspace learn import</c> command, which imports instruction files and transcripts after the user confirms.</summary>
 internal static class ImportCommand
 {
     private const int PreviewLength = 120;
@@ -19,12 +19,15 @@ internal static class ImportCommand
 
     public static Command Create()
     {
-        var from = new Option<string?>("--from")
+        var from = new Option<string?>("--from") { Description = "The same as FILE." };
+        var file = new Argument<string?>("FILE")
         {
+            Arity = ArgumentArity.ZeroOrOne,
             Description =
-                "The source of the runs: an agent's transcript, a JSON file of OTLP traces, or a folder of such files (default: the transcripts of "
-                + "Claude Code and Codex).",
+                "An instruction file such as AGENTS.md, a transcript, a JSON file of OTLP traces, or a folder (default: this project's instruction files, "
+                + "your agents' memory files, and the transcripts of Claude Code and Codex).",
         };
+        var share = new Option<bool>("--share") { Description = "Send each item to the circle of its own project (default: everything stays private)." };
         var taskType = new Option<string?>("--task-type")
         {
             Description = "The task type for all imported runs (default: derived from the tools that each run used).",
@@ -41,14 +44,16 @@ internal static class ImportCommand
                 r.AddError($"--limit: expected a number from 1 to {MaxRuns}.");
             }
         });
-        var yes = new Option<bool>("--yes", "-y") { Description = "Record the runs without asking for confirmation." };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Import without asking for confirmation." };
         var audience = LearningCommands.CreateAudienceOption();
-        audience.Description = "The recipients: private, public or a circle's name (default: the circle of each run's folder, or private if there is none).";
-        var import = new Command("import", "Import runs from other agents' transcripts. Previews the data to be shared and asks for confirmation.")
+        audience.Description = "The recipients: private, public or a circle's name (default: private).";
+        var import = new Command("import", "Import lessons from instruction files, and runs from transcripts. Shows a preview and asks for confirmation.")
         {
+            file,
             from,
             taskType,
             limit,
+            share,
             audience,
             yes,
         }.WithHandler(
@@ -56,17 +61,23 @@ internal static class ImportCommand
             {
                 var data = parsed.GetValue(CommonOptions.Data)!.FullName;
                 using var client = ApiClient.ForDataDirectory(data);
-                var imported = new ImportedRuns(data);
+                var path = parsed.GetValue(file) ?? parsed.GetValue(from);
+                var target = parsed.GetValue(audience) ?? (parsed.GetValue(share) ? null : "private");
+                var instructions = await InstructionImport.PlanAsync(data, path, target, cancellationToken);
+                var imported = new ImportedRuns(data, isSharing: target != "private");
                 var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
                 var folders = TranscriptFolders.GetDefaults(home, Environment.GetEnvironmentVariable);
                 FoundRuns found;
                 var previews = new List<PreviewedRun>();
                 using (ProgressIndicator.Start("Reading transcripts"))
                 {
-                    found = FindRuns(TranscriptFolders.Find(parsed.GetValue(from), folders), imported, parsed.GetValue(limit), cancellationToken);
+                    found = FindRuns(TranscriptFolders.Find(path, folders), imported, parsed.GetValue(limit), cancellationToken);
                     foreach (var run in found.Runs)
                     {
-                        if (await PreviewAsync(client, run, parsed.GetValue(taskType), parsed.GetValue(audience), cancellationToken) is { } preview)
+                        if (
+                            await PreviewAsync(client, run, parsed.GetValue(taskType), parsed.GetValue(audience), target, cancellationToken) is { } preview
+                            && !((string?)preview.Preview["audience"] == "private" && imported.ContainsPrivate(run.Id))
+                        )
                         {
                             previews.Add(preview);
                         }
@@ -76,43 +87,50 @@ internal static class ImportCommand
                 var json = parsed.GetValue(CommonOptions.Json);
                 if (!json)
                 {
+                    instructions.ForEach(project => project.PrintPreview());
                     ImportPreview.PrintRuns(previews, PreviewLength);
                     ImportPreview.PrintSummary(previews, found);
                 }
 
-                var isConfirmed = previews.Count > 0 && (parsed.GetValue(yes) || (!json && Confirm(previews)));
+                var (added, removed) = (instructions.Sum(project => project.Added.Count), instructions.Sum(project => project.Removed.Count));
+                var hasChanges = previews.Count + added + removed > 0;
+                var isConfirmed = hasChanges && (parsed.GetValue(yes) || (!json && Confirm(previews)));
                 if (isConfirmed)
                 {
-                    using var waiting = ProgressIndicator.Start($"Learning from {previews.Count} runs");
+                    using var waiting = ProgressIndicator.Start("Importing");
+                    foreach (var project in instructions)
+                    {
+                        await project.ApplyAsync(data, cancellationToken);
+                    }
+
                     await RecordAsync(client, previews, imported, cancellationToken);
                 }
 
                 if (json)
                 {
-                    Console.Out.WriteLine(ImportPreview.ToJson(previews, found, isConfirmed).ToJsonString(JsonText.Plain));
+                    Console.Out.WriteLine(ImportPreview.ToJson(previews, found, instructions, isConfirmed).ToJsonString(JsonText.Plain));
                 }
                 else if (isConfirmed)
                 {
-                    var taskTypes = previews.Select(run => run.TaskType).Distinct(StringComparer.Ordinal);
                     Console.Out.WriteLine(
-                        $"Recorded {previews.Count} runs. To see what was learned, run "
-                            + $"{string.Join(", ", taskTypes.Select(type => $"'hyperspace lessons list --tag {type}'"))}."
+                        $"Recorded {previews.Count} runs. Added {added} lessons from instruction files and removed {removed}. See 'hyperspace lessons list'."
                     );
+                    Console.Out.Write(target == "private" ? "The additions are private. To send them to your team, repeat the command with --share.\n" : "");
                 }
-                else if (previews.Count > 0)
+                else if (hasChanges)
                 {
                     Console.Out.WriteLine("Nothing was recorded.");
                 }
-                else if (found.Files == 0)
+                else if (found.Files + instructions.Count == 0)
                 {
-                    var searched = parsed.GetValue(from) ?? string.Join(", ", folders);
-                    Console.Out.WriteLine($"No transcripts found in {searched}. Specify transcripts with --from.");
+                    var searched = path ?? string.Join(", ", folders);
+                    Console.Out.WriteLine($"No instruction files or transcripts found in {searched}. Pass a file or folder.");
                 }
 
                 return 0;
             }
         );
-        return new Command("learn", "Learn from other agents' past runs.") { import };
+        return new Command("learn", "Learn from instruction files and other agents' past runs.") { import };
     }
 
     /// <summary>Finds the newest runs that have not been imported yet.</summary>
@@ -164,6 +182,7 @@ internal static class ImportCommand
         TranscriptRun run,
         string? taskType,
         string? audience,
+        string? target,
         CancellationToken cancellationToken
     )
     {
@@ -172,7 +191,7 @@ internal static class ImportCommand
 
         // The run's own folder selects the audience, so that a run from one project does not go to another project's circle.
         parameters["folder"] = run.Folder is { } folder && LocalUserIdentifiers.IsLocal(folder) ? folder : null;
-        parameters.WithAudience(audience)["privateTaskType"] = true;
+        parameters.WithAudience(target)["privateTaskType"] = true;
         try
         {
             var preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
@@ -186,20 +205,18 @@ internal static class ImportCommand
                 }
             }
 
+            PersonalDataRedactor? details = null;
             if (!await CanNameProjectAsync(client, (string)parameters["folder"]!, (string)preview["audience"]!, cancellationToken))
             {
                 // An audience outside the project may not see its paths and names either.
-                var details = new PersonalDataRedactor(
-                    LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations),
-                    (string?)preview["audience"] == "public"
-                );
+                details = new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations), (string?)preview["audience"] == "public");
                 parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details);
                 parameters["privateTaskType"] = true;
                 parameters["audience"] = preview["audience"]!.DeepClone();
                 preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
             }
 
-            var lessons = RunLessons.Extract([.. preview["run"]!["steps"]!.AsArray().Select(step => step!)]);
+            var lessons = TranscriptRunConverter.ToLessons(run, details);
             return new PreviewedRun(run.Id, parameters, preview, lessons, GitRepository.Find((string?)parameters["folder"])?.Name);
         }
         catch (CommandException e) when (e.Code is not null)
@@ -232,7 +249,7 @@ internal static class ImportCommand
             var recorded = (await client.CallAsync("selfImproving.recordTrajectory", (JsonObject)run.Parameters.DeepClone(), cancellationToken))![
                 "trajectoryId"
             ]!;
-            await imported.AddAsync(run.Id);
+            await imported.AddAsync(run.Id, isPrivate: (string?)run.Preview["audience"] == "private");
             if (run.Lessons.Count > 0)
             {
                 var reflection = new JsonObject
@@ -253,13 +270,13 @@ internal static class ImportCommand
     {
         if (Console.IsInputRedirected)
         {
-            Console.Out.WriteLine("Cannot ask for confirmation because standard input is not a terminal. Pass --yes to record the runs.");
+            Console.Out.WriteLine("Cannot ask for confirmation because standard input is not a terminal. Pass --yes to import.");
             return false;
         }
 
         while (true)
         {
-            Console.Out.Write("Record these runs? [y/N, a: show full text] ");
+            Console.Out.Write("Import? [y/N, a: show full text] ");
             var answer = Console.In.ReadLine()?.Trim().ToLowerInvariant();
             if (answer is not "a")
             {

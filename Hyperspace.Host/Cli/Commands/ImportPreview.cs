@@ -1,5 +1,7 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Transcripts;
 using Hyperspace.Host.Common;
@@ -28,7 +30,7 @@ internal sealed record PreviewedRun(string Id, JsonObject Parameters, JsonObject
 internal static partial class ImportPreview
 {
     /// <summary>Returns the preview as JSON, with every run exactly as it would be shared.</summary>
-    public static JsonObject ToJson(IReadOnlyList<PreviewedRun> runs, FoundRuns found, bool recorded) =>
+    public static JsonObject ToJson(IReadOnlyList<PreviewedRun> runs, FoundRuns found, List<InstructionImport> instructions, bool recorded) =>
         new()
         {
             ["recorded"] = recorded,
@@ -37,6 +39,7 @@ internal static partial class ImportPreview
                 .. runs.Select(run => new JsonObject { ["audience"] = run.Preview["audience"]!.DeepClone(), ["project"] = run.Project }),
             ]),
             ["lessons"] = new JsonArray([.. GetDistinctLessons(runs).Select(lesson => (JsonNode?)lesson)]),
+            ["instructions"] = JsonSerializer.SerializeToNode(instructions, ApiJson.Options),
             ["files"] = found.Files,
             ["skippedLines"] = found.SkippedLines,
             ["alreadyRecorded"] = found.AlreadyImported,

@@ -99,7 +99,7 @@ internal static class LessonFormatter
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
             ("status", DescribeStatus(lesson) ?? lesson.Status),
             .. lesson.Tests.Select(test => ("tested", (string?)$"{DescribeTest(test)} ({NameAuthor(test.PeerId, test.Name)})")),
-            ("source", lesson.Generated ? "generated from runs" : null),
+            ("source", lesson.Generated ? "generated from runs" : lesson.Source),
             ("tools", lesson.Tools.Count == 0 ? null : string.Join(", ", lesson.Tools) + (lesson.ToolChanged ? " (changed since)" : "")),
         ];
         var ratings = lesson.Ratings.Select(rating => Print.EscapeLine($"  {rating.Name ?? rating.PeerId}: {DescribeCounts(rating.Helpful, rating.Wrong)}"));

@@ -106,6 +106,7 @@ internal static class CommandExamples
         "memory restore",
         "memory status",
         "learn import --limit 5",
+        "learn import AGENTS.md --share",
         "task-types 'answer a question about the documentation'",
         "follow docs-question",
         "context docs-question 'How do I close a channel?'",

@@ -6,17 +6,21 @@ internal static class AgentTools
     private const string OwnToolPrefix = "mcp__hyperspace__";
 
     private static readonly HashSet<string> Shells = Set("bash", "powershell", "shell", "local_shell", "shell_command", "exec_command");
+    private static readonly HashSet<string> Editors = Set("edit", "multiedit", "write", "notebookedit", "apply_patch", "edit_file", "write_file");
     private static readonly HashSet<string> Delegation = Set("agent", "task", "workflow", "spawn_agent");
     private static readonly HashSet<string> Bookkeeping = Set("toolsearch", "tool_search", "todowrite", "todoread", "write_todos", "update_plan");
 
     /// <summary>Maps task types to the coding agents' built-in tools that indicate them, in order of precedence.</summary>
     public static IReadOnlyList<(string TaskType, HashSet<string> Tools)> Kinds { get; } =
     [
-        ("code-change", Set("edit", "multiedit", "write", "notebookedit", "apply_patch", "edit_file", "write_file")),
+        ("code-change", Editors),
         ("web-research", Set("websearch", "webfetch", "web_search", "web_fetch")),
         ("shell", Shells),
         ("code-question", Set("read", "grep", "glob", "ls", "lsp", "read_file", "list_dir", "grep_files", "view_image")),
     ];
+
+    /// <summary>Returns whether a tool changes files.</summary>
+    public static bool IsEditor(string tool) => Editors.Contains(tool);
 
     /// <summary>Returns whether a tool runs shell commands.</summary>
     public static bool IsShell(string tool) => Shells.Contains(tool);

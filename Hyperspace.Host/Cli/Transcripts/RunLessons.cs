@@ -1,99 +1,71 @@
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Endpoints.Hooks;
 
 namespace Hyperspace.Host.Cli.Transcripts;
 
-/// <summary>
-/// Extracts lessons from a run. A lesson is created when a call fails with a specific error and then succeeds after one change. Errors from the agent's
-/// editor and file reader are ignored, because the agent's own instructions cover them. Transient errors are also ignored, because the retry alone may have
-/// fixed them.
-/// </summary>
+/// <summary>Writes a lesson for each fix that <see cref="FixDetector"/> finds in a run, unless an edit or the retry alone may have been the fix.</summary>
 internal static partial class RunLessons
 {
     private const int MaxErrorLength = 120;
 
-    /// <summary>Returns the lessons found in the steps of a run that has already been redacted.</summary>
-    public static IReadOnlyList<string> Extract(IReadOnlyList<JsonNode> steps) =>
-        [
-            .. steps
-                .Select((step, i) => Extract(step, steps.ElementAtOrDefault(i + 1), steps.ElementAtOrDefault(i + 2)))
-                .OfType<string>()
-                .Distinct(StringComparer.Ordinal),
-        ];
-
-    private static string? Extract(JsonNode failed, JsonNode? next, JsonNode? retry)
+    /// <summary>Returns the lessons of a run's calls. They are not redacted.</summary>
+    public static IEnumerable<string> Extract(IEnumerable<TranscriptToolCall> calls)
     {
-        if (IsOk(failed) || next is null || !IsOk(next) || GetErrorSummary(failed) is not { } error)
+        var (detector, inputs) = (new FixDetector(), new Dictionary<string, JsonElement>());
+        foreach (var call in calls)
         {
-            return null;
-        }
+            var command = AgentTools.IsShell(call.Name) ? call.Input.FindString("command") ?? call.Input.FindString("cmd") : null;
+            var attempt = command is null ? ToolAttempt.FromTool(call.Name) : ToolAttempt.FromCommand(command);
+            (detector, var verdict) = detector.Observe(attempt, call.Output, !call.Ok);
+            if (
+                verdict.Fixed is { Error: var error } failure
+                && error.Count(c => c == ' ') >= 2
+                && !UnspecificError().IsMatch(error)
+                && (attempt.IsShell ? DescribeCommandFix(failure, attempt) : DescribeToolFix(failure, inputs[call.Name], call.Input)) is { } fix
+            )
+            {
+                // Half a word could escape redaction.
+                var quote = error.Length <= MaxErrorLength ? error : $"{error[..(error.LastIndexOf(' ', MaxErrorLength) + 1)]}…";
+                yield return $"When {(attempt.IsShell ? $"`{failure.Attempt.Text}`" : call.Name)} fails with \"{quote}\", {fix}.";
+            }
 
-        var tool = GetName(failed);
-        var isRetried = retry is not null && IsOk(retry) && GetName(retry) == tool;
-        if (GetCommand(failed) is { } command)
-        {
-            return isRetried && GetCommand(retry!) == command && GetCommand(next) is { } setup && setup != command && SetupCommand().IsMatch(setup)
-                ? $"When `{command}` fails with \"{error}\", run `{setup}` first."
-                : null;
+            inputs[call.Name] = call.Input;
         }
-
-        if (AgentTools.IsBuiltIn(tool) || AgentTools.IsBuiltIn(GetName(next)))
-        {
-            return null;
-        }
-
-        if (GetName(next) == tool)
-        {
-            return GetAddedArguments(failed, next) is [_, ..] added ? $"When {tool} fails with \"{error}\", also pass {string.Join(" and ", added)}." : null;
-        }
-
-        return isRetried && JsonNode.DeepEquals(failed["input"], retry!["input"]) ? $"When {tool} fails with \"{error}\", call {GetName(next)} first." : null;
     }
 
-    /// <summary>Returns the names of the arguments that a retry added, or an empty list if the retry also changed another argument.</summary>
-    private static List<string> GetAddedArguments(JsonNode failed, JsonNode retry) =>
-        failed["input"] is JsonObject before && retry["input"] is JsonObject after && before.All(pair => JsonNode.DeepEquals(pair.Value, after[pair.Key]))
-            ? [.. after.Where(pair => !before.ContainsKey(pair.Key)).Select(pair => $"`{pair.Key}`")]
-            : [];
-
-    private static bool IsOk(JsonNode step) => step["ok"]!.GetValue<bool>();
-
-    private static string GetName(JsonNode step) => step["name"]!.GetValue<string>();
-
-    /// <summary>Returns a shell step's command, or null if it has several lines or was truncated.</summary>
-    private static string? GetCommand(JsonNode step) =>
-        AgentTools.IsShell(GetName(step))
-        && step["input"] is JsonObject input
-        && (input["command"] ?? input["cmd"]) is JsonValue value
-        && value.TryGetValue<string>(out var command)
-        && command.AsSpan().IndexOfAny('\n', '…') < 0
-            ? command
+    private static string? DescribeCommandFix(CallFailure failure, ToolAttempt retry)
+    {
+        var setup = string.Join(" && ", failure.Since.Where(call => call.IsShell && SetupCommand().IsMatch(call.Text)).Select(call => call.Text).Distinct());
+        var hasEdits = failure.Since.Exists(call => AgentTools.IsEditor(call.Text) || call.Text.Contains("sed -i", StringComparison.Ordinal));
+        return $"{failure.Attempt.Text}{setup}{retry.Text}".Contains('\n', StringComparison.Ordinal) ? null
+            : !hasEdits && !GetWords(retry).SequenceEqual(GetWords(failure.Attempt)) ? $"run `{(setup.Length > 0 ? $"{setup} && " : "")}{retry.Text}` instead"
+            : setup.Length > 0 ? $"run `{setup}` first"
             : null;
 
-    /// <summary>Returns the line that describes a step's error, or null if the error is transient or has fewer than three words.</summary>
-    private static string? GetErrorSummary(JsonNode step)
-    {
-        var error = (string?)step["error"] ?? "";
-        var lines = error.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var line = AgentTools.IsShell(GetName(step)) ? Array.Find(lines, ErrorLine().IsMatch) : lines.FirstOrDefault();
-        return line is null || line.Count(c => c == ' ') < 2 || TransientError().IsMatch(error) ? null
-            : line.Length <= MaxErrorLength ? line
-            : line[..(char.IsHighSurrogate(line[MaxErrorLength - 1]) ? MaxErrorLength - 1 : MaxErrorLength)].TrimEnd() + "…";
+        static IEnumerable<string> GetWords(ToolAttempt call) =>
+            call.Commands.Where(c => !c.IsRoutine || c.Program is "cd" or "export").SelectMany(c => c.Variables.Concat(c.Words));
     }
 
-    // A program with a subcommand that prepares the environment. Any other command probably edited the code or only inspected it.
+    private static string? DescribeToolFix(CallFailure failure, JsonElement before, JsonElement after) =>
+        AgentTools.IsBuiltIn(failure.Attempt.Text)
+        || before.ValueKind != JsonValueKind.Object
+        || after.ValueKind != JsonValueKind.Object
+        || !before.EnumerateObject().All(old => after.TryGetProperty(old.Name, out var value) && value.GetRawText() == old.Value.GetRawText())
+            ? null
+        : after.EnumerateObject().Where(added => !before.TryGetProperty(added.Name, out _)).Select(added => $"`{added.Name}`").ToList() is [_, ..] names
+            ? $"also pass {string.Join(" and ", names)}"
+        : failure.Since.FindAll(call => !call.IsShell && !AgentTools.IsBuiltIn(call.Text)) is [var only] ? $"call {only.Text} first"
+        : null;
+
+    // A command that prepares the environment. Any other command probably edited the code or only inspected it.
     [GeneratedRegex(
-        @"^(?!(?:echo|cat|ls|grep|rg|find|sed|which|man)\b)\S+(?: \S+){0,2}? (?:install|ci|restore|sync|tidy|migrate|generate|init|login|up|clean)(?: |$)",
-        RegexOptions.CultureInvariant
+        @"^(?:export|source|chmod|mkdir|cp) |^(?!(?:echo|cat|ls|grep|rg|find|sed|which|man|git add)\b)\S+(?: \S+){0,3}?[ :/]"
+            + @"(?:install|i|add|ci|restore|sync|tidy|migrate|generate|init|login|up|start|use|build|setup|clean)(?:[ .]|$)"
     )]
     private static partial Regex SetupCommand();
 
-    [GeneratedRegex(
-        @"error|fatal|cannot|can't|could not|not found|no such|no module|missing|denied|refused",
-        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
-    )]
-    private static partial Regex ErrorLine();
-
-    [GeneratedRegex(@"timed? ?out|rate.?limit|too many requests|temporar|\b(?:429|50[234])\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
-    private static partial Regex TransientError();
+    [GeneratedRegex(@"^Exit code|timed? ?out|rate.?limit|too many requests|temporar|\b(?:429|50[234])\b", RegexOptions.IgnoreCase)]
+    private static partial Regex UnspecificError();
 }

@@ -1,4 +1,5 @@
 using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Instructions;
 using ZstdSharp;
 
 namespace Hyperspace.Host.Cli.Transcripts;
@@ -39,9 +40,9 @@ internal static class TranscriptFolders
     {
         var files =
             from is null ? defaults.SelectMany(folder => FindFiles(folder, ".jsonl", ".jsonl" + Compressed))
-            : File.Exists(from) ? [new FileInfo(from)]
+            : File.Exists(from) ? (InstructionFile.IsMarkdown(from) ? [] : [new FileInfo(from)])
             : Directory.Exists(from) ? FindFiles(from, ".json", ".jsonl", ".jsonl" + Compressed)
-            : throw CommandException.Usage($"--from: file or folder not found: {from}");
+            : throw CommandException.Usage($"File or folder not found: {from}");
         return files.OrderByDescending(file => file.LastWriteTimeUtc);
     }
 

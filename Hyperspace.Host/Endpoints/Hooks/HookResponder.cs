@@ -45,6 +45,9 @@ internal sealed class HookResponder(
     // One helpful rating adds 0.17 to a lesson's score.
     private const double RelatedBonus = 0.15;
 
+    // One large import must not displace the lessons that were learned from mistakes.
+    private const double ImportPenalty = 0.1;
+
     private readonly MemoryCache _sessions = new(new MemoryCacheOptions { SizeLimit = HookLimits.MaxSessions });
     private readonly Lock _gate = new();
 
@@ -94,7 +97,8 @@ internal sealed class HookResponder(
     public void Dispose() => _sessions.Dispose();
 
     // A session that received text from a stranger could share no lesson.
-    private static bool IsDeliverable(Lesson lesson, HookInput input) => lesson.Origin != OutsideText.Stranger;
+    private static bool IsDeliverable(Lesson lesson, HookSession session) =>
+        lesson.Origin != OutsideText.Stranger && session.Loaded?.Contains(lesson.Text) != true;
 
     /// <summary>Adds a heading and the unseen lessons that fit a token budget to the parts of a response.</summary>
     private static HookSession Write(HookSession session, List<string> parts, string heading, IEnumerable<(string Id, string Line)> lessons, int budget)
@@ -142,12 +146,13 @@ internal sealed class HookResponder(
                 Mode: query.Failure is null ? RecallModes.Prompt : RecallModes.Failure,
                 Command: query.Failure?.Attempt.Name
             );
-            found.Add((query, [.. (await api.CallAsync(recall, cancellationToken)).Where(item => IsDeliverable(item.Lesson!, input))]));
+            found.Add((query, [.. (await api.CallAsync(recall, cancellationToken)).Where(item => IsDeliverable(item.Lesson!, before))]));
         }
 
         var name = directory.GetRequestScope().Project ?? "";
         var isNew = !before.Opened.Contains(name);
-        var opening = isNew && name.Length > 0 ? await FindOpeningAsync(input, before.Queries.FindLast(query => query.Failure is null), cancellationToken) : [];
+        var opening =
+            isNew && name.Length > 0 ? await FindOpeningAsync(before, before.Queries.FindLast(query => query.Failure is null), cancellationToken) : [];
 
         // Lessons must not count as shown if the hook has timed out.
         cancellationToken.ThrowIfCancellationRequested();
@@ -174,11 +179,14 @@ internal sealed class HookResponder(
     }
 
     // Among lessons with equal evidence, even a weak match with the task is a reason to choose one.
-    private async Task<List<Lesson>> FindOpeningAsync(HookInput input, HookQuery? task, CancellationToken cancellationToken)
+    private async Task<List<Lesson>> FindOpeningAsync(HookSession session, HookQuery? task, CancellationToken cancellationToken)
     {
         var related = task is null ? [] : await api.CallAsync(new LearningRecall(task.Text, Kinds: ["lesson"]), cancellationToken);
-        var lessons = await project.ListAsync(lesson => related.Any(item => item.Id == lesson.Id) ? RelatedBonus : 0, cancellationToken);
-        return [.. lessons.Where(lesson => IsDeliverable(lesson, input)).DistinctBy(lesson => lesson.Text).Take(HookLimits.OpeningTokens / 10)];
+        var lessons = await project.ListAsync(
+            lesson => (related.Any(item => item.Id == lesson.Id) ? RelatedBonus : 0) - (lesson.Source.Length > 0 ? ImportPenalty : 0),
+            cancellationToken
+        );
+        return [.. lessons.Where(lesson => IsDeliverable(lesson, session)).DistinctBy(lesson => lesson.Text).Take(HookLimits.OpeningTokens / 10)];
     }
 
     private void Record(LessonObservation observation)
@@ -211,6 +219,7 @@ internal sealed class HookResponder(
                 session with
                 {
                     Observations = [],
+                    Loaded = session.Loaded ?? new(input.Client, input.Folder),
                 },
                 new MemoryCacheEntryOptions { Size = 1, SlidingExpiration = HookLimits.IdleRetention }
             );

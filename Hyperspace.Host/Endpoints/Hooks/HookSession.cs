@@ -5,6 +5,7 @@ using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Records;
+using Hyperspace.Host.Common.Instructions;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 
@@ -25,6 +26,9 @@ internal sealed partial record HookSession
     private const int MinPromptLength = 10;
     private const int MaxQueries = 3;
     private const int PromptsBetweenCorrections = 5;
+
+    /// <summary>The instructions that the client has loaded by itself, or null if they are unknown.</summary>
+    public LoadedInstructions? Loaded { get; init; }
 
     /// <summary>The searches whose lessons have not been delivered. They outlast a hook that times out or cannot add context.</summary>
     public ImmutableList<HookQuery> Queries { get; init; } = [];
@@ -74,7 +78,7 @@ internal sealed partial record HookSession
         return observed switch
         {
             HookEvent.PromptSubmitted submitted => (Parent ?? next).SettleDenials([], []).OnPrompt(submitted.Prompt.Trim()),
-            HookEvent.ContextStarted => next with { Shown = [], Opened = [], Calls = 0, Queries = Prompts },
+            HookEvent.ContextStarted => next with { Shown = [], Opened = [], Calls = 0, Queries = Prompts, Loaded = null },
             HookEvent.Delegated { SharesId: true } task => new HookSession { Parent = Parent ?? next }.OnPrompt(task.Prompt),
             HookEvent.Delegated task => next with { Subtask = Truncation.ToBytes(task.Prompt, HookLimits.MaxQueryBytes) },
             HookEvent.Returned => Parent ?? next,

@@ -732,6 +732,7 @@ class LessonsMethods(Methods):
         folder: Optional[str] = None,
         trajectory_id: Optional[str] = None,
         applies_when: Optional[Sequence[str]] = None,
+        source: Optional[str] = None,
     ) -> api.Lesson:
         """Records a lesson and sends it to its audience.
 
@@ -748,6 +749,7 @@ class LessonsMethods(Methods):
         applies_when: Short phrases that name the task or symptom as someone who does not know the cause would, such as "streaming
             responses through nginx". They are shared with the lesson and searched, but not shown to agents. Each is truncated to 256
             bytes.
+        source: The file from which a new lesson is imported. The public never receives it.
         """
         params = {
             "text": text,
@@ -758,6 +760,7 @@ class LessonsMethods(Methods):
             "folder": folder,
             "trajectoryId": trajectory_id,
             "appliesWhen": applies_when,
+            "source": source,
         }
         return await self._caller.call("lessons.add", params, api.Lesson)
 

@@ -1,0 +1,135 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Tasks;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common.Instructions;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The changes that make a project's imported lessons match its instruction files.</summary>
+/// <param name="Root">The project's folder.</param>
+/// <param name="Added">The lessons to add or to share.</param>
+/// <param name="Removed">This peer's lessons that are no longer in their files.</param>
+/// <param name="Unchanged">The number of lessons that need no change.</param>
+/// <param name="Skipped">The number of passages that do not fit in a lesson.</param>
+internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> Added, IReadOnlyList<Lesson> Removed, int Unchanged, int Skipped)
+{
+    private const string Private = "private";
+    private static readonly string[] Clients = ["claude", "codex", "gemini", "opencode", "copilot"];
+
+    /// <summary>Plans the import of a path, or else of the current project and the clients' memories. A null audience is the project's circle.</summary>
+    public static async Task<List<InstructionImport>> PlanAsync(string data, string? path, string? audience, CancellationToken cancellationToken)
+    {
+        var current = GitRepository.Find(Environment.CurrentDirectory);
+        var paths =
+            path is null
+                ?
+                [
+                    .. InstructionFile.FindIn(current?.Root ?? ".", current is not null),
+                    .. Clients.Select(InstructionFile.GetUserFile).OfType<string>(),
+                    .. current is null ? [] : InstructionFile.List(InstructionFile.GetMemoryFolder(current)),
+                ]
+            : Directory.Exists(path) ? InstructionFile.FindIn(path, isRecursive: true)
+            : InstructionFile.IsMarkdown(path) ? [path]
+            : [];
+        var plans = new List<InstructionImport>();
+        foreach (var project in paths.Where(File.Exists).Select(file => InstructionFile.At(file, current)).Distinct().GroupBy(file => file.Root))
+        {
+            using var client = ApiClient.ForDataDirectory(data).InProject(project.Key);
+            var circle = (await client.CallAsync(new CircleGetDefault(project.Key), cancellationToken)).Audience;
+            var isShared = circle is not (Private or "public") && (audience ?? circle) == circle;
+            if (!isShared && audience != Private)
+            {
+                await Console.Error.WriteLineAsync(
+                    $"The instructions in {project.Key} stay private: only the project's circle can receive them. See 'hyperspace circle use'."
+                );
+            }
+
+            plans.Add(await PlanAsync(client, project, file => isShared && (!file.IsPersonal || File.Exists(path)) ? circle : Private, cancellationToken));
+        }
+
+        return plans;
+    }
+
+    /// <summary>Prints every change in full.</summary>
+    public void PrintPreview()
+    {
+        foreach (var file in Added.GroupBy(lesson => $"{lesson.Source}, for {LearningCommands.DescribeAudience(lesson.Audience)}:"))
+        {
+            Console.Out.WriteLine(string.Join("\n  + ", file.Select(lesson => lesson.Text).Prepend(file.Key)));
+        }
+
+        Console.Out.Write(string.Concat(Removed.Select(lesson => $"  - ({lesson.Source}, {lesson.Audience}) {lesson.Text}\n")));
+        Console.Out.WriteLine(
+            $"Lessons in {Print.EscapeLine(Root)}: {Added.Count} to add, {Removed.Count} to remove, {Unchanged} unchanged. "
+                + $"Skipped {Skipped} diagrams and long examples."
+        );
+    }
+
+    /// <summary>Applies the changes. Importing again completes an interrupted import.</summary>
+    public async Task ApplyAsync(string data, CancellationToken cancellationToken)
+    {
+        using var client = ApiClient.ForDataDirectory(data).InProject(Root);
+        foreach (var lesson in Added)
+        {
+            await client.CallAsync(lesson, cancellationToken);
+        }
+
+        foreach (var lesson in Removed)
+        {
+            await client.CallAsync(new LessonsDelete(lesson.Id), cancellationToken);
+        }
+    }
+
+    private static async Task<InstructionImport> PlanAsync(
+        ApiClient client,
+        IGrouping<string, InstructionFile> files,
+        Func<InstructionFile, string> getAudience,
+        CancellationToken cancellationToken
+    )
+    {
+        // The tag is part of a lesson's ID, so two projects can have the same rule.
+        var tag = TaskTypes.Normalize($"instructions {GitRepository.Find(files.Key)?.Name}");
+        var (wanted, sources, known, skipped) = (new Dictionary<string, LessonsAdd>(), new HashSet<string>(), new List<Lesson>(), 0);
+        foreach (var file in files.OrderBy(file => file.IsPersonal))
+        {
+            try
+            {
+                var (parsed, source) = (new MarkdownLessons(file.ReadText(), file.Location), PlaybookRules.Sanitize(file.Source));
+                var texts = parsed.Lessons.Select(text => Redactor.Apply(text, Audience.Private)).Where(PlaybookRules.IsValidText).ToList();
+                texts.ForEach(text =>
+                    wanted.TryAdd(GetKey(text), new(text, tag, Audience: getAudience(file), Folder: Path.Combine(file.Root, file.Location), Source: source))
+                );
+                skipped += parsed.Skipped + parsed.Lessons.Count - texts.Count;
+                sources.Add(source);
+            }
+            catch (Exception e) when (InstructionFile.IsUnreadable(e))
+            {
+                await Console.Error.WriteLineAsync(Print.EscapeLine($"Skipped {file.FullName}: {e.Message}"));
+            }
+        }
+
+        while (await client.CallAsync(new LessonsList(tag, Limit: 1000, Offset: known.Count), cancellationToken) is { Lessons.Count: > 0 } page)
+        {
+            known.AddRange(page.Lessons);
+        }
+
+        var (self, stored) = ((await client.CallAsync(new NodeInfo(), cancellationToken)).PeerId, known.ToLookup(lesson => GetKey(lesson.Text)));
+        var added = wanted
+            .Values.Where(add => !stored[GetKey(add.Text)].Any(old => add.Audience == Private || old.Audience != Private || old.ReplacedBy is not null))
+            .ToList();
+        var removed = known.FindAll(old =>
+            old is { Source: { } source }
+            && old.Author == self
+            && !wanted.ContainsKey(GetKey(old.Text))
+            && (sources.Contains(source) || (!source.Contains('#', StringComparison.Ordinal) && !File.Exists(Path.Combine(files.Key, source))))
+        );
+        return new(files.Key, added, removed, wanted.Count - added.Count, skipped);
+
+        static string GetKey(string text) => PlaybookRules.ComputeBulletId("", "", text);
+    }
+}

@@ -1,0 +1,112 @@
+using System.IO.Enumeration;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+
+namespace Hyperspace.Host.Common.Instructions;
+
+/// <summary>A file with instructions or memories for a coding agent.</summary>
+/// <param name="FullName">The file's canonical path.</param>
+/// <param name="Root">The root of the project to which the file applies, or else the file's folder.</param>
+internal sealed partial record InstructionFile(string FullName, string Root)
+{
+    private const int MaxBytes = 1024 * 1024;
+    private const int MaxDepth = 8;
+
+    /// <summary>The file's path in its repository. Any other path would name the user, so its folder is replaced by <c>#HASH</c>.</summary>
+    public string Source =>
+        IsInRepository ? RelativePath : $"{Path.GetFileName(FullName)}#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(FullName)), 0, 3)}";
+
+    /// <summary>The subfolder of the project to which the file applies, or an empty string for the whole project.</summary>
+    public string Location => IsInRepository ? KnownPath().Match(RelativePath).Groups["location"].Value : "";
+
+    /// <summary>Whether the file belongs to the user instead of the team.</summary>
+    public bool IsPersonal => !IsInRepository || Path.GetFileName(FullName) is "CLAUDE.local.md" or "AGENTS.override.md";
+
+    private bool IsInRepository => FilePaths.IsInside(Root, FullName) && Path.Exists(Path.Combine(Root, ".git"));
+
+    private string RelativePath => Path.GetRelativePath(Root, FullName).Replace('\\', '/');
+
+    /// <summary>Returns whether a path names instructions instead of a transcript.</summary>
+    public static bool IsMarkdown(string path) =>
+        Path.GetExtension(path).ToLowerInvariant() is ".md" or ".mdc" or ".markdown" or ".cursorrules" or ".windsurfrules" or ".clinerules";
+
+    /// <summary>Describes a file. Claude Code's memories of the current project belong to that project.</summary>
+    public static InstructionFile At(string path, GitRepository? current)
+    {
+        var real = FilePaths.ResolveLinks(Path.GetFullPath(path));
+        var folder = Path.GetDirectoryName(real)!;
+        return new(real, (current is not null && folder == GetMemoryFolder(current) ? current : GitRepository.Find(folder))?.Root ?? folder);
+    }
+
+    /// <summary>Returns the instruction files in a folder, except for dependencies, other repositories and links, which could lead to any file.</summary>
+    public static IEnumerable<string> FindIn(string folder, bool isRecursive) =>
+        new FileSystemEnumerable<string>(
+            folder,
+            (ref entry) => entry.ToFullPath(),
+            new()
+            {
+                RecurseSubdirectories = isRecursive,
+                MaxRecursionDepth = MaxDepth,
+                AttributesToSkip = FileAttributes.ReparsePoint,
+            }
+        )
+        {
+            ShouldIncludePredicate = (ref entry) => !entry.IsDirectory && KnownPath().IsMatch(entry.ToFullPath().Replace('\\', '/')),
+            ShouldRecursePredicate = (ref entry) =>
+                entry.FileName is ".claude" or ".cursor" or ".github" or not (['.', ..] or "node_modules" or "vendor" or "site-packages")
+                && !Path.Exists(Path.Combine(entry.ToFullPath(), ".git")),
+        }.Order(StringComparer.Ordinal);
+
+    /// <summary>Returns the path of the file that a client loads in every project, or null if the client is unknown.</summary>
+    public static string? GetUserFile(string client) =>
+        client switch
+        {
+            "claude" => InHome("CLAUDE_CONFIG_DIR", ".claude", "CLAUDE.md"),
+            "codex" => InHome("CODEX_HOME", ".codex", "AGENTS.md"),
+            "gemini" => InHome("GEMINI_CLI_HOME", "", ".gemini/GEMINI.md"),
+            "opencode" => InHome("XDG_CONFIG_HOME", ".config", "opencode/AGENTS.md"),
+            "copilot" => InHome("COPILOT_HOME", ".copilot", "copilot-instructions.md"),
+            _ => null,
+        };
+
+    /// <summary>Returns the folder with Claude Code's memories of a project.</summary>
+    public static string GetMemoryFolder(GitRepository project) =>
+        InHome("CLAUDE_CONFIG_DIR", ".claude", $"projects/{string.Concat(project.MainRoot.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-'))}/memory");
+
+    /// <summary>Returns the Markdown files in a folder, which need not exist.</summary>
+    public static string[] List(string folder) => Directory.Exists(folder) ? Directory.GetFiles(folder, "*.md", new EnumerationOptions()) : [];
+
+    /// <summary>Returns whether an exception means that a file cannot be read or parsed.</summary>
+    public static bool IsUnreadable(Exception e) => e is IOException or UnauthorizedAccessException or ArgumentException;
+
+    /// <summary>Reads the file. A device or a pipe has no length, and is not opened.</summary>
+    public string ReadText() =>
+        new FileInfo(FullName).Length switch
+        {
+            0 => "",
+            > MaxBytes => throw new IOException($"The file exceeds {MaxBytes} bytes. Split it."),
+            _ => File.ReadAllText(FullName),
+        };
+
+    private static string InHome(string variable, string folder, string path) =>
+        FilePaths.ResolveLinks(
+            Path.GetFullPath(
+                Path.Combine(
+                    Environment.GetEnvironmentVariable(variable) is { Length: > 0 } set
+                        ? set
+                        : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), folder),
+                    path
+                )
+            )
+        );
+
+    [GeneratedRegex(
+        @"^(?<location>.*?/)??(?:(?:AGENTS(?:\.override)?|(?:\.claude/)?CLAUDE(?:\.local)?|GEMINI|\.github/copilot-instructions)\.md"
+            + @"|\.(?:cursor|windsurf|cline)rules"
+            + @"|\.(?:cursor/rules|claude/rules|claude/projects/[^/]+/memory|github/instructions)/.+\.mdc?)$"
+    )]
+    private static partial Regex KnownPath();
+}

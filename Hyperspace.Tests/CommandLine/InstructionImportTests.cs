@@ -1,0 +1,41 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Tests.Host;
+
+namespace Hyperspace.Tests.CommandLine;
+
+public sealed class InstructionImportTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>, IDisposable
+{
+    private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("hyperspace-home-");
+
+    public void Dispose() => _home.Delete(recursive: true);
+
+    [ThoroughFact]
+    public async Task Instructions_stay_private_until_shared_and_follow_their_files()
+    {
+        await peer.CallAsync("circle.create", new JsonObject { ["name"] = "team" });
+        var shop = _home.CreateSubdirectory("shop/.git").Parent!;
+        await File.WriteAllTextAsync($"{shop}/AGENTS.md", "# Tests\nSet TZ=UTC.\n# Style\nUse tabs.");
+        await File.WriteAllTextAsync($"{shop}/CLAUDE.local.md", "Call me Ann.");
+        await File.WriteAllTextAsync($"{shop.CreateSubdirectory("api/.cursor/rules")}/db.mdc", "Quote names.");
+        await File.WriteAllTextAsync($"{shop.CreateSubdirectory("node_modules/left-pad")}/AGENTS.md", "Pad left.");
+        const string Personal = "CLAUDE.local.md private Call me Ann.";
+
+        Assert.Equal(["AGENTS.md private Style: Use tabs.", "AGENTS.md private Tests: Set TZ=UTC."], await ImportAsync($"{shop}/AGENTS.md"));
+        Assert.Equal(
+            ["AGENTS.md team Style: Use tabs.", "AGENTS.md team Tests: Set TZ=UTC.", Personal, "api/.cursor/rules/db.mdc team api/: Quote names."],
+            await ImportAsync($"{shop}", "--share")
+        );
+
+        await File.WriteAllTextAsync($"{shop}/AGENTS.md", "# Style\nUse spaces.\n# Tests\nSet TZ=UTC.");
+        Directory.Delete($"{shop}/api", recursive: true);
+        Assert.Equal(["AGENTS.md private Style: Use spaces.", "AGENTS.md team Tests: Set TZ=UTC.", Personal], await ImportAsync($"{shop}"));
+    }
+
+    private async Task<IEnumerable<string>> ImportAsync(params string[] arguments)
+    {
+        var result = await Cli.RunAsync(null, ["learn", "import", .. arguments, "--yes", "--data", peer.DataDirectory]);
+        Assert.True(result.ExitCode == 0, result.Errors);
+        var lessons = (await peer.CallAsync("lessons.list", new JsonObject { ["project"] = "shop" }))["result"]!["lessons"]!.AsArray();
+        return lessons.Select(lesson => $"{lesson!["source"]} {lesson["audience"]} {lesson["text"]}").Order(StringComparer.Ordinal);
+    }
+}

@@ -1,0 +1,50 @@
+using Hyperspace.Host.Common.Instructions;
+
+namespace Hyperspace.Tests.Transcripts;
+
+public sealed class InstructionTests : IDisposable
+{
+    private const string Migrate = "Never run `shopctl migrate` without `--db local`, because staging is the default.";
+    private const string Money = "Store every amount in cents, because floating point numbers lose precision.";
+
+    private readonly DirectoryInfo _project = Directory.CreateTempSubdirectory("hyperspace-instructions-");
+
+    public void Dispose() => _project.Delete(recursive: true);
+
+    [Theory]
+    [InlineData($"# CLAUDE.md\nThis file provides guidance.\n## Data\n- {Migrate}\n- {Money}", $"Data: {Migrate}", $"Data: {Money}")]
+    [InlineData(
+        "# A\r\n## B\r\nNever:\r\n- commit **keys**\r\n- push\r\n## C\r\n<!-- hidden -->\r\nUse tabs.",
+        "A › B: Never: commit keys; push",
+        "A › C: Use tabs."
+    )]
+    [InlineData("Release\n---\n1. Tag.\n1. Run:\n   ```sh\n   make ship # slow\n   ```", "Release: (1) Tag. (2) Run: `make ship` (slow).")]
+    [InlineData("---\nglobs: **/*.ts\n---\n<rules>\n- Avoid `any`.\n</rules>", "**/*.ts: Avoid `any`.")]
+    [InlineData("Wrap it:\n```html\n<div>\n</div>\n```", "Wrap it: `<div> ⏎ </div>`")]
+    [InlineData("| Task | Command |\n|---|---|\n| Test | `make check` |", "Task: Test, Command: `make check`")]
+    [InlineData("@AGENTS.md\n\n- [Layout](#layout)\n# Layout\nThe folders:\n```\n├── src\n```")]
+    public void Lesson_keeps_the_context_that_it_needs(string markdown, params string[] lessons) =>
+        Assert.Equal(lessons, new MarkdownLessons(markdown, "").Lessons);
+
+    [Fact]
+    public void Long_list_repeats_its_introduction_in_each_lesson()
+    {
+        var lessons = new MarkdownLessons($"Never:\n{string.Concat(Enumerable.Range(0, 200).Select(i => $"- delete table{i}\n"))}", "db/").Lessons;
+        Assert.All(lessons, lesson => Assert.Matches("^db/: Never: .{1,1000}$", lesson));
+        Assert.Equal(200, lessons.Sum(lesson => lesson.AsSpan().Count("table")));
+    }
+
+    [Theory]
+    [InlineData("codex", "", true)]
+    [InlineData("gemini", "", false)]
+    [InlineData("claude", "Be brief.", false)]
+    [InlineData("claude", "See @AGENTS.md and @CLAUDE.md.", true)]
+    public void Only_the_text_that_a_client_reads_counts_as_loaded(string client, string claudeFile, bool isLoaded)
+    {
+        _project.CreateSubdirectory(".git");
+        File.WriteAllText(Path.Combine(_project.FullName, "AGENTS.md"), $"# Data\n- {Money}");
+        File.WriteAllText(Path.Combine(_project.FullName, "CLAUDE.md"), claudeFile);
+        var loaded = new LoadedInstructions(client, _project.CreateSubdirectory("src").FullName);
+        Assert.Equal((isLoaded, isLoaded, false), (loaded.Contains($"Data: {Money}"), loaded.Contains(Money), loaded.Contains($"Data: {Money} Except fees.")));
+    }
+}
