@@ -67,10 +67,14 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     public async Task Every_learning_method_has_a_command_or_an_exemption_and_every_command_is_documented()
     {
         var root = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", ".."));
-        var sources = string.Concat(Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "Cli", "Commands"), "*.cs").Select(File.ReadAllText));
+        string[] folders = ["Commands", "Practice"];
+        var sources = string.Concat(
+            folders.SelectMany(folder => Directory.EnumerateFiles(Path.Combine(root, "Hyperspace.Host", "Cli", folder))).Select(File.ReadAllText)
+        );
         string[] prefixes = ["selfImproving.", "learning.", "lessons.", "matrix.", "reputation."];
         var without = peer
-            .Methods.Select(method => method.Name)
+            .Methods.Where(method => !sources.Contains($"new {method.Request.Type.Name}(", StringComparison.Ordinal))
+            .Select(method => method.Name)
             .Where(name =>
                 Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
                 && !sources.Contains($"\"{name}\"", StringComparison.Ordinal)
