@@ -63,15 +63,6 @@ internal static class RefundRecords
             return null;
         }
 
-        try
-        {
-            return CallRefund.Parser.ParseFrom(envelope.Payload.Span) is { } refund && refund.Payer == payer.ToString() && refund.RequestId == requestId
-                ? refund
-                : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
+        return envelope.TryParse(CallRefund.Parser) is { } refund && refund.Payer == payer.ToString() && refund.RequestId == requestId ? refund : null;
     }
 }

@@ -82,7 +82,7 @@ internal static class TaskOffers
             data.Length > MaxBytes
             || SignedEnvelope.Open(data, now, out _) is not { } envelope
             || envelope.Type != EnvelopeTypes.TaskOffer
-            || Parse(envelope.Payload) is not { } message
+            || envelope.TryParse(TaskOffer.Parser) is not { } message
             || topic != Topics.Tasks(message.TaskType)
             || !TaskTypes.IsTaskType(message.TaskType)
             || message.OfferId.Length is 0 or > MaxIdLength
@@ -96,17 +96,5 @@ internal static class TaskOffers
         var workerCount = (int)Math.Min(message.Able, int.MaxValue);
         offer = new VerifiedOffer(envelope.Author, message.OfferId, message.TaskType, new Amount(message.BudgetMicro, currency.Value), workerCount);
         return Validation.Accept;
-    }
-
-    private static TaskOffer? Parse(ReadOnlyMemory<byte> payload)
-    {
-        try
-        {
-            return TaskOffer.Parser.ParseFrom(payload.Span);
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
     }
 }
