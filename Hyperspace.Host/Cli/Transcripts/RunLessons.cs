@@ -48,16 +48,17 @@ internal static partial class RunLessons
             call.Commands.Where(c => !c.IsRoutine || c.Program is "cd" or "export").SelectMany(c => c.Variables.Concat(c.Words));
     }
 
-    private static string? DescribeToolFix(CallFailure failure, JsonElement before, JsonElement after) =>
-        AgentTools.IsBuiltIn(failure.Attempt.Text)
-        || before.ValueKind != JsonValueKind.Object
-        || after.ValueKind != JsonValueKind.Object
-        || !before.EnumerateObject().All(old => after.TryGetProperty(old.Name, out var value) && value.GetRawText() == old.Value.GetRawText())
-            ? null
-        : after.EnumerateObject().Where(added => !before.TryGetProperty(added.Name, out _)).Select(added => $"`{added.Name}`").ToList() is [_, ..] names
-            ? $"also pass {string.Join(" and ", names)}"
-        : failure.Since.FindAll(call => !call.IsShell && !AgentTools.IsBuiltIn(call.Text)) is [var only] ? $"call {only.Text} first"
-        : null;
+    private static string? DescribeToolFix(CallFailure failure, JsonElement before, JsonElement after)
+    {
+        var added = GetArguments(after).Except(GetArguments(before)).Select(argument => $"`{argument.Name}`").ToList();
+        return AgentTools.IsBuiltIn(failure.Attempt.Text) || GetArguments(before).Except(GetArguments(after)).Any() ? null
+            : added.Count > 0 ? $"also pass {string.Join(" and ", added)}"
+            : failure.Since.FindAll(call => !call.IsShell && !AgentTools.IsBuiltIn(call.Text)) is [var only] ? $"call {only.Text} first"
+            : null;
+
+        static IEnumerable<(string Name, string Value)> GetArguments(JsonElement input) =>
+            input.ValueKind == JsonValueKind.Object ? input.EnumerateObject().Select(p => (p.Name, p.Value.GetRawText())) : [("input", input.ToString())];
+    }
 
     // A command that prepares the environment. Any other command probably edited the code or only inspected it.
     [GeneratedRegex(
