@@ -33,7 +33,8 @@ internal static class MatrixMessages
     /// <summary>How well a capability matches a query.</summary>
     /// <param name="Score">The score relative to the other hits, above 0 and at most 1. Even the best hit may be irrelevant to the query.</param>
     /// <param name="Evidence">The evidence of relevance that does not depend on keywords, such as successes on similar queries, from 0 to 1.</param>
-    public readonly record struct Match(double Score, double Evidence);
+    /// <param name="Leads">Whether the capability is a stranger's, and has earned a place before the trusted ones.</param>
+    public readonly record struct Match(double Score, double Evidence, bool Leads = false);
 
     /// <summary>
     /// A message that requests a hash of the tool success and failure counts that peers share. The hash is used to check whether two peers have the same data.

@@ -14,7 +14,13 @@ namespace Hyperspace.Actors.Search;
 /// <param name="model">The model.</param>
 /// <param name="time">The clock for timeouts.</param>
 /// <param name="getInference">Resolves the service that runs a mesh model.</param>
-internal sealed partial class TextEmbedder(IEmbeddingModel model, TimeProvider time, Func<IInference>? getInference = null) : IDisposable
+/// <param name="generator">A running instance of the model, or null to create one.</param>
+internal sealed partial class TextEmbedder(
+    IEmbeddingModel model,
+    TimeProvider time,
+    Func<IInference>? getInference = null,
+    IEmbeddingGenerator<string, Embedding<float>>? generator = null
+) : IDisposable
 {
     /// <summary>The maximum length of an input string, in UTF-8 bytes. Many models reject inputs longer than about 500 tokens.</summary>
     public const int MaxTextLength = 2000;
@@ -28,6 +34,7 @@ internal sealed partial class TextEmbedder(IEmbeddingModel model, TimeProvider t
 
     private readonly IEmbeddingGenerator<string, Embedding<float>> _generator = model switch
     {
+        _ when generator is not null => generator,
         OnnxModel onnx => new OnnxEmbedder(onnx, time),
         ModelEndpoint endpoint => ModelClients.CreateEmbeddingGenerator(endpoint, MaxResponseBytes),
         MeshModel mesh when getInference is not null => new MeshModelClient(mesh.Name, getInference),

@@ -31,4 +31,16 @@ internal sealed class BanditAgent(ImmutableArray<LabelledQuery> queries, Immutab
         var tool = topRanked is null || _random.NextDouble() < ExplorationRate ? tools[_random.Next(tools.Length)] : topRanked;
         return new BanditRun(query, tool, tool == query.Tool);
     }
+
+    /// <summary>Handles a query, and tries the next-ranked tools until one is correct.</summary>
+    public List<BanditRun> Run(LabelledQuery query, IReadOnlyList<string> ranked, int tries)
+    {
+        List<BanditRun> runs = [Run(query, ranked.ElementAtOrDefault(0))];
+        foreach (var tool in ranked.Except([runs[0].Tool]).TakeWhile(_ => runs.Count < tries && !runs[^1].Ok))
+        {
+            runs.Add(new BanditRun(query, tool, tool == query.Tool));
+        }
+
+        return runs;
+    }
 }

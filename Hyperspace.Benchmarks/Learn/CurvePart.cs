@@ -203,6 +203,7 @@ internal static class CurvePart
                     Centralized,
                     RatioAtLeast: 0.95
                 ),
+                new Figure($"top-1 with up to {settings.Tries} tries", gossip, "", AtLeast: settings.Tries < 3 ? 0.60 : 0.65),
                 new Figure("top-1 compared with isolated peers", gossip, "", curves.GetSpread(Isolated, runs).Mean, Isolated, RatioAtLeast: 1.25),
                 new Figure(
                     $"time for a new peer to reach {CatchUpThreshold:0%} of the network's accuracy, slowest seed",

@@ -40,6 +40,12 @@ internal static class LearnCommand
             Description = $"The attacks to run in the poison part: {string.Join(", ", PoisonPart.AttackNames)}. Can be repeated (default: all).",
             AllowMultipleArgumentsPerToken = true,
         }.AcceptOnlyFromAmong([.. PoisonPart.AttackNames]);
+        var tries = new Option<int>("--tries")
+        {
+            Description = "The maximum number of tools to try for a query in curve and liars.",
+            DefaultValueFactory = _ => 1,
+        };
+        var words = new Option<bool>("--words-only") { Description = "Run the peers without the embedding model." };
         var plot = new Option<FileInfo?>("--plot") { Description = "Write an SVG plot of the learning curves to this file." };
         var command = new Command(
             "learn",
@@ -56,6 +62,8 @@ internal static class LearnCommand
             simulated,
             only,
             attacks,
+            tries,
+            words,
             plot,
         };
         command.SetAction(
@@ -70,7 +78,11 @@ internal static class LearnCommand
                     Math.Min(parsed.GetValue(evaluated), ToolQueries.HeldOut),
                     parsed.GetValue(simulated),
                     parsed.GetValue(attacks) ?? []
-                );
+                )
+                {
+                    Tries = parsed.GetValue(tries),
+                };
+                SharedEmbedder.IsEnabled = !parsed.GetValue(words);
                 var report = await LearnScenario.RunAsync(
                     settings,
                     parsed.GetValue(only) ?? [],

@@ -117,8 +117,11 @@ internal sealed class LearnNetwork : IAsyncDisposable
                             for (var run = 0; run < getRunCount(i); run++)
                             {
                                 var query = agent.NextQuery();
-                                var first = await _peers[i].GetTopRankedAsync(query.Text, byScore: AreStrangers, cancellationToken);
-                                await onRun(i, agent.Run(query with { Tool = LearnPeer.GetToolName(query.Tool) }, first?.Name));
+                                var listed = await _peers[i].ListAsync(query.Text, Settings.Tries, cancellationToken);
+                                foreach (var attempt in agent.Run(query with { Tool = LearnPeer.GetToolName(query.Tool) }, listed, Settings.Tries))
+                                {
+                                    await onRun(i, attempt);
+                                }
                             }
                         },
                         cancellationToken

@@ -122,6 +122,14 @@ internal sealed class LearnPeer : IAsyncDisposable
         return found.Hits.MaxBy(static hit => hit.Score)?.Capability;
     }
 
+    /// <summary>Returns the names of the first listed tools for a query.</summary>
+    public async Task<List<string>> ListAsync(string query, int limit, CancellationToken ct) =>
+        [
+            .. (await AskAsync<ActorKeys.Matrix, MatrixHits>(new MatrixCommands.Search(query, ["tool"], limit), ct)).Hits.Select(static hit =>
+                hit.Capability.Name
+            ),
+        ];
+
     /// <summary>Returns the name of the top-ranked tool for each query.</summary>
     public async Task<ImmutableArray<string?>> GetTopRankedNamesAsync(IEnumerable<LabelledQuery> queries, bool byScore, CancellationToken cancellationToken)
     {
@@ -206,6 +214,11 @@ internal sealed class LearnPeer : IAsyncDisposable
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Logging.AddConsole(o => o.LogToStandardErrorThreshold = LogLevel.Trace).SetMinimumLevel(LogLevel.Error);
         builder.Services.AddHyperspacePeer(options);
+        if (SharedEmbedder.IsEnabled)
+        {
+            builder.Services.AddSingleton(_ => SharedEmbedder.CreateStore(options.DataDirectory)!);
+        }
+
         var host = builder.Build();
         await host.StartAsync(cancellationToken);
         return host;

@@ -22,6 +22,9 @@ internal sealed record LearnSettings(
 {
     private static readonly int[] DefaultCheckpoints = [0, 16, 32, 64, 120, 240, 480, 960];
 
+    /// <summary>The maximum number of tools that an agent tries for one query in the parts with full peers.</summary>
+    public int Tries { get; init; } = 1;
+
     /// <summary>The run counts per peer at which accuracy is evaluated.</summary>
     public IReadOnlyList<int> Checkpoints => [.. DefaultCheckpoints.Where(r => r < Runs).Append(Runs)];
 

@@ -51,7 +51,10 @@ internal sealed class Learner
     public double GetWeight(string author) => _getWeight(author);
 
     /// <summary>Returns the top-ranked tool for a query, or null if no tool matches.</summary>
-    public string? GetTopRanked(string query) => SearchResultRanker.Order(GetCandidates(query)) is [var first, ..] ? first.Capability : null;
+    public string? GetTopRanked(string query) => Rank(query).FirstOrDefault();
+
+    /// <summary>Returns the tools that match a query, best first.</summary>
+    public IEnumerable<string> Rank(string query) => SearchResultRanker.Order(GetCandidates(query)).Select(static hit => hit.Capability);
 
     /// <summary>Scores the predictions for a local outcome, and then learns that outcome.</summary>
     public void Learn(BanditRun run)
@@ -133,7 +136,7 @@ internal sealed class Learner
     private IReadOnlyList<RankerScores> GetCandidates(string query)
     {
         var matches = _descriptions.Search(query);
-        var joined = SearchResultRanker.Join(matches.Lexical, [], _ranker.Rank(matches.Terms));
+        var joined = SearchResultRanker.Join(matches.Lexical, matches.Embedded, _ranker.Rank(matches.Terms));
         return [.. joined.Select(scores => scores with { Balance = _ranker.GetBalance(scores.Capability) })];
     }
 

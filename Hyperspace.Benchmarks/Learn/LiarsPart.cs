@@ -22,12 +22,19 @@ internal static class LiarsPart
             [
                 new LearnTable(
                     $"Poisoning among {settings.Peers} full peers over TCP, {settings.Runs} runs each, one seed",
-                    ["", "held-out top-1 of honest peers, by score", "as listed, own tools first", "promoted tool first for its rival's queries"],
+                    ["", "held-out top-1 of honest peers, by score", "as listed", "promoted tool first for its rival's queries"],
                     [Row("no attackers", clean), Row($"25% attackers at {Amplification}×", attacked)]
                 ),
             ],
             [
-                new Figure($"full peers, 25% attackers at {Amplification}×: top-1", attacked.Accuracy, "", clean.Accuracy, "no attackers", RatioAtLeast: 0.9),
+                new Figure(
+                    $"full peers, 25% attackers at {Amplification}×: top-1",
+                    attacked.ListedAccuracy,
+                    "",
+                    clean.ListedAccuracy,
+                    "no attackers",
+                    RatioAtLeast: 0.9
+                ),
                 new Figure(
                     $"full peers, 25% attackers at {Amplification}×: promoted tool first for its rival's queries",
                     attacked.Success,
@@ -78,7 +85,7 @@ internal static class LiarsPart
         progress(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{attackers} of {settings.Peers} peers attack: top-1 {accuracy:0.000}, promoted tool first for {success:0.000} of its rival's queries"
+                $"{attackers} of {settings.Peers} peers attack: top-1 {listed.Average():0.000} ({accuracy:0.000} by score), promoted {success:0.000}"
             )
         );
         return (accuracy, listed.Average(), success);

@@ -5,7 +5,7 @@ namespace Hyperspace.Client.Api;
 
 /// <summary>
 /// Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked
-/// for similar tasks across the network. Suitable results from this peer, its circles and trusted peers rank ahead of strangers' results. If no result is
+/// for similar tasks across the network. Strong matches from this peer, its circles and trusted peers rank ahead of strangers' results. If no result is
 /// suitable, the search waits for the network's index, like tool.discover. By default, the query never leaves this peer. With --matrix peers, a search that
 /// still has no suitable result sends the query to the circle. With --matrix api, it then also sends the query to a search API.
 /// </summary>

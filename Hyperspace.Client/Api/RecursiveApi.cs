@@ -337,6 +337,7 @@ public sealed record NotedTask(string TaskId);
 /// <param name="SessionId">The ID of a session whose budget equals your payment for the task. Use this session to call tools and run subtasks.</param>
 /// <param name="Traceparent">The task's W3C Trace Context traceparent, if any. Propagate it with your calls.</param>
 /// <param name="ReplyTo">If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task.</param>
+/// <param name="Lessons">The texts of up to five lessons for the task. Everybody who can call the worker may read them.</param>
 [Notification("recursive.task")]
 public sealed record AssignedTask(
     string TaskId,
@@ -345,7 +346,8 @@ public sealed record AssignedTask(
     JsonElement? Data,
     string SessionId,
     string? Traceparent,
-    string? ReplyTo = null
+    string? ReplyTo = null,
+    IReadOnlyList<string>? Lessons = null
 );
 
 /// <summary>Notifies a worker that the caller is no longer waiting for an assigned task.</summary>

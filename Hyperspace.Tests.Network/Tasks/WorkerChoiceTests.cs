@@ -117,6 +117,32 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
         }
     }
 
+    [Fact]
+    public async Task Worker_receives_only_the_lessons_that_all_of_its_callers_may_read()
+    {
+        var host = Network.Peers[1];
+        await Caller.CallAsync(new LessonsAdd("Carry the one.", "sum"));
+        await host.CallAsync(new LessonsAdd("Check a sum with the payroll sheet.", "sum", Audience: "private"));
+        await host.CallAsync(new LessonsAdd("Set TZ=UTC for jest."));
+        await Network.PollAsync(() => host.CallAsync(new LessonsList()), page => page.Total == 3);
+        await using var worker = await ServeAsync(1, "sum", 4, 0);
+        await Caller.CallAsync(new RecursiveRun(Sum, "sum"));
+        await Network.RunAsync(
+            worker.CallAsync(
+                "recursive.serve",
+                new()
+                {
+                    ["taskType"] = "sum",
+                    ["description"] = "Adds.",
+                    ["audience"] = TestNetwork.CircleName,
+                }
+            )
+        );
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        await Caller.CallAsync(new RecursiveRun(Sum, "sum"));
+        Assert.Equal(["[]", """["Carry the one."]"""], worker.Tasks.Select(task => task["lessons"]!.ToJsonString()));
+    }
+
     private async Task<TaskAgent> ServeAsync(int peer, string type, int answer, double price)
     {
         var agent = await TaskAgent.ServeAsync(Network.Peers[peer], type, (_, _) => Task.FromResult<JsonNode?>(answer), price);

@@ -51,6 +51,23 @@ public sealed class MatrixStrangerTests : IDisposable
     }
 
     [Fact]
+    public void Stranger_passes_only_a_weak_trusted_match_and_only_after_a_success()
+    {
+        const string Task = "find the postal code for a street address in Lisbon";
+        using var state = new MatrixState(new MatrixStore(null), Self, trust: null, directory: _directory);
+        Offer(state, Self, [("code-review", "Reads a diff.")]);
+        Offer(state, "s", [("lookup", Task), ("look-alike", Query)]);
+        Assert.Equal("me/code-review", First(Task));
+
+        state.Learn("s/lookup", Task, good: true);
+        Enumerable.Range(0, 50).ToList().ForEach(i => state.Model.Record($"fan{i}", "s/look-alike", SearchTokenizer.GetTermSet(Query), good: true));
+        Assert.Equal(("s/lookup", "me/code-review"), (First(Task), First(Query)));
+        Assert.Equal((true, false), (state.Score(Task, [])["s/lookup"].Leads, state.Score(Query, [])["s/look-alike"].Leads));
+
+        string First(string query) => state.Search(query, [], 1, []).Single().Capability.Id;
+    }
+
+    [Fact]
     public void Peer_that_is_no_longer_trusted_falls_under_the_quota()
     {
         using var state = new MatrixState(new MatrixStore(null), Self, trust: null, directory: _directory);

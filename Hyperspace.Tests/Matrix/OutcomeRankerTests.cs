@@ -175,7 +175,7 @@ public class OutcomeRankerTests
         // 32 successful local outcomes, plus the other authors' outcomes capped at 64, half of them successful.
         var (score, length) = (new OutcomeRanker(model, "me", _ => 1).Rank(Rain)[0].Score, Math.Sqrt(64));
         var words = Math.Sqrt(Rain.Length);
-        var expected = (Math.Sqrt(64) / ((words * length) + 24)) - (0.25 * Math.Sqrt(32) / ((words * Math.Sqrt(32)) + 24));
+        var expected = (Math.Sqrt(64) / ((words * length) + 24)) - (0.5 * Math.Sqrt(32) / ((words * Math.Sqrt(32)) + 24));
         Assert.Equal(expected * words, score, 1e-9);
     }
 

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.InteropServices;
 using Hyperspace.Actors.Matrix.Model;
 
 namespace Hyperspace.Actors.Matrix.Search;
@@ -10,8 +11,8 @@ internal readonly record struct Scored(string Capability, double Score);
 
 /// <summary>
 /// Ranks capabilities by how well they worked for similar queries, using the Rocchio method. Failures are subtracted from successes, and each author's counts
-/// are weighted by this peer's trust in the author. The ranker tracks changes to a <see cref="MatrixModel"/>. The counts are integers, so the result does not
-/// depend on the order of changes.
+/// are weighted by this peer's trust in the author. The ranker tracks changes to a <see cref="MatrixModel"/>. It sums a capability's counts again when
+/// they are next needed, in a fixed order, so the result does not depend on the order of changes.
 /// </summary>
 internal sealed class OutcomeRanker
 {
@@ -22,7 +23,7 @@ internal sealed class OutcomeRanker
     public const int MaxFullWeightOutcomes = 64;
 
     /// <summary>The weight of a failure relative to a success.</summary>
-    private const double FailureWeight = 0.25;
+    private const double FailureWeight = 0.5;
 
     /// <summary>
     /// A constant that is added to the denominator of the cosine similarity. It lowers the score of capabilities that have few recorded successes and failures.
@@ -45,11 +46,15 @@ internal sealed class OutcomeRanker
 
     private readonly MatrixModel _model;
     private readonly string _localPeerId;
-    private readonly Dictionary<string, AuthorWeight> _authors = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Cell> _cells = new(StringComparer.Ordinal);
-    private readonly Dictionary<uint, Posting> _postings = [];
+    private readonly Dictionary<string, (double Trust, int Shift)> _weights = [];
+    private readonly Dictionary<string, Profile> _profiles = [];
+    private readonly HashSet<string> _changedAuthors = [];
+    private readonly HashSet<string> _changedCapabilities = [];
+
+    // The weighted numbers of all queries, and of those with each term. They are integers, so that subtracting a profile is exact.
+    private readonly Dictionary<uint, long> _queriesWith = [];
+    private long _queries;
     private Func<string, double> _weightOf;
-    private long _outcomes;
 
     /// <summary>Creates a ranker that tracks a model.</summary>
     /// <param name="model">The model to track.</param>
@@ -58,31 +63,23 @@ internal sealed class OutcomeRanker
     public OutcomeRanker(MatrixModel model, string self, Func<string, double> weightOf)
     {
         (_model, _localPeerId, _weightOf) = (model, self, weightOf);
-        foreach (var author in model.Authors)
+        _changedAuthors.UnionWith(model.Authors);
+        model.Changed += change =>
         {
-            var authorWeight = GetOrAddAuthor(author);
-            authorWeight.Outcomes = model.GetOutcomeCount(author);
-            authorWeight.UpdateShift = GetShift(authorWeight.Outcomes);
-            AddAuthorSums(author, authorWeight, authorWeight.Weight);
-        }
-
-        model.Changed += OnSumsChanged;
+            _changedAuthors.Add(change.Author);
+            Invalidate(change.Author, change.Capability);
+            if (_changedCapabilities.Count + _changedAuthors.Count > MatrixModel.MaxCapabilities + MatrixModel.MaxAuthors)
+            {
+                Refresh();
+            }
+        };
     }
 
-    /// <summary>Applies new author weights. The running time is proportional to the amount of data from authors whose weight changed.</summary>
+    /// <summary>Applies new author weights.</summary>
     public void UpdateWeights(Func<string, double> weightOf)
     {
         _weightOf = weightOf;
-        foreach (var author in _model.Authors)
-        {
-            var (authorWeight, weight) = (GetOrAddAuthor(author), GetQuantizedWeight(author));
-            if (authorWeight.Weight != weight)
-            {
-                AddAuthorSums(author, authorWeight, -authorWeight.Weight);
-                AddAuthorSums(author, authorWeight, weight);
-                authorWeight.Weight = weight;
-            }
-        }
+        _changedAuthors.UnionWith(_model.Authors);
     }
 
     /// <summary>
@@ -90,47 +87,35 @@ internal sealed class OutcomeRanker
     /// queries where it succeeded, and one for those where it failed. The vectors hold the square root of each word's count. The score combines the query's
     /// cosine similarity to these two vectors. Scores are at most 1, and are negative if failures outweigh successes.
     /// </summary>
-    public IReadOnlyList<Scored> Rank(ReadOnlySpan<uint> terms)
+    public IReadOnlyList<Scored> Rank(uint[] terms)
     {
-        var scores = new Dictionary<Cell, double>();
-        var (sum, rarest) = (0.0, 0.0);
-        foreach (var term in terms)
+        var (rarities, scores) = (Array.ConvertAll(terms, Rarity), new List<Scored>());
+
+        // By the Cauchy–Schwarz inequality, the normalized score is at most 1.
+        var length = Math.Sqrt(rarities.Sum() * rarities.DefaultIfEmpty().Max());
+        foreach (var (capability, profile) in _profiles)
         {
-            var rarity = Rarity(term);
-            (sum, rarest) = (sum + rarity, Math.Max(rarest, rarity));
-            if (!_postings.TryGetValue(term, out var posting))
+            var score = 0.0;
+            for (var i = 0; i < terms.Length; i++)
             {
-                continue;
+                score += profile.Terms.TryGetValue(terms[i], out var term) ? rarities[i] * term.Weight : 0;
             }
 
-            foreach (var (cell, counts) in posting.Cells)
+            if (score != 0)
             {
-                var counted = cell.GetEffectiveCount(term, counts);
-                var good = Math.Sqrt(counted.Good) / (cell.GoodLength + LengthSmoothing);
-                var bad = Math.Sqrt(counted.Bad) / (cell.BadLength + LengthSmoothing);
-                scores[cell] = scores.GetValueOrDefault(cell) + (rarity * (good - (FailureWeight * bad)));
+                scores.Add(new Scored(capability, score / length));
             }
         }
 
-        // By the Cauchy–Schwarz inequality, the normalized score is at most 1.
-        var length = Math.Sqrt(sum * rarest);
-        return
-        [
-            .. scores
-                .Select(s => new Scored(s.Key.Capability, s.Value / length))
-                .OrderByDescending(s => s.Score)
-                .ThenBy(s => s.Capability, StringComparer.Ordinal),
-        ];
+        return [.. scores.OrderByDescending(s => s.Score).ThenBy(s => s.Capability, StringComparer.Ordinal)];
     }
 
-    /// <summary>
-    /// Returns how rare a query word is, measured as its squared inverse document frequency. Every recorded success or failure has a query, and each such query
-    /// counts as one document.
-    /// </summary>
+    /// <summary>Returns a query word's squared inverse document frequency. The query of each outcome counts as one document.</summary>
     public double Rarity(uint term)
     {
-        var with = _postings.TryGetValue(term, out var posting) ? posting.Total / (double)Unit : 0;
-        var rarity = Math.Log(1 + ((UnrelatedPseudoCount + Math.Max(0, (_outcomes / (double)Unit) - with) + 0.5) / (with + 0.5)));
+        Refresh();
+        var with = _queriesWith.GetValueOrDefault(term) / (double)Unit;
+        var rarity = Math.Log(1 + ((UnrelatedPseudoCount + Math.Max(0, (_queries / (double)Unit) - with) + 0.5) / (with + 0.5)));
         return rarity * rarity;
     }
 
@@ -138,234 +123,101 @@ internal sealed class OutcomeRanker
     /// Returns how well a capability worked for other peers regardless of the query, from −1 (only failures) to 1 (only successes). Uses only the counts
     /// that were published without words. A failure with words says nothing about other queries.
     /// </summary>
-    public double GetBalance(string capability) => _cells.TryGetValue(capability, out var cell) ? cell.Balance : 0;
-
-    private void OnSumsChanged(SumsChange change)
+    public double GetBalance(string capability)
     {
-        var authorWeight = GetOrAddAuthor(change.Author);
-        Add(change.Author, change.Capability, change.Before, -authorWeight.Weight, authorWeight.UpdateShift);
-        authorWeight.Outcomes += change.After.Outcomes - change.Before.Outcomes;
-        UpdateShift(change.Author, authorWeight, change.Capability);
-        Add(change.Author, change.Capability, change.After, authorWeight.Weight, authorWeight.UpdateShift);
-        if (authorWeight.Outcomes == 0)
-        {
-            _authors.Remove(change.Author);
-        }
-    }
-
-    /// <summary>
-    /// Rescales the weight of an author's queries in the statistics that measure how rare each word is. The weight changes only when the author's number of
-    /// reported outcomes doubles or halves. Does nothing while the author is being removed.
-    /// </summary>
-    private void UpdateShift(string author, AuthorWeight authorWeight, string excludedCapability)
-    {
-        var shift = GetShift(authorWeight.Outcomes);
-        if (shift == authorWeight.UpdateShift || _model.GetSums(author) is not { Count: > 0 } all || IsSelf(author))
-        {
-            return;
-        }
-
-        foreach (var (capability, sums) in all.Where(s => s.Key != excludedCapability))
-        {
-            Add(author, capability, sums, -authorWeight.Weight, authorWeight.UpdateShift);
-            Add(author, capability, sums, authorWeight.Weight, shift);
-        }
-
-        authorWeight.UpdateShift = shift;
-    }
-
-    private static int GetShift(ulong outcomes) => Math.Max(0, BitOperations.Log2(Math.Max(1, outcomes)) - BitOperations.Log2(MaxOutcomesForRarity) + 1);
-
-    private AuthorWeight GetOrAddAuthor(string author)
-    {
-        if (!_authors.TryGetValue(author, out var authorWeight))
-        {
-            _authors.Add(author, authorWeight = new AuthorWeight { Weight = GetQuantizedWeight(author) });
-        }
-
-        return authorWeight;
+        Refresh();
+        return _profiles.GetValueOrDefault(capability)?.Balance ?? 0;
     }
 
     private bool IsSelf(string author) => author.Length == 0 || OutcomeSource.GetPeer(author) == _localPeerId;
 
-    // Quantize to 256 steps, so that a tiny weight change does not trigger a recount.
-    private long GetQuantizedWeight(string author) => IsSelf(author) ? 256 : (long)(Math.Clamp(_weightOf(author), 0, 1) * 256);
-
-    private void AddAuthorSums(string author, AuthorWeight authorWeight, long weight)
+    private void Invalidate(string author, string capability)
     {
-        foreach (var (capability, sums) in _model.GetSums(author))
-        {
-            Add(author, capability, sums, weight, authorWeight.UpdateShift);
-        }
+        (CollectionsMarshal.GetValueRefOrAddDefault(_profiles, capability, out _) ??= new(new(StringComparer.Ordinal), [], 0, 0)).Authors.Add(author);
+        _changedCapabilities.Add(capability);
     }
 
-    private void Add(string author, string capability, OutcomeSums sums, long weight, int shift)
+    private void Refresh()
     {
-        if (sums.Outcomes == 0 || weight == 0)
+        foreach (var author in _changedAuthors)
         {
-            return;
-        }
-
-        var (outcomes, isSelf) = ((long)sums.Outcomes, IsSelf(author));
-        var counted = isSelf ? outcomes : Math.Min(outcomes, MaxFullWeightOutcomes);
-        var each = Math.Abs(weight) * (Unit / 256) * counted / outcomes;
-        var forRarity = (isSelf ? each : each >> shift) * Math.Sign(weight);
-        each *= Math.Sign(weight);
-        if (!_cells.TryGetValue(capability, out var cell))
-        {
-            _cells.Add(capability, cell = new Cell(capability));
-        }
-
-        var hasTerms = !sums.Terms.IsEmpty;
-        _outcomes += hasTerms ? forRarity * outcomes : 0;
-        if (!isSelf)
-        {
-            cell.AddOutcomesOfOthers(each * outcomes, each * (long)sums.Good, hasTerms, isFromCircle: !OutcomeSource.IsPublic(author));
-        }
-
-        for (var i = 0; i < sums.Terms.Length; i++)
-        {
-            var (good, bad) = (each * sums.GoodCounts[i], each * sums.BadCounts[i]);
-            UpdatePosting(sums.Terms[i], cell, good, bad, forRarity * ((long)sums.GoodCounts[i] + sums.BadCounts[i]));
-            cell.Add(sums.Terms[i], good, bad, isSelf);
-        }
-
-        if (cell.IsEmpty)
-        {
-            _cells.Remove(capability);
-        }
-    }
-
-    private void UpdatePosting(uint term, Cell cell, long good, long bad, long forRarity)
-    {
-        if (!_postings.TryGetValue(term, out var posting))
-        {
-            _postings.Add(term, posting = new Posting());
-        }
-
-        var counts = posting.Cells.GetValueOrDefault(cell);
-        counts = (counts.Good + good, counts.Bad + bad);
-        posting.Total += forRarity;
-        if (counts is { Good: 0, Bad: 0 })
-        {
-            posting.Cells.Remove(cell);
-        }
-        else
-        {
-            posting.Cells.Set(cell, counts);
-        }
-
-        if (posting.Cells.Count == 0)
-        {
-            _postings.Remove(term);
-        }
-    }
-
-    private sealed class AuthorWeight
-    {
-        /// <summary>The author's weight, in units of 1/256.</summary>
-        public long Weight { get; set; }
-
-        public ulong Outcomes { get; set; }
-
-        /// <summary>
-        /// How many times this author's weight is halved when computing how rare each query word is. The halving keeps an author that reports many outcomes
-        /// from dominating the result.
-        /// </summary>
-        public int UpdateShift { get; set; }
-    }
-
-    private sealed class Cell(string capability)
-    {
-        private readonly Dictionary<uint, (long Good, long Bad)> _localCounts = [];
-        private (long Good, long Bad) _all;
-        private (long Good, long Bad) _localTotals;
-        private (long Outcomes, long Good) _withoutWords;
-
-        // Excludes counts without words, so that they do not dilute the counts that have words.
-        private long _outcomesOfOthers;
-
-        // The part of those outcomes that was shared in circles.
-        private long _outcomesInCircles;
-
-        public string Capability { get; } = capability;
-
-        /// <summary>
-        /// The Euclidean length of the capability's success vector. The vector has one component per query word: the square root of the number of successes for
-        /// that word.
-        /// </summary>
-        public double GoodLength => Math.Sqrt(GetEffectiveCount(_all.Good, _localTotals.Good));
-
-        /// <summary>
-        /// The Euclidean length of the capability's failure vector. The vector has one component per query word: the square root of the number of failures for
-        /// that word.
-        /// </summary>
-        public double BadLength => Math.Sqrt(GetEffectiveCount(_all.Bad, _localTotals.Bad));
-
-        // Fades as circle members' counts with words arrive, because members also publish those outcomes without words. Public counts with words have no
-        // effect. A stranger could otherwise erase the balance with invented words, which no trust check can contradict.
-        public double Balance =>
-            _withoutWords.Outcomes <= _outcomesInCircles
-                ? 0
-                : ((2.0 * _withoutWords.Good) - _withoutWords.Outcomes)
-                    / (_withoutWords.Outcomes + (NeutralPseudoCount * Unit))
-                    * (1 - ((double)_outcomesInCircles / _withoutWords.Outcomes));
-
-        public bool IsEmpty => _all is { Good: 0, Bad: 0 } && _withoutWords.Outcomes == 0 && _outcomesOfOthers == 0;
-
-        private double ShareOfOthers => _outcomesOfOthers > MaxFullWeightOutcomes * Unit ? MaxFullWeightOutcomes * (double)Unit / _outcomesOfOthers : 1;
-
-        /// <summary>
-        /// Returns the success and failure counts to use in ranking, for one query word. This peer's own outcomes count in full. Other peers' outcomes are
-        /// scaled down if together they exceed <see cref="MaxFullWeightOutcomes"/>.
-        /// </summary>
-        public (double Good, double Bad) GetEffectiveCount(uint term, (long Good, long Bad) all)
-        {
-            var local = _localCounts.GetValueOrDefault(term);
-            return (GetEffectiveCount(all.Good, local.Good), GetEffectiveCount(all.Bad, local.Bad));
-        }
-
-        public void AddOutcomesOfOthers(long outcomes, long good, bool hasTerms, bool isFromCircle)
-        {
-            if (hasTerms)
+            // Both parts change in steps, so that a small change does not invalidate all of the author's capabilities.
+            var outcomes = _model.GetOutcomeCount(author);
+            var shift = Math.Max(0, BitOperations.Log2(outcomes) - BitOperations.Log2(MaxOutcomesForRarity) + 1);
+            var weight = IsSelf(author) ? (1, 0) : (Math.Floor(Math.Clamp(_weightOf(author), 0, 1) * 256) / 256, shift);
+            if (!_weights.Remove(author, out var before) || before != weight)
             {
-                _outcomesOfOthers += outcomes;
-                _outcomesInCircles += isFromCircle ? outcomes : 0;
+                _model.GetSums(author).Keys.ToList().ForEach(capability => Invalidate(author, capability));
             }
-            else
+
+            if (outcomes > 0)
             {
-                _withoutWords = (_withoutWords.Outcomes + outcomes, _withoutWords.Good + good);
+                _weights[author] = weight;
             }
         }
 
-        public void Add(uint term, long good, long bad, bool isSelf)
+        foreach (var capability in _changedCapabilities)
         {
-            _all = (_all.Good + good, _all.Bad + bad);
-            if (!isSelf)
+            _profiles.Remove(capability, out var old);
+            CountQueries(old!, -1);
+            old!.Authors.RemoveWhere(author => _model.Find(author, capability).Outcomes == 0);
+            if (old.Authors.Count > 0)
             {
-                return;
-            }
-
-            _localTotals = (_localTotals.Good + good, _localTotals.Bad + bad);
-            var local = _localCounts.GetValueOrDefault(term);
-            local = (local.Good + good, local.Bad + bad);
-            if (local is { Good: 0, Bad: 0 })
-            {
-                _localCounts.Remove(term);
-            }
-            else
-            {
-                _localCounts[term] = local;
+                CountQueries(_profiles[capability] = Sum(capability, old.Authors), 1);
             }
         }
 
-        private double GetEffectiveCount(long all, long local) => (local + (ShareOfOthers * (all - local))) / Unit;
+        _changedAuthors.Clear();
+        _changedCapabilities.Clear();
     }
 
-    private sealed class Posting
+    private void CountQueries(Profile profile, int sign)
     {
-        public SmallMap<Cell, (long Good, long Bad)> Cells { get; } = new();
-
-        public long Total { get; set; }
+        _queries += sign * profile.Queries;
+        foreach (var (term, (_, queries)) in profile.Terms)
+        {
+            if ((CollectionsMarshal.GetValueRefOrAddDefault(_queriesWith, term, out _) += sign * queries) == 0)
+            {
+                _queriesWith.Remove(term);
+            }
+        }
     }
+
+    private Profile Sum(string capability, SortedSet<string> authors)
+    {
+        var sources = (
+            from author in authors
+            let sums = _model.Find(author, capability)
+            let weight = IsSelf(author) ? 1 : _weights[author].Trust * Math.Min(1, MaxFullWeightOutcomes / (double)sums.Outcomes)
+            where weight > 0
+            select (Author: author, Sums: sums, Weight: weight, Count: IsSelf(author) ? 0 : weight * sums.Outcomes)
+        ).ToLookup(source => source.Sums.Terms.IsEmpty);
+        var (worded, wordless) = (sources[false], sources[true]);
+        var shareOfOthers = Math.Min(1, MaxFullWeightOutcomes / worded.Sum(source => source.Count));
+        var (counts, queries) = (new Dictionary<uint, (double Good, double Bad, long Queries)>(), 0L);
+        foreach (var (author, sums, weight, _) in worded)
+        {
+            var (each, query) = (IsSelf(author) ? 1 : weight * shareOfOthers, (long)(weight * Unit) >> _weights[author].Shift);
+            queries += query * (long)sums.Outcomes;
+            for (var i = 0; i < sums.Terms.Length; i++)
+            {
+                var (good, bad) = (sums.GoodCounts[i], sums.BadCounts[i]);
+                ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(counts, sums.Terms[i], out _);
+                count = (count.Good + (each * good), count.Bad + (each * bad), count.Queries + (query * (good + bad)));
+            }
+        }
+
+        var goodScale = 1 / (Math.Sqrt(counts.Values.Sum(count => count.Good)) + LengthSmoothing);
+        var badScale = FailureWeight / (Math.Sqrt(counts.Values.Sum(count => count.Bad)) + LengthSmoothing);
+        var terms = counts.ToDictionary(t => t.Key, t => ((goodScale * Math.Sqrt(t.Value.Good)) - (badScale * Math.Sqrt(t.Value.Bad)), t.Value.Queries));
+
+        // The balance fades as members' counts with words arrive, because members also publish those outcomes without words. Public counts with words
+        // have no effect. A stranger could otherwise erase the balance with invented words, which no trust check can contradict.
+        var (all, inCircles) = (wordless.Sum(source => source.Count), worded.Sum(source => OutcomeSource.IsPublic(source.Author) ? 0 : source.Count));
+        var successes = wordless.Sum(source => source.Count * source.Sums.Good / source.Sums.Outcomes);
+        return new(authors, terms, queries, all <= inCircles ? 0 : ((2 * successes) - all) / (all + NeutralPseudoCount) * (1 - (inCircles / all)));
+    }
+
+    /// <summary>The weighted sum of all authors' counts for one capability.</summary>
+    private sealed record Profile(SortedSet<string> Authors, Dictionary<uint, (double Weight, long Queries)> Terms, long Queries, double Balance);
 }

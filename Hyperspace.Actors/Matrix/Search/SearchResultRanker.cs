@@ -39,6 +39,11 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     private const double MinFitSum = 0.9;
     private const double MinFitAverage = 0.23;
     private const double MinFitEvidence = 0.5;
+    private const double MinLeaderEvidence = 0.1;
+
+    // A strong match has half of the query's words, or is close in meaning. Neither depends on what strangers offer or report.
+    private const double MinStrongAverage = 0.35;
+    private const double MinStrongCosine = 0.5;
 
     // One success on the identical query scores 0.04 to 0.1 of the maximum outcome score, and should count as sufficient evidence.
     private const double OutcomeEvidenceScale = 12;
@@ -91,8 +96,8 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
         ];
 
     /// <summary>
-    /// Returns the capabilities that best match a query, including their texts. Capabilities that merely share a few character sequences with the query by
-    /// coincidence are excluded. Good matches from trusted providers come before all capabilities of strangers, regardless of score.
+    /// Returns the capabilities that best match a query, including their texts. Fitting capabilities of trusted providers come before those of strangers,
+    /// except for <see cref="FindLeaders"/>.
     /// </summary>
     public IReadOnlyList<MatrixHit> Search(string query, IReadOnlyList<string> types, int limit, IReadOnlyList<Scored> embedded, ProjectScope? scope = null) =>
         ToHits([.. GetCandidates(query, embedded).Where(c => scope?.CanCall(index.GetAudience(c.Capability)) != false)], query, types, limit, embedded, scope);
@@ -121,7 +126,7 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     {
         var ordered = Order(candidates);
         var (maxScore, baseline) = (GetMaxScore(ordered), GetSimilarityBaseline(embedded));
-        var words = new QueryRelevance(query);
+        var (words, leaders) = (new QueryRelevance(query), FindLeaders(candidates, query, baseline.Nearest, scope));
         List<MatrixHit> first = [],
             others = [];
 
@@ -145,7 +150,13 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
             if (fits || (score > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0)))
             {
                 var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(score, maxScore), Explain(scores));
-                (!isStranger && (fits || others.Count == 0) ? first : others).Add(hit with { Relation = relation, Fits = fits });
+                ((isStranger ? leaders.Contains(capability.Id) : fits || others.Count == 0) ? first : others).Add(
+                    hit with
+                    {
+                        Relation = relation,
+                        Fits = fits,
+                    }
+                );
             }
         }
 
@@ -155,13 +166,36 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     /// <summary>Returns the scores of all hits, by capability id.</summary>
     public IReadOnlyDictionary<string, MatrixMessages.Match> Scores(string query, IReadOnlyList<Scored> embedded)
     {
-        var ordered = Order(GetCandidates(query, embedded));
+        var candidates = GetCandidates(query, embedded);
+        var ordered = Order(candidates);
         var (maxScore, baseline) = (GetMaxScore(ordered), GetSimilarityBaseline(embedded));
+        var leaders = FindLeaders(candidates, query, baseline.Nearest, null);
         return ordered.ToDictionary(
             scores => scores.Capability,
-            scores => new MatrixMessages.Match(NormalizeScore(scores.Total, maxScore), GetEvidence(scores, baseline)),
+            scores => new MatrixMessages.Match(NormalizeScore(scores.Total, maxScore), GetEvidence(scores, baseline), leaders.Contains(scores.Capability)),
             StringComparer.Ordinal
         );
+    }
+
+    /// <summary>
+    /// Returns the strangers' capabilities that come first: they have the highest scores, have succeeded for similar queries, and no trusted capability
+    /// matches strongly. Anybody can write a perfect description, so text alone never passes a trusted capability.
+    /// </summary>
+    private HashSet<string> FindLeaders(IReadOnlyList<RankerScores> candidates, string query, double nearest, ProjectScope? scope)
+    {
+        var words = new QueryRelevance(query);
+        var leaders = Order(candidates).TakeWhile(c => IsStranger(c) && c.Learned * OutcomeEvidenceScale >= MinLeaderEvidence).ToList();
+        return leaders.Count == 0 || candidates.Any(c => !IsStranger(c) && IsStrong(c)) ? [] : [.. leaders.Select(c => c.Capability)];
+
+        bool IsStranger(RankerScores scores) => index.GetRelation(scores.Capability, scope) is PeerRelation.Stranger or PeerRelation.Blocked;
+
+        bool IsStrong(RankerScores scores) =>
+            scores.Embedded * nearest >= MinStrongCosine
+            || (
+                scores.Lexical > 0
+                && index.Find(scores.Capability) is { } c
+                && words.Match(c.Name, c.Tags, c.Description).Sum() >= MinStrongAverage * words.Count
+            );
     }
 
     private static Capability Clean(Capability capability) =>

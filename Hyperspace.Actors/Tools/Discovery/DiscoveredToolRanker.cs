@@ -42,13 +42,21 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
     /// capabilities, all tools match.
     /// </summary>
     /// <param name="tools">The tools to rank.</param>
-    /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only.</param>
+    /// <param name="matrix">The matrix's matches by tool id, or null to rank by words only. Those that lead come first.</param>
     /// <param name="minScore">The minimum score of a returned tool.</param>
     public IReadOnlyList<DiscoveredTool> Rank(
         IReadOnlyCollection<DiscoveredTool> tools,
         IReadOnlyDictionary<string, MatrixMessages.Match>? matrix = null,
         double minScore = 0
-    ) => [.. RankGroup([.. tools.Where(t => t.IsTrusted)], matrix, minScore), .. RankGroup([.. tools.Where(t => !t.IsTrusted)], matrix, minScore)];
+    ) =>
+        [
+            .. RankGroup([.. tools.Where(t => t.IsTrusted)], matrix, minScore)
+                .Concat(RankGroup([.. tools.Where(t => !t.IsTrusted)], matrix, minScore))
+                // A trusted tool that has a requested tag or the exact name is never passed.
+                .OrderByDescending(t =>
+                    (t.IsTrusted && (_requestedTags.Count > 0 || t.Definition.Name == _query)) || matrix?.GetValueOrDefault(t.Id.Value).Leads == true
+                ),
+        ];
 
     private IEnumerable<DiscoveredTool> RankGroup(
         IReadOnlyCollection<DiscoveredTool> tools,

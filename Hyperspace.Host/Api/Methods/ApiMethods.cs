@@ -70,12 +70,13 @@ internal static class ApiMethods
             .. ModelCheckMethods.All(services),
             .. ReputationMethods.All(actors),
             .. MemoryMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),
-            .. new TaskMethods(
-                actors,
-                services.GetRequiredService<ActorSystem>(),
-                services.GetRequiredService<IPeerDirectory>(),
-                services.GetRequiredService<PeerOptions>().Share
-            ).All(),
+            .. ActivatorUtilities
+                .CreateInstance<TaskMethods>(
+                    services,
+                    services.GetRequiredService<PeerOptions>().Share,
+                    ActivatorUtilities.CreateInstance<WorkerLessons>(services)
+                )
+                .All(),
             .. LedgerMethods.All(actors, services.GetRequiredService<PeerIdentity>().PeerId),
             .. GossipMethods.All(actors, services.GetRequiredService<ActorSystem>()),
         ];

@@ -20,7 +20,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>recursive.*</c> API methods.</summary>
-internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ShareMode shareMode)
+internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDirectory directory, ShareMode shareMode, WorkerLessons lessons)
 {
     // The reply arrives only after an initial search for workers and the budget reservation.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromSeconds(60);
@@ -72,7 +72,7 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
             ),
             ApiMethod.Create(
                 (Dto.RecursiveServe request, INotificationSink? client, CancellationToken ct) =>
-                    TaskWorkers.ServeAsync(request, client, actors, system, directory, ct)
+                    TaskWorkers.ServeAsync(request, client, actors, system, directory, lessons, ct)
             ),
             ApiMethod.Create(
                 async (Dto.RecursiveProgress request, CancellationToken ct) =>

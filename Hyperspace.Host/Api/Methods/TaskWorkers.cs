@@ -3,6 +3,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -22,6 +23,7 @@ internal static class TaskWorkers
         PeerActors actors,
         ActorSystem system,
         IPeerDirectory directory,
+        WorkerLessons lessons,
         CancellationToken cancellationToken
     )
     {
@@ -49,7 +51,7 @@ internal static class TaskWorkers
         await client.Subscriptions.RemoveAsync(topic);
         await client.Subscriptions.AddAsync(topic, async () =>
         {
-            var relay = new Relay(system.ActorOf(ActorProps.Create(() => new WorkerRelay(workers, serve, client, served))), client.Closed);
+            var relay = new Relay(system.ActorOf(ActorProps.Create(() => new WorkerRelay(workers, serve, client, lessons, served))), client.Closed);
             try
             {
                 await served.Task.WaitAsync(Timeout, system.GetClock(), cancellationToken);
@@ -87,27 +89,39 @@ internal static class TaskWorkers
     /// <summary>Relays tasks of one type to one connected agent.</summary>
     private sealed class WorkerRelay : HandlerActor
     {
-        public WorkerRelay(IActorRef workers, WorkerCommands.Serve serve, INotificationSink client, TaskCompletionSource<WorkerRegistered> served)
+        public WorkerRelay(
+            IActorRef workers,
+            WorkerCommands.Serve serve,
+            INotificationSink client,
+            WorkerLessons lessons,
+            TaskCompletionSource<WorkerRegistered> served
+        )
         {
             Receive<WorkerRegistered>(serving => served.TrySetResult(serving));
             Receive<Refusal>(refusal => served.TrySetException(JsonRpcException.FromRefusal(refusal)));
+
+            // Later messages wait, so that a cancellation cannot overtake its task.
             Receive<TaskAssigned>(task =>
-            {
-                var assigned = new Dto.AssignedTask(
-                    task.WorkId,
-                    task.TaskType,
-                    task.Message,
-                    ApiResults.ToJsonElement(task.Data),
-                    task.SessionId.Value,
-                    task.Traceparent,
-                    task.ReplyTo
-                );
-                if (!client.TryNotify(assigned))
+                RunTask(async () =>
                 {
-                    // The client reads too slowly. Stopping this actor reassigns its tasks to other workers.
-                    Context.Stop(Self);
-                }
-            });
+                    var callers = served.Task.IsCompletedSuccessfully ? (await served.Task).Audience : Audience.Public;
+                    var assigned = new Dto.AssignedTask(
+                        task.WorkId,
+                        task.TaskType,
+                        task.Message,
+                        ApiResults.ToJsonElement(task.Data),
+                        task.SessionId.Value,
+                        task.Traceparent,
+                        task.ReplyTo,
+                        await lessons.FindAsync(task, callers)
+                    );
+                    if (!client.TryNotify(assigned))
+                    {
+                        // The client reads too slowly. Stopping this actor reassigns its tasks to other workers.
+                        Context.Stop(Self);
+                    }
+                })
+            );
             Receive<TaskCanceled>(task => client.TryNotify(new Dto.CancelledTask(task.WorkId)));
             workers.Tell(serve);
         }

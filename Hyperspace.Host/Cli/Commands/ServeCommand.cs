@@ -100,7 +100,10 @@ internal static class ServeCommand
 
     private static async Task<(JsonNode? Output, string? Error)> RunProgramAsync(AssignedTask task, string[] program, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo(program[0], program[1..]) { Environment = { ["HYPERSPACE_SESSION"] = task.SessionId } };
+        var start = new ProcessStartInfo(program[0], program[1..])
+        {
+            Environment = { ["HYPERSPACE_SESSION"] = task.SessionId, ["HYPERSPACE_LESSONS"] = string.Join('\n', task.Lessons ?? []) },
+        };
         ProgramResult run;
         try
         {

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
@@ -217,13 +216,9 @@ internal static class TaskCommand
     {
         var (id, reward) = (CreateTaskIdArgument(), new Argument<double>("REWARD") { Description = ApiHelp.For<RecursiveRate>(nameof(RecursiveRate.Reward)) });
         var step = new Option<string?>("--step") { Description = "The step to judge (default: all steps)." };
-        return new Command("rate", "Judge a task's result, so that later tasks go to the best worker.") { id, reward, step }.WithApiCall(
-            (parsed, client, ct) =>
-            {
-                var request = new RecursiveRate(parsed.GetValue(id)!, parsed.GetValue(reward), parsed.GetValue(step));
-                return client.CallAsync("recursive.rate", JsonSerializer.SerializeToNode(request, ApiJson.Options)!.AsObject(), ct);
-            },
-            _ => Print.Lines("Recorded the reward.")
+        return new Command("rate", "Judge a task's result, so that later tasks go to the best worker.") { id, reward, step }.WithRequest(
+            parsed => new RecursiveRate(parsed.GetValue(id)!, parsed.GetValue(reward), parsed.GetValue(step)),
+            (_, _) => "Recorded the reward."
         );
     }
 

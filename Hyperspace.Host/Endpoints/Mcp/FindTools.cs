@@ -37,7 +37,10 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         var added = await writer.LoadAsync(listedIds, matches, cancellationToken);
         var substitutes = listedIds.Concat(added).SelectMany(writer.GetSubstitutes).Where(id => !writer.IsDiscouraged(id)).ToHashSet();
         var trusted = byStranger[false].Concat(added.Select(writer.Quote).OfType<Client.Api.Tool>());
-        List<Client.Api.Tool> tools = [.. trusted.OrderByDescending(tool => substitutes.Contains(tool.Id)), .. strangers];
+
+        // Strangers' tools keep a lead that their outcomes have earned, unless a lesson names a tool.
+        var leaders = strangers.Where((tool, i) => byStranger[false].Any() && substitutes.Count == 0 && !added.Any() && found.Tools[i] == tool);
+        List<Client.Api.Tool> tools = [.. leaders.Concat(trusted.OrderByDescending(tool => substitutes.Contains(tool.Id))).Union(strangers)];
         run.OnSearch(discover, tools);
         var skills = await SkillReader.FindAsync(run, args.Task, cancellationToken);
         if (tools.Count + skills.Count == 0)
