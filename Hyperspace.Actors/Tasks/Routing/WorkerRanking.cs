@@ -8,8 +8,8 @@ namespace Hyperspace.Actors.Tasks.Routing;
 /// </summary>
 internal static class WorkerRanking
 {
-    // A provider's reputation counts as this many judged steps.
-    private const double PriorWeight = 2;
+    // A reputation counts as one judged step for each competing stranger, because a caller cannot try many workers itself.
+    private const double MaxPriorWeight = 12;
     private const double Optimism = 0.75;
 
     // Without jitter, the steps of a plan that is judged as a whole would change their workers in lockstep, and never find the best combination.
@@ -22,11 +22,12 @@ internal static class WorkerRanking
     public static DiscoveredTool Choose(IReadOnlyList<DiscoveredTool> workers, Func<DiscoveredTool, (double Sum, double Count)> weigh, Random random)
     {
         // Identities are free, so all strangers together get the benefit of the doubt of two workers.
-        var optimism = Optimism * 2 / Math.Max(2, workers.Count(worker => !worker.IsTrusted));
+        var strangers = Math.Max(2, workers.Count(worker => !worker.IsTrusted));
+        var (optimism, priorWeight) = (Optimism * 2 / strangers, Math.Min(strangers, MaxPriorWeight));
         return (
             from worker in workers
             let scores = weigh(worker)
-            let mean = (scores.Sum + (PriorWeight * worker.Reputation)) / (scores.Count + PriorWeight)
+            let mean = (scores.Sum + (priorWeight * worker.Reputation)) / (scores.Count + priorWeight)
             let jitter = scores.Count > 0 ? Jitter * (random.NextDouble() - 0.5) : 0
             let bound = mean + ((1 + jitter) * optimism / Math.Sqrt(scores.Count + 1))
             orderby Math.Min(1, bound) descending, worker.Definition.Price.MicroUnits, mean descending
