@@ -14,7 +14,7 @@ const sell = (method, params) => call(link, sellerToken, method, params)
 async function call(peer, token, method, params) {
   const response = await fetch(new URL('rpc', peer), {
     method: 'POST',
-    headers: { authorization: `Bearer ${token}` },
+    headers: { authorization: `Bearer ${token}`, 'Hyperspace-User': 'person' },
     body: JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }),
   })
   const { result, error } = await response.json()
