@@ -201,6 +201,8 @@ class AssignedTask(Record):
     """The task's W3C Trace Context traceparent, if any. Propagate it with your calls."""
     reply_to: Optional[str]
     """If this task answers a question that you asked, the task_id that you passed with the question. Null for a new task."""
+    lessons: Optional[List[str]]
+    """The texts of up to five lessons for the task. Everybody who can call the worker may read them."""
 
 
 class Audit(Record):
@@ -1051,6 +1053,8 @@ class Lesson(Record):
     """Whether the definition of one of those tools has changed since the lesson was recorded."""
     ratings: List[PeerRating]
     """The latest rating of each person who used the lesson, except its authors."""
+    tests: List[PeerTest]
+    """The tests of the lesson on held-out tasks, one for each person."""
     redacted: Optional[str]
     """A message for the author that lists the redactions that this call made. Absent if there are none."""
     disputed: Optional[bool]
@@ -1072,6 +1076,8 @@ class Lesson(Record):
     """The audience that receives this private lesson once a person approves it, or null if it is not held."""
     location: Optional[str]
     """The folder in which the lesson was learned, relative to the repository's root."""
+    source: Optional[str]
+    """The file from which the lesson was imported. Absent for other lessons."""
 
 
 class LessonConflict(Record):
@@ -1434,6 +1440,21 @@ class PeerReputation(Record):
     """The evidence behind the assessment. Returned only by reputation.explain."""
 
 
+class PeerTest(Record):
+    """One person's test of a lesson on held-out tasks, as that person's peer reported it."""
+
+    peer_id: str
+    """The peer's ID."""
+    name: Optional[str]
+    """The peer's display name, or null if it is unknown."""
+    tasks: int
+    """The number of tasks."""
+    passed_with: int
+    """The number of tasks that passed with the lesson."""
+    passed_without: int
+    """The number of tasks that passed without the lesson."""
+
+
 class PendingPage(Record):
     """A page of the records that await review."""
 
@@ -1449,7 +1470,7 @@ class PendingRecord(Record):
     id: str
     """The ID of this version of the record."""
     kind: str
-    """"lesson", "note" or "run"."""
+    """"lesson", "note", "run" or "tools"."""
     text: str
     """The text that agents would receive."""
     author: str
@@ -2485,7 +2506,7 @@ ExportedMemories._records = {"notes": KeptMemory}
 Fetched._records = {"receipt": FetchReceipt}
 Health._records = {"parts": each(PartHealth)}
 LedgerLinePage._records = {"lines": StatementLine}
-Lesson._records = {"ratings": PeerRating, "evidence": EvidenceCounts}
+Lesson._records = {"ratings": PeerRating, "tests": PeerTest, "evidence": EvidenceCounts}
 LessonPage._records = {"lessons": Lesson}
 LessonStatistics._records = {"total": EvidenceCounts, "days": DailyEvidence, "mostUseful": Lesson, "failures": RecurringFailure}
 ListedSession._records = {"budget": Budget}
@@ -2559,6 +2580,7 @@ REPEATABLE: FrozenSet[str] = frozenset(
         "lessons.list",
         "lessons.pending",
         "lessons.publish",
+        "lessons.recordTest",
         "lessons.review",
         "lessons.stats",
         "matrix.register",

@@ -329,7 +329,7 @@ export interface Api {
     feedback(params: MatrixFeedbackParams, options?: CallOptions): Promise<Feedback>
     /** Registers the description of an agent of this peer, so that its audience can find it. */
     register(params: MatrixRegisterParams, options?: CallOptions): Promise<CapabilityOffer>
-    /** Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for similar tasks across the network. Suitable results from this peer, its circles and trusted peers rank ahead of strangers' results. If no result is suitable, the search waits for the network's index, like tool.discover. By default, the query never leaves this peer. With --matrix peers, a search that still has no suitable result sends the query to the circle. With --matrix api, it then also sends the query to a search API. */
+    /** Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and how well each result worked for similar tasks across the network. Strong matches from this peer, its circles and trusted peers rank ahead of strangers' results. If no result is suitable, the search waits for the network's index, like tool.discover. By default, the query never leaves this peer. With --matrix peers, a search that still has no suitable result sends the query to the circle. With --matrix api, it then also sends the query to a search API. */
     search(params: MatrixSearchParams, options?: CallOptions): Promise<Hit[]>
     /** Withdraws an agent that this peer registered with matrix.register. */
     unregister(params: MatrixUnregisterParams, options?: CallOptions): Promise<CapabilityName>
@@ -495,7 +495,7 @@ export interface Api {
   tool: {
     /** Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first. */
     calls(params?: ToolCallsParams, options?: CallOptions): Promise<IncomingCall[]>
-    /** Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools. */
+    /** Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer, circle members and trusted peers rank ahead of all strangers' tools, unless they match only weakly and a stranger's tool has succeeded for similar queries. */
     discover(params?: ToolDiscoverParams, options?: CallOptions): Promise<Tool[] | Discovery>
     /** Calls a local or remote tool and charges the session's budget. The maxPrice parameter limits the price. If maxPrice is omitted, the limit is the tool's last known price, from either tool.discover or an earlier payment by this peer. If the current price exceeds the limit, the call fails with PRICE_CHANGED. If the tool has a price but neither maxPrice nor a last known price exists, the call fails with PAYMENT_REQUIRED. In both cases, nothing is paid. If the provider is a stranger and the parameters contain a recognized secret, the call fails with OPERATION_DENIED and nothing is sent. */
     invoke(params: ToolInvokeParams, options?: CallOptions): Promise<ToolResult>
@@ -964,6 +964,8 @@ export interface LessonsAddParams {
   trajectoryId?: string | null | undefined
   /** Short phrases that name the task or symptom as someone who does not know the cause would, such as "streaming responses through nginx". They are shared with the lesson and searched, but not shown to agents. Each is truncated to 256 bytes. */
   appliesWhen?: string[] | null | undefined
+  /** The file from which a new lesson is imported. The public never receives it. */
+  source?: string | null | undefined
 }
 
 /** The parameters of lessons.confirm. */
@@ -2012,6 +2014,8 @@ export interface AssignedTask {
   traceparent: string | null
   /** If this task answers a question that you asked, the taskId that you passed with the question. Null for a new task. */
   replyTo?: string | null
+  /** The texts of up to five lessons for the task. Everybody who can call the worker may read them. */
+  lessons?: string[] | null
 }
 
 /** The result of a ledger audit. */
@@ -2824,6 +2828,8 @@ export interface Lesson {
   heldFor?: string | null
   /** The folder in which the lesson was learned, relative to the repository's root. */
   location?: string
+  /** The file from which the lesson was imported. Absent for other lessons. */
+  source?: string
 }
 
 /** An earlier lesson that is close to a lesson and may contradict it. */
@@ -3188,7 +3194,7 @@ export interface PendingPage {
 export interface PendingRecord {
   /** The ID of this version of the record. */
   id: string
-  /** "lesson", "note" or "run". */
+  /** "lesson", "note", "run" or "tools". */
   kind: string
   /** The text that agents would receive. */
   text: string

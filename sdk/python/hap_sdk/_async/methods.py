@@ -946,10 +946,10 @@ class MatrixMethods(Methods):
         suitable_only: Optional[bool] = None,
     ) -> List[api.Hit]:
         """Searches all tools, skills and agents known to this peer. The ranking considers matching words, similarly spelled words, and
-        how well each result worked for similar tasks across the network. Suitable results from this peer, its circles and trusted
-        peers rank ahead of strangers' results. If no result is suitable, the search waits for the network's index, like
-        tool.discover. By default, the query never leaves this peer. With --matrix peers, a search that still has no suitable result
-        sends the query to the circle. With --matrix api, it then also sends the query to a search API.
+        how well each result worked for similar tasks across the network. Strong matches from this peer, its circles and trusted peers
+        rank ahead of strangers' results. If no result is suitable, the search waits for the network's index, like tool.discover. By
+        default, the query never leaves this peer. With --matrix peers, a search that still has no suitable result sends the query to
+        the circle. With --matrix api, it then also sends the query to a search API.
 
         query: A natural-language description of the task.
         types: The capability types to include: "tool", "skill" or "agent". If omitted, all types are included.
@@ -2003,7 +2003,8 @@ class ToolMethods(ToolMixin, Methods):
     ) -> Union[List[api.Tool], api.Discovery]:
         """Searches for tools in the local registry, this peer's circles and the cached records. The search waits for the network's index
         only if no suitable tool is found there. The query is matched locally and is never sent to other peers. Tools of this peer,
-        circle members and trusted peers rank ahead of all strangers' tools.
+        circle members and trusted peers rank ahead of all strangers' tools, unless they match only weakly and a stranger's tool has
+        succeeded for similar queries.
 
         query: A natural-language description of the task.
         capabilities: The tags to match. A tool must have at least one of the tags, and ranks higher if it has more.
