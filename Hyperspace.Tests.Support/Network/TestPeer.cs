@@ -108,6 +108,9 @@ internal sealed class TestPeer
     /// <summary>A client with the owner's token. Unlike <see cref="CallAsync(string, object?)"/>, it does not let virtual time pass.</summary>
     public ApiClient Api { get; private set; } = null!;
 
+    /// <summary>Whether <see cref="Api"/> calls as a person from the next start. An agent's text stays private after it has read a stranger's.</summary>
+    public bool IsPerson { get; set; }
+
     public PeerTransport? Transport { get; private set; }
 
     public T Get<T>()
@@ -128,7 +131,13 @@ internal sealed class TestPeer
         _process = await Network.RunAsync(
             Task.Run(() => PeerProcess.StartAsync(Options, apiPort: 0, LogSettings.FromEnvironment(), default, configureServices: ConfigureServices))
         );
-        (Id, Api) = (_process.PeerId, new ApiClient(CreateHttpClient(), _process.Api, PeerLocation.Read(DataDirectory)!.Token));
+        var http = CreateHttpClient();
+        if (IsPerson)
+        {
+            http.DefaultRequestHeaders.Add(RequestScope.UserHeader, "person");
+        }
+
+        (Id, Api) = (_process.PeerId, new ApiClient(http, _process.Api, PeerLocation.Read(DataDirectory)!.Token));
     }
 
     /// <summary>Sets a command-line option for later starts. Unlike <see cref="Options"/>, it also applies to a child process.</summary>

@@ -105,6 +105,7 @@ internal sealed class Workload
     /// <summary>Starts a peer and its clients.</summary>
     public async Task StartAsync(TestPeer peer)
     {
+        peer.IsPerson = true;
         await peer.StartAsync();
         await ForEachModelAsync(model => model.OnStartedAsync(peer));
     }
