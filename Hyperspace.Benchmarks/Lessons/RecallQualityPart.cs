@@ -5,7 +5,6 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Client;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Endpoints.Hooks;
 using ModelContextProtocol.Client;
@@ -49,7 +48,9 @@ internal sealed partial class RecallQualityPart(ChildPeer peer, HttpClient hooks
     private static async ValueTask<Stream> ConnectAsync(string data, CancellationToken token)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        await socket.ConnectAsync(new UnixDomainSocketEndPoint(LocalConnection.GetSocketPath(data)), token);
+
+        // The name of the socket differs between builds.
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(Directory.GetFiles(data, "*.sock").Single()), token);
         return new NetworkStream(socket, ownsSocket: true);
     }
 
