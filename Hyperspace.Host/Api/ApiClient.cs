@@ -59,9 +59,12 @@ internal sealed class ApiClient : IDisposable
         [
             (HyperspaceClientOptions.ProjectHeader, Uri.EscapeDataString(folder)),
             (RequestScope.CircleHeader, Uri.EscapeDataString(circle ?? "")),
-            (RequestScope.UserHeader, isAgent ?? AgentVariables.Any(name => Environment.GetEnvironmentVariable(name) is { Length: > 0 }) ? "agent" : "person"),
+            (RequestScope.UserHeader, isAgent ?? IsAgentShell ? "agent" : "person"),
         ];
     }
+
+    /// <summary>Whether a coding agent started this process.</summary>
+    public static bool IsAgentShell => AgentVariables.Any(name => Environment.GetEnvironmentVariable(name) is { Length: > 0 });
 
     /// <summary>Makes this client's calls use the scope of another folder. Returns the client.</summary>
     public ApiClient InProject(string folder)

@@ -6,6 +6,7 @@ namespace Hyperspace.Tests.CommandLine;
 public sealed class InstructionImportTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>, IDisposable
 {
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("hyperspace-home-");
+    private readonly Dictionary<string, string> _variables = [];
 
     public void Dispose() => _home.Delete(recursive: true);
 
@@ -29,11 +30,30 @@ public sealed class InstructionImportTests(PeerProcessFixture peer) : IClassFixt
         await File.WriteAllTextAsync($"{shop}/AGENTS.md", "# Style\nUse spaces.\n# Tests\nSet TZ=UTC.");
         Directory.Delete($"{shop}/api", recursive: true);
         Assert.Equal(["AGENTS.md private Style: Use spaces.", "AGENTS.md team Tests: Set TZ=UTC.", Personal], await ImportAsync($"{shop}"));
+
+        // A passage that was taken down blocks no other, and a client's own file stays personal inside a repository.
+        var lessons = (await peer.CallAsync("lessons.list", new JsonObject { ["project"] = "shop" }))["result"]!["lessons"]!.AsArray();
+        var id = lessons.Single(lesson => (string?)lesson!["audience"] == "team")!["id"]!.DeepClone();
+        await peer.CallAsync("lessons.review", new JsonObject { ["ids"] = new JsonArray(id), ["decision"] = "takedown" });
+        await File.WriteAllTextAsync($"{shop.CreateSubdirectory("dotfiles")}/AGENTS.md", "Be kind.");
+        _variables["CODEX_HOME"] = $"{shop}/dotfiles";
+        var shared = await ImportAsync($"{shop}", "--share");
+        Assert.Equal(["AGENTS.md team Style: Use spaces."], shared.Where(line => line.Contains(" team ")));
+
+        // Importing one file says nothing about a renamed one.
+        File.Move($"{shop}/AGENTS.md", $"{shop}/CLAUDE.md");
+        Assert.Equal(shared, await ImportAsync($"{shop}/CLAUDE.local.md"));
+
+        _variables["AI_AGENT"] = "1";
+        Assert.Contains(
+            "Only a person",
+            (await Cli.RunAsync(_variables, "learn", "import", $"{shop}", "--share", "--yes", "--data", peer.DataDirectory)).Errors
+        );
     }
 
     private async Task<IEnumerable<string>> ImportAsync(params string[] arguments)
     {
-        var result = await Cli.RunAsync(null, ["learn", "import", .. arguments, "--yes", "--data", peer.DataDirectory]);
+        var result = await Cli.RunAsync(_variables, ["learn", "import", .. arguments, "--yes", "--data", peer.DataDirectory]);
         Assert.True(result.ExitCode == 0, result.Errors);
         var lessons = (await peer.CallAsync("lessons.list", new JsonObject { ["project"] = "shop" }))["result"]!["lessons"]!.AsArray();
         return lessons.Select(lesson => $"{lesson!["source"]} {lesson["audience"]} {lesson["text"]}").Order(StringComparer.Ordinal);

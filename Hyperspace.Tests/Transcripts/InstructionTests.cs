@@ -34,6 +34,13 @@ public sealed class InstructionTests : IDisposable
         Assert.Equal(200, lessons.Sum(lesson => lesson.AsSpan().Count("table")));
     }
 
+    [Fact]
+    public void Rule_in_a_subfolder_counts_as_loaded()
+    {
+        File.WriteAllText($"{_project.CreateSubdirectory(".claude/rules/backend")}/money.md", Money);
+        Assert.True(new LoadedInstructions("claude", _project.FullName).Contains(Money));
+    }
+
     [Theory]
     [InlineData("codex", "", true)]
     [InlineData("gemini", "", false)]

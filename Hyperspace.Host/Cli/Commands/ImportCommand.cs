@@ -63,6 +63,14 @@ internal static class ImportCommand
                 using var client = ApiClient.ForDataDirectory(data);
                 var path = parsed.GetValue(file) ?? parsed.GetValue(from);
                 var target = parsed.GetValue(audience) ?? (parsed.GetValue(share) ? null : "private");
+                if (target != "private" && ApiClient.IsAgentShell)
+                {
+                    throw new CommandException(
+                        "Only a person can share an import. Import privately, or ask the user to run this in their own terminal.",
+                        ErrorCodes.OperationDenied
+                    );
+                }
+
                 var instructions = await InstructionImport.PlanAsync(data, path, target, cancellationToken);
                 var imported = new ImportedRuns(data, isSharing: target != "private");
                 var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
@@ -100,7 +108,7 @@ internal static class ImportCommand
                     using var waiting = ProgressIndicator.Start("Importing");
                     foreach (var project in instructions)
                     {
-                        await project.ApplyAsync(data, cancellationToken);
+                        added -= await project.ApplyAsync(data, cancellationToken);
                     }
 
                     await RecordAsync(client, previews, imported, cancellationToken);

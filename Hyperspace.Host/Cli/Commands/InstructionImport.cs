@@ -1,11 +1,14 @@
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Instructions;
 
 namespace Hyperspace.Host.Cli.Commands;
@@ -19,7 +22,6 @@ namespace Hyperspace.Host.Cli.Commands;
 internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> Added, IReadOnlyList<Lesson> Removed, int Unchanged, int Skipped)
 {
     private const string Private = "private";
-    private static readonly string[] Clients = ["claude", "codex", "gemini", "opencode", "copilot"];
 
     /// <summary>Plans the import of a path, or else of the current project and the clients' memories. A null audience is the project's circle.</summary>
     public static async Task<List<InstructionImport>> PlanAsync(string data, string? path, string? audience, CancellationToken cancellationToken)
@@ -30,7 +32,7 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
                 ?
                 [
                     .. InstructionFile.FindIn(current?.Root ?? ".", current is not null),
-                    .. Clients.Select(InstructionFile.GetUserFile).OfType<string>(),
+                    .. InstructionFile.UserFiles,
                     .. current is null ? [] : InstructionFile.List(InstructionFile.GetMemoryFolder(current)),
                 ]
             : Directory.Exists(path) ? InstructionFile.FindIn(path, isRecursive: true)
@@ -49,10 +51,28 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
                 );
             }
 
-            plans.Add(await PlanAsync(client, project, file => isShared && (!file.IsPersonal || File.Exists(path)) ? circle : Private, cancellationToken));
+            plans.Add(
+                await PlanAsync(client, project, file => isShared && (!file.IsPersonal || File.Exists(path)) ? circle : Private, IsDeleted, cancellationToken)
+            );
         }
 
         return plans;
+
+        // Only an import that would have read a file notices its absence. Its passages may have moved to a file that was not read.
+        bool IsDeleted(string root, string source)
+        {
+            var file =
+                source.Split('#') is [var name, _] && current is not null
+                    ? Path.Combine(InstructionFile.GetMemoryFolder(current), name)
+                    : Path.Combine(root, source);
+            return !File.Exists(file)
+                && new InstructionFile(file, root).Source == source
+                && (
+                    path is null
+                        ? root == current?.Root
+                        : FilePaths.IsInside(FilePaths.ResolveLinks(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path))), file)
+                );
+        }
     }
 
     /// <summary>Prints every change in full.</summary>
@@ -70,25 +90,38 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
         );
     }
 
-    /// <summary>Applies the changes. Importing again completes an interrupted import.</summary>
-    public async Task ApplyAsync(string data, CancellationToken cancellationToken)
+    /// <summary>Applies the changes, and returns the number of refused lessons. Importing again completes an interrupted import.</summary>
+    public async Task<int> ApplyAsync(string data, CancellationToken cancellationToken)
     {
         using var client = ApiClient.ForDataDirectory(data).InProject(Root);
+        var refused = 0;
         foreach (var lesson in Added)
         {
-            await client.CallAsync(lesson, cancellationToken);
+            try
+            {
+                await client.CallAsync(lesson, cancellationToken);
+            }
+            catch (CommandException e) when (e.Code == ErrorCodes.OperationDenied)
+            {
+                // A passage that an admin took down must not block the rest of its file.
+                await Console.Error.WriteLineAsync($"Skipped '{Print.Shorten(lesson.Text)}'. {e.Message}");
+                refused++;
+            }
         }
 
         foreach (var lesson in Removed)
         {
             await client.CallAsync(new LessonsDelete(lesson.Id), cancellationToken);
         }
+
+        return refused;
     }
 
     private static async Task<InstructionImport> PlanAsync(
         ApiClient client,
         IGrouping<string, InstructionFile> files,
         Func<InstructionFile, string> getAudience,
+        Func<string, string, bool> isDeleted,
         CancellationToken cancellationToken
     )
     {
@@ -126,7 +159,7 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
             old is { Source: { } source }
             && old.Author == self
             && !wanted.ContainsKey(GetKey(old.Text))
-            && (sources.Contains(source) || (!source.Contains('#', StringComparison.Ordinal) && !File.Exists(Path.Combine(files.Key, source))))
+            && (sources.Contains(source) || isDeleted(files.Key, source))
         );
         return new(files.Key, added, removed, wanted.Count - added.Count, skipped);
 

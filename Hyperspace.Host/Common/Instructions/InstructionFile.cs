@@ -14,6 +14,10 @@ internal sealed partial record InstructionFile(string FullName, string Root)
 {
     private const int MaxBytes = 1024 * 1024;
     private const int MaxDepth = 8;
+    private static readonly string[] Clients = ["claude", "codex", "gemini", "opencode", "copilot"];
+
+    /// <summary>The canonical paths of the files that clients load in every project.</summary>
+    public static IEnumerable<string> UserFiles => Clients.Select(GetUserFile).OfType<string>();
 
     /// <summary>The file's path in its repository. Any other path would name the user, so its folder is replaced by <c>#HASH</c>.</summary>
     public string Source =>
@@ -25,7 +29,12 @@ internal sealed partial record InstructionFile(string FullName, string Root)
     /// <summary>Whether the file belongs to the user instead of the team.</summary>
     public bool IsPersonal => !IsInRepository || Path.GetFileName(FullName) is "CLAUDE.local.md" or "AGENTS.override.md";
 
-    private bool IsInRepository => FilePaths.IsInside(Root, FullName) && Path.Exists(Path.Combine(Root, ".git"));
+    // A client's own files stay personal in a repository of dotfiles.
+    private bool IsInRepository =>
+        FilePaths.IsInside(Root, FullName)
+        && Path.Exists(Path.Combine(Root, ".git"))
+        && !UserFiles.Contains(FullName)
+        && !FilePaths.IsInside(InHome("CLAUDE_CONFIG_DIR", ".claude", "projects"), FullName);
 
     private string RelativePath => Path.GetRelativePath(Root, FullName).Replace('\\', '/');
 
@@ -77,7 +86,10 @@ internal sealed partial record InstructionFile(string FullName, string Root)
         InHome("CLAUDE_CONFIG_DIR", ".claude", $"projects/{string.Concat(project.MainRoot.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-'))}/memory");
 
     /// <summary>Returns the Markdown files in a folder, which need not exist.</summary>
-    public static string[] List(string folder) => Directory.Exists(folder) ? Directory.GetFiles(folder, "*.md", new EnumerationOptions()) : [];
+    public static string[] List(string folder, bool isRecursive = false) =>
+        Directory.Exists(folder)
+            ? Directory.GetFiles(folder, "*.md", new EnumerationOptions { RecurseSubdirectories = isRecursive, MaxRecursionDepth = 3 })
+            : [];
 
     /// <summary>Returns whether an exception means that a file cannot be read or parsed.</summary>
     public static bool IsUnreadable(Exception e) => e is IOException or UnauthorizedAccessException or ArgumentException;

@@ -74,7 +74,7 @@ internal sealed partial class LoadedInstructions(string client, string? folder)
             "claude" =>
             [
                 .. Existing("CLAUDE.md", ".claude/CLAUDE.md", "CLAUDE.local.md").DefaultIfEmpty($"{folder}/AGENTS.md"),
-                .. InstructionFile.List($"{folder}/.claude/rules"),
+                .. InstructionFile.List($"{folder}/.claude/rules", isRecursive: true),
             ],
             "codex" => Existing("AGENTS.override.md", "AGENTS.md").Take(1),
             "gemini" => Existing("GEMINI.md"),
