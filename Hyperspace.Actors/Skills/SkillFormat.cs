@@ -86,7 +86,7 @@ public static partial class SkillFormat
     internal static IEnumerable<string> FindCredentials(IEnumerable<SkillFile> files) =>
         from file in files
         let text = file.ReadText()
-        from found in Redactor.FindCredentials(text)
+        from found in KeyStore.IsMatch(file.Path) ? [("private-key", 0, "")] : Redactor.FindCredentials(text)
         where !(file.IsBinary || file.Path.EndsWith(".pdf", StringComparison.Ordinal)) || found.Kind is "private-key" or "api-key"
         where !Expression.IsMatch(found.Value) && !(file.Path.EndsWith(".md", StringComparison.Ordinal) && SampleValue.IsMatch(found.Value))
         select $"{file.Path}:{text.AsSpan(0, found.Index).Count('\n') + 1} ({found.Kind})";
@@ -169,6 +169,10 @@ public static partial class SkillFormat
 
     [GeneratedRegex("^[a-z0-9]+(-[a-z0-9]+)*$")]
     private static partial Regex StandardName { get; }
+
+    // These formats are binary, so no pattern finds their keys.
+    [GeneratedRegex(@"(?i)\.(p12|pfx|jks|keystore|keytab|kdbx)$", RegexOptions.CultureInvariant)]
+    private static partial Regex KeyStore { get; }
 
     // Skills quote code, in which a password is often a type or the result of a call.
     [GeneratedRegex(@"^(str(ing)?\)?:?|([A-Za-z_.#]{4,}|I?ERC[0-9]+)\([A-Za-z_][\w\[\]""'=(),; ]*[)\[=(]\W*|[a-z]\w+\.[a-z_]+\([0-9]+\);?)$")]

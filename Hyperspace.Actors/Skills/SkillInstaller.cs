@@ -16,13 +16,13 @@ internal sealed class SkillInstaller(SkillLibrary library)
     /// <summary>The installations, including those whose files were removed.</summary>
     public IEnumerable<SkillInstallation> Installations => State.Values.Where(state => state.Name.Length > 0);
 
-    /// <summary>The followed circles.</summary>
-    public IEnumerable<SkillInstallation> Followed => State.Values.Where(state => state is { Name: "", Parents.Count: > 0 });
+    /// <summary>The followed circles, once for each destination.</summary>
+    public IEnumerable<SkillInstallation> Followed => State.Values.Where(state => state is { Name: "", IsPinned: false });
 
     private Dictionary<string, SkillInstallation> State => field ??= library.LoadInstallations().ToDictionary(GetKey);
 
     /// <summary>The reasons that followed versions are not installed, by version.</summary>
-    public ILookup<string, string> Problems => _problems.Values.ToLookup(problem => problem.Version, problem => problem.Text);
+    public ILookup<string, string> Problems => _problems.Values.Distinct().ToLookup(problem => problem.Version, problem => problem.Text);
 
     /// <summary>Installs a version and returns null, or changes nothing and returns the diff that the user must approve.</summary>
     public async Task<string?> InstallAsync(Skill skill, List<SkillFile> files, IEnumerable<string> parents, bool isApproved)
@@ -49,12 +49,19 @@ internal sealed class SkillInstaller(SkillLibrary library)
         // No admin has vouched for another peer's public skill, so its text needs approval too.
         Func<SkillFile, SkillFile?> select = skill.Audience.IsPublic && skill.Author != library.Self ? file => file : SkillFormat.GetExecutablePart;
         var parts = files.Select(select).OfType<SkillFile>().ToList();
-        if (!isApproved && parts.FindAll(part => !old.Approved.Contains(GetFingerprint(part))) is [_, ..] changed)
+        SkillFile? ReadInstalled(string path) =>
+            SkillFolder.ReadFile(Path.Combine(SkillFolder.GetFolders(next)[0], path), path) is { } file ? select(file) : null;
+
+        // A field or a hook can be a restriction, so removing the last one is a change too.
+        if (!parts.Exists(part => part.Path == SkillFormat.MainFile) && ReadInstalled(SkillFormat.MainFile) is not null)
         {
-            var folder = SkillFolder.GetFolders(old)[0];
-            return string.Concat(
-                changed.Select(part => Diff(SkillFolder.ReadFile(Path.Combine(folder, part.Path), part.Path) is { } file ? select(file) : null, part))
-            );
+            parts.Add(new(SkillFormat.MainFile, []));
+        }
+
+        var approved = Installations.Where(state => (state.Name, state.Audience) == (next.Name, next.Audience)).SelectMany(state => state.Approved);
+        if (!isApproved && parts.ExceptBy(approved, GetFingerprint).ToList() is [_, ..] changed)
+        {
+            return string.Concat(changed.Select(part => Diff(ReadInstalled(part.Path), part)));
         }
 
         // After a crash, the files of both versions must be recognized as ours.
@@ -69,7 +76,10 @@ internal sealed class SkillInstaller(SkillLibrary library)
                 RecordId = skill.Record!.Id,
                 IsPinned = !skill.IsCurrent && !skill.IsReleased,
             };
-            _problems.Remove(next.Audience + next.Name);
+
+            // The approval also holds for the version's other destinations.
+            _problems.Where(p => p.Value.IsFinal && p.Value.Version == skill.Version).ToList().ForEach(p => _problems.Remove(p.Key));
+            _problems.Remove(next.Audience + GetKey(next));
             return null;
         }
         finally
@@ -87,11 +97,15 @@ internal sealed class SkillInstaller(SkillLibrary library)
         return SaveAsync(removed);
     }
 
-    /// <summary>Follows a circle's skills, or stops following them if there are no folders.</summary>
-    public Task FollowAsync(Audience circle, IEnumerable<string> parents)
+    /// <summary>Follows a circle's skills in one more destination, or stops following them everywhere if there are no folders.</summary>
+    public async Task FollowAsync(Audience circle, IReadOnlyList<string> parents)
     {
         _problems.Clear();
-        return SaveAsync(new() { Audience = circle.Value, Parents = { parents } });
+        var stopped = Followed.Where(state => state.Audience == circle.Value).Select(state => new SkillInstallation(state) { IsPinned = true });
+        foreach (var state in parents.Count == 0 ? stopped.ToList() : [new() { Audience = circle.Value, Parents = { parents } }])
+        {
+            await SaveAsync(state).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Applies the released versions and the withdrawals of the followed circles.</summary>
@@ -99,12 +113,13 @@ internal sealed class SkillInstaller(SkillLibrary library)
     {
         foreach (var followed in Followed.ToList())
         {
-            var versions = library.Versions.Where(skill => skill.Audience.Value == followed.Audience && !skill.IsPending).ToLookup(skill => skill.Name);
+            var versions = library
+                .Versions.Where(skill => skill.Audience.Value == followed.Audience && (!skill.IsPending || skill.Author == library.Self))
+                .ToLookup(skill => skill.Name);
             var known = Installations.Where(state => state.Audience == followed.Audience).ToList();
+            var settled = known.Where(state => state.Parents[0] == followed.Parents[0] || state is { IsPinned: true, Files: [] }).Select(state => state.Name);
             foreach (
-                var state in known.Concat(
-                    versions.ExceptBy(known.Select(k => k.Name), named => named.Key).Select(named => new SkillInstallation(followed) { Name = named.Key })
-                )
+                var state in known.Concat(versions.ExceptBy(settled, named => named.Key).Select(named => new SkillInstallation(followed) { Name = named.Key }))
             )
             {
                 var released = versions[state.Name].Where(skill => skill.IsReleased).ToList();
@@ -118,7 +133,7 @@ internal sealed class SkillInstaller(SkillLibrary library)
                         var files = await library.ReadAsync(only, null, CancellationToken.None).ConfigureAwait(false);
                         if (await InstallAsync(only, files, state.Parents, isApproved: false).ConfigureAwait(false) is not null)
                         {
-                            _problems[state.Audience + state.Name] = (
+                            _problems[state.Audience + GetKey(state)] = (
                                 only.Version,
                                 $"Its executable content needs your approval: hyperspace skills install {only.Version[..12]}",
                                 true
@@ -128,13 +143,14 @@ internal sealed class SkillInstaller(SkillLibrary library)
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
-                    _problems[state.Audience + state.Name] = (released.FirstOrDefault()?.Version ?? state.Version, e.Message, false);
+                    _problems[state.Audience + GetKey(state)] = (released.FirstOrDefault()?.Version ?? state.Version, e.Message, false);
                 }
             }
         }
     }
 
-    private static string GetKey(SkillInstallation state) => state.Name.Length == 0 ? state.Audience : Path.Combine(state.Parents[0], state.Name);
+    private static string GetKey(SkillInstallation state) =>
+        state.Name.Length == 0 ? state.Audience + state.Parents[0] : Path.Combine(state.Parents[0], state.Name);
 
     private static string GetFingerprint(SkillFile part) => Skill.Hash($"{part.Entry.Sha256.ToBase64()} {part.IsExecutable} {part.Path}");
 
@@ -153,7 +169,7 @@ internal sealed class SkillInstaller(SkillLibrary library)
     private bool IsDue(SkillInstallation state, Skill released) =>
         !state.IsPinned
         && (state.Version.Length == 0 || (released.Replaces(state.Version) && SkillFolder.GetFolders(state).Exists(Directory.Exists)))
-        && !(_problems.TryGetValue(state.Audience + state.Name, out var problem) && problem.IsFinal && problem.Version == released.Version);
+        && !(_problems.TryGetValue(state.Audience + GetKey(state), out var problem) && problem.IsFinal && problem.Version == released.Version);
 
     private async Task SaveAsync(SkillInstallation state)
     {

@@ -46,7 +46,7 @@ public sealed partial class SkillService(IServiceProvider services, PeerOptions 
         InTurnAsync(() =>
             Task.FromResult(
                 new SkillSnapshot(
-                    Index().FindAll(skill => skill.Folder is not null || scope.Includes(skill.Audience, skill.Manifest.Project)),
+                    RetireDrafts(Index().FindAll(skill => skill.Folder is not null || scope.Includes(skill.Audience, skill.Manifest.Project))),
                     [.. _installer.Installations.Where(state => state.Files.Count > 0 && scope.CanCall(new(state.Audience)))],
                     [.. _installer.Followed.Where(state => scope.Includes(new(state.Audience)))],
                     _installer.Problems
@@ -69,6 +69,13 @@ public sealed partial class SkillService(IServiceProvider services, PeerOptions 
             throw SkillFormat.Invalid(
                 $"it contains credentials at {string.Join(", ", found)}. Nothing was added. Remove them, or pass --examples FILE if they are not real."
             );
+        }
+
+        // Two repositories of a team can each have their own "deploy".
+        var own = _library.Versions.Find(old => old.IsCurrent && (old.Name, old.Author, old.Audience) == (manifest.Name, _library.Self, audience))?.Manifest;
+        if (!replacesAll && own is { Project: not "" } && own.Project != project && GitRepository.Find(folder)?.Name is { } name && name != own.Project)
+        {
+            throw new SkillException(ErrorCodes.Conflict, $"You added '{own.Name}' in {own.Project}. Nothing was added. Rename this skill, or pass --replace.");
         }
 
         return InTurnAsync(async () =>
@@ -99,7 +106,9 @@ public sealed partial class SkillService(IServiceProvider services, PeerOptions 
     public async Task<string?> InstallAsync(Skill skill, IReadOnlyList<string> parents, bool isApproved, CancellationToken cancellationToken)
     {
         var files = await _library.ReadAsync(skill, null, cancellationToken).ConfigureAwait(false);
-        return await InTurnAsync(() => _installer.InstallAsync(skill, files, parents, isApproved)).ConfigureAwait(false);
+        string? diff = null;
+        await ChangeAsync(async () => diff = await _installer.InstallAsync(skill, files, parents, isApproved).ConfigureAwait(false)).ConfigureAwait(false);
+        return diff;
     }
 
     /// <summary>Deletes the installed files that the user has not edited. A followed circle does not install them again.</summary>
@@ -137,6 +146,22 @@ public sealed partial class SkillService(IServiceProvider services, PeerOptions 
                 LogUpdateFailed(logger, RecordStore.IsFailure(e) ? null : e, e.Message);
             }
         } while (await _changed.Reader.ReadAsync(stoppingToken).ConfigureAwait(false));
+    }
+
+    // Sharing a skill replaces its private version wherever both are visible. This peer's clock dated both.
+    private static List<Skill> RetireDrafts(List<Skill> visible)
+    {
+        var shared = visible
+            .Where(skill => skill.Audience.CircleId is not null && !skill.IsPending)
+            .ToLookup(skill => (skill.Key, skill.Author), skill => skill.Record!.Time);
+        return visible.ConvertAll(skill =>
+            skill is { Audience.IsPrivate: true, Record: { } draft } && shared[(skill.Key, skill.Author)].Any(time => time.CompareTo(draft.Time) > 0)
+                ? skill with
+                {
+                    IsCurrent = false,
+                }
+                : skill
+        );
     }
 
     private Task<List<Skill>> ChangeAsync(Func<Task> change) =>

@@ -212,15 +212,67 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
     }
 
     [Fact]
-    public async Task Agents_shell_cannot_approve_a_script()
+    public async Task Agents_shell_cannot_approve_a_script_or_a_credential()
     {
         var ann = await StartAsync("ann");
+        await ann.CallAsync(new CircleCreate("team"));
         var skill = await ann.CallAsync(_skill.With("run.py", "print(1)").Add);
         var http = ann.CreateHttpClient();
         http.DefaultRequestHeaders.Add(RequestScope.UserHeader, "agent");
         using var shell = new ApiClient(http, ann.Api.Address.Url, ann.Api.Address.Token);
 
         await FailsAsync(Network.RunAsync(shell.CallAsync(new SkillsInstall(Name, skill.Version))), "Only a person");
+        await FailsAsync(Network.RunAsync(shell.CallAsync(new LessonsReview([skill.Version], "approve"))), "Only a person");
+        await FailsAsync(Network.RunAsync(shell.CallAsync(_skill.Add with { Examples = ["run.py"] })), "Only a person");
+    }
+
+    [Fact]
+    public async Task Every_followed_project_gets_a_skill_and_loses_a_restriction_only_after_approval()
+    {
+        var ann = await StartAsync("ann");
+        await ann.CallAsync(new CircleCreate("team"));
+        await ann.CallAsync(new SkillsFollow(Into: [Path.Combine(_homes, "shop")]));
+        await ann.CallAsync(new SkillsFollow(Into: [Path.Combine(_homes, "api")]));
+        var open = await File.ReadAllTextAsync(_skill["SKILL.md"]);
+        var restricted = open.Insert(4, "disable-model-invocation: true\n");
+        foreach (var (text, sign) in new[] { (restricted, '+'), (open, '-') })
+        {
+            var skill = await ann.CallAsync(_skill.With("SKILL.md", text).Add);
+            Assert.Contains($"{sign}disable-model", (await ann.CallAsync(new SkillsInstall(Name))).Diff);
+            await ann.CallAsync(new SkillsInstall(Name, skill.Version));
+            Assert.Equal([text, text], Directory.GetFiles(_homes, "SKILL.md", SearchOption.AllDirectories).Select(File.ReadAllText));
+        }
+
+        Assert.Empty((await ann.CallAsync(new SkillsFollow(Stop: true))).Following);
+    }
+
+    [Fact]
+    public async Task Shared_version_replaces_a_private_one_but_not_that_of_another_repository()
+    {
+        var ann = await StartAsync("ann");
+        await ann.CallAsync(_skill.Add);
+        await ann.CallAsync(new CircleCreate("team"));
+        using var other = new TestSkill(Name).With(".git/config", "");
+        using var client = new ApiClient(ann.CreateHttpClient(), ann.Api.Address.Url, ann.Api.Address.Token);
+        var shared = await Network.RunAsync(client.InProject(_skill.Folder).CallAsync(_skill.With(".git/config", "").With("new.md", "New.").Add));
+
+        await FailsAsync(Network.RunAsync(client.InProject(other.Folder).CallAsync(other.Add)), "Rename this skill");
+        Assert.Equal(shared.Version, (await ann.CallAsync(new SkillsShow(Name))).Skill.Version);
+    }
+
+    [Fact]
+    public async Task Update_under_review_is_named_to_the_admin_and_stays_installed_for_its_author()
+    {
+        var (ann, bob) = await StartTeamAsync();
+        await ann.CallAsync(new CircleConfigure(TestNetwork.CircleName, ReviewLessons: true));
+        await ann.CallAsync(_skill.Add);
+        await bob.CallAsync(new SkillsFollow());
+        await Network.PassAsync(Promptly);
+        var draft = await bob.CallAsync(_skill.With("references/steps.md", "Two.").Add with { Replace = true });
+        await bob.CallAsync(new SkillsInstall(draft.Version));
+
+        await WarnsAsync(ann, $"skills show {draft.Version[..12]}");
+        Assert.Equal("Two.", Read(bob));
     }
 
     [Fact]
@@ -236,6 +288,7 @@ public sealed class SkillTests : VirtualTimeTest, IDisposable
             (s => s.With(".env", "\nDB_PASSWORD=hunter2"), ".env:2 (secret)"),
             (s => s.With(".env", "DB_PASSWORD=secret123"), ".env:1"),
             (s => s.With("a.md", "password: changeme\nDB_PASSWORD=MySecret2026!"), "credentials at a.md:2"),
+            (s => s.With("signing.p12", "0"), "signing.p12:1 (private-key)"),
             (s => s.With("big.txt", new string('x', SkillLimits.MaxFileBytes + 1)), "big.txt has"),
             (s => File.CreateSymbolicLink(s["a.md"], _skill["SKILL.md"]), "leaves the folder"),
             (s => Directory.CreateSymbolicLink(s["loop"], "."), "loop"),

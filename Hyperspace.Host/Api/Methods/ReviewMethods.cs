@@ -80,6 +80,13 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
                 .ToLookup(target => target.Circle),
             false
         );
+
+        // An approval installs a skill on every follower's machine.
+        if (request.Decision == "approve" && RequestScope.IsAgentShell)
+        {
+            RequestScope.RequirePerson();
+        }
+
         foreach (var (_, item) in outside)
         {
             RequestScope.RequirePerson();

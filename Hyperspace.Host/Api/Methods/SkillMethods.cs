@@ -128,6 +128,12 @@ internal sealed class SkillMethods(
             throw new SkillException(ErrorCodes.OperationDenied, "Nothing was shared: the caller has read a stranger's text. Ask the user to add the skill.");
         }
 
+        // The refusal of a credential names this option, and an agent would simply retry with it.
+        if (request.Examples is [_, ..] && !audience.IsPrivate && RequestScope.IsAgentShell)
+        {
+            RequestScope.RequirePerson();
+        }
+
         var skill = await skills.AddAsync(request.Path, audience, directory.GetProjectFor(request.Audience), request.Examples ?? [], request.Replace);
         if (audience.IsPublic)
         {
@@ -155,7 +161,7 @@ internal sealed class SkillMethods(
                     .OrderBy(skill => skill.Name, StringComparer.Ordinal)
                     .ThenByDescending(skill => skill.Number),
             ],
-            [.. all.Followed.Select(state => directory.FindCircle(new(state.Audience))?.Name).OfType<string>()]
+            [.. all.Followed.Select(state => directory.FindCircle(new(state.Audience))?.Name).OfType<string>().Distinct()]
         );
     }
 
@@ -292,8 +298,9 @@ internal sealed class SkillMethods(
     {
         var rivals =
             from other in all.Versions
-            where other.Key == skill.Key && other.Version != skill.Version && skill.IsCurrent && other is { IsCurrent: true, IsPending: false }
+            where other.Key == skill.Key && other.Version != skill.Version && skill.IsCurrent && other.IsCurrent
             select other.Audience != skill.Audience || (other.Folder ?? skill.Folder) is not null ? $"Name clash with {Describe(other)}."
+            : other.IsPending ? $"{Describe(other)} awaits review. Read it with 'hyperspace skills show {other.Version[..12]}'."
             : skill.Replaces(other.Version) ? $"Replaces {Describe(other)} when an admin approves it."
             : other.Replaces(skill.Version) ? $"{Describe(other)} is a proposed update."
             : $"Concurrent with {Describe(other)}. To resolve this, add a merged version with --replace.";
