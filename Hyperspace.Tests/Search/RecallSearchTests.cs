@@ -73,6 +73,7 @@ public sealed class RecallSearchTests
         Assert.Equal("a", Search(LinkerError)[0].Id);
         Assert.Equal("a", Search($"{log}\n{LinkerError}\n{log.Replace("widget", "gadget", StringComparison.Ordinal)}")[0].Id);
         Assert.Equal("a", Search("zstd")[0].Id);
+        Assert.Contains("a", Ids("ld: undefined reference to zstd_compress", new() { Mode = RecallMode.Failure }));
         Assert.Empty(Search("Sort the files that our gardeners keep on tulips", new() { Mode = RecallMode.Prompt }));
         Assert.Empty(Search(""));
     }

@@ -19,6 +19,9 @@ public static partial class FailureText
     private const int MaxLessonsPerCode = 2;
     private const double CodeScore = 0.6;
 
+    // So is an unquoted phrase of the output whose words weigh this much. "No such file or directory" weighs 1.75.
+    private const double MinPhraseWeight = 3;
+
     /// <summary>Returns the first two and the last two distinct lines that look like errors, or else the last three lines.</summary>
     public static IReadOnlyList<string> GetErrorLines(string output)
     {
@@ -41,7 +44,20 @@ public static partial class FailureText
         var codes = GetCodes(output).ToHashSet();
         var named = lessons.SelectMany(lesson => GetCodes(lesson).Where(codes.Contains), (lesson, code) => (lesson, code)).ToLookup(x => x.code, x => x.lesson);
         var identified = named.Where(code => code.Count() <= MaxLessonsPerCode).SelectMany(code => code).ToHashSet();
+        var pairs = GetPairs(output).ToHashSet();
+        identified.UnionWith(lessons.Where(lesson => !Quote().IsMatch(lesson) && RepeatsPhrase(lesson)));
         return lessons.ConvertAll(lesson => Quote().Matches(lesson).Select(Score).Append(identified.Contains(lesson) ? CodeScore : 0).Max());
+
+        bool RepeatsPhrase(string lesson)
+        {
+            var weight = 0.0;
+            foreach (var pair in GetPairs(lesson).TakeWhile(_ => weight < MinPhraseWeight))
+            {
+                weight = pairs.Contains(pair) ? Math.Max(weight, GetWeight(pair.First)) + GetWeight(pair.Second) : 0;
+            }
+
+            return weight >= MinPhraseWeight;
+        }
 
         double Score(Match quote)
         {
@@ -56,6 +72,12 @@ public static partial class FailureText
     }
 
     private static IEnumerable<string> GetWords(string text) => Word().Matches(text).Select(word => word.Value.ToLowerInvariant()).Distinct();
+
+    private static IEnumerable<(string First, string Second)> GetPairs(string text)
+    {
+        var words = Word().Matches(text.ToLowerInvariant()).Select(word => word.Value).ToList();
+        return words.Zip(words.Skip(1));
+    }
 
     private static IEnumerable<string> GetCodes(string text) => Code().Matches(text).Select(code => code.Value).Distinct();
 
