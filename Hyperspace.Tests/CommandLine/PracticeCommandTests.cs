@@ -105,6 +105,20 @@ public sealed class PracticeCommandTests() : RealTimeTest(usesTcp: true)
         await Assert.ThrowsAsync<CommandException>(() => (agent with { Check = "./missing" }).RunAsync("", task, default));
     }
 
+    [ThoroughFact]
+    public async Task Link_to_another_package_and_path_in_a_prompt_lead_to_the_copy()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "The commands need a POSIX shell.");
+        Directory.CreateDirectory(Path.Combine(Project, ".git"));
+        var root = Actors.Access.GitRepository.Find(Project)!.Root;
+        var (app, lib) = (Directory.CreateDirectory(Path.Combine(root, "app")).FullName, Directory.CreateDirectory(Path.Combine(root, "lib")).FullName);
+        Directory.CreateSymbolicLink(Path.Combine(app, "lib"), "../lib");
+        var agent = new PracticeAgent("touch lib/a \"$(cat)\"; ls ../lib", "true", app, [], TimeSpan.FromMinutes(5));
+
+        Assert.Equal("a\nb", (await agent.RunAsync(Path.Combine(lib, "b"), null, default)).Answer);
+        Assert.Empty(Directory.GetFiles(lib));
+    }
+
     private async Task<JsonNode> ReportAsync(TestPeer peer, params string[] arguments)
     {
         var result = await RunAsync(peer, arguments);

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.JsonRpc;
@@ -29,6 +31,16 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
     // The exit code with which 'git bisect run' skips a commit.
     private const int CannotJudge = 125;
 
+    // The folder that is copied. Through a link to another package of the repository, the agent would edit the original.
+    private string Root =>
+        field ??=
+            GitRepository.Find(Folder)?.Root is { } root
+            && FilePaths.IsInside(root, Folder)
+            && !FilePaths.IsInside(root, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify))
+            && GetLinkTargets(new DirectoryInfo(Folder)).Any(target => FilePaths.IsInside(root, target) && !FilePaths.IsInside(Folder, target))
+                ? root
+                : Folder;
+
     /// <summary>Runs the agent with a prompt. If a task is given, the check judges the result.</summary>
     /// <exception cref="CommandException">A command failed in a way that says nothing about the task, or the folder is too large.</exception>
     public async Task<AgentResult> RunAsync(string prompt, PracticeTask? task, CancellationToken cancellationToken)
@@ -36,10 +48,10 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
         var copy = Directory.CreateTempSubdirectory(RequestScope.PracticeFolderPrefix).FullName;
         try
         {
-            await Task.Run(() => Copy(new DirectoryInfo(Folder), copy, 0, cancellationToken), cancellationToken);
+            await Task.Run(() => Copy(new DirectoryInfo(Root), copy, 0, cancellationToken), cancellationToken);
             using var timeout = new CancellationTokenSource(Timeout, RealTime.Clock);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-            var agent = await ChildProgram.RunAsync(CreateShell(Agent, copy), prompt, stop.Token);
+            var agent = await ChildProgram.RunAsync(CreateShell(Agent, copy), Redirect(prompt, copy), stop.Token);
             ProgramResult? check = null;
             if (agent.ExitCode == 0 && task is not null)
             {
@@ -75,10 +87,25 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
         }
     }
 
-    private static ProcessStartInfo CreateShell(string command, string folder)
+    private static IEnumerable<string> GetLinkTargets(FileSystemInfo entry) =>
+        entry.ResolveLinkTarget(returnFinalTarget: false) is { } target
+            ? [target.FullName]
+            : (entry as DirectoryInfo)?.EnumerateFileSystemInfos().SelectMany(GetLinkTargets) ?? [];
+
+    // A stack trace in a task, or a variable such as VIRTUAL_ENV, would lead the agent to the original.
+    private string Redirect(string text, string copy) => Regex.Replace(text, $@"(?<![\w.-]){Regex.Escape(Root)}(?!\.?[\w-])", _ => copy);
+
+    private ProcessStartInfo CreateShell(string command, string copy)
     {
         var start = OperatingSystem.IsWindows() ? new ProcessStartInfo("cmd.exe", $"/d /s /c \"{command}\"") : new("/bin/sh", ["-c", command]);
-        start.WorkingDirectory = folder;
+        start.WorkingDirectory = Path.GetFullPath(Path.GetRelativePath(Root, Folder), copy);
+        foreach (var (name, value) in start.Environment.Where(variable => !Excluded.Contains(variable.Value?.TrimEnd('/', '\\'))).ToList())
+        {
+            start.Environment[name] = Redirect(value ?? "", copy);
+        }
+
+        // The temporary folder can be inside the repository.
+        start.Environment["GIT_CEILING_DIRECTORIES"] = Path.GetDirectoryName(copy);
         start.Environment["HYPERSPACE_HOOKS"] = "off";
         return start;
     }
@@ -105,7 +132,7 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
             else if (entry is FileInfo { Length: > 0 } file)
             {
                 bytes += file.Length;
-                _ = bytes <= MaxCopyBytes ? file.CopyTo(target) : throw new CommandException($"{Folder} exceeds 2 GiB. Practice in a smaller folder.");
+                _ = bytes <= MaxCopyBytes ? file.CopyTo(target) : throw new CommandException($"{Root} exceeds 2 GiB. Practice in a smaller folder.");
             }
             else
             {
@@ -116,7 +143,6 @@ internal sealed record PracticeAgent(string Agent, string Check, string Folder, 
 
         return bytes;
 
-        string Map(string path) =>
-            Path.GetRelativePath(Folder, path) is var relative && relative.Split('/', '\\')[0] != ".." ? Path.Combine(copy, relative) : path;
+        string Map(string path) => FilePaths.IsInside(Root, path) ? Path.Combine(copy, Path.GetRelativePath(Root, path)) : path;
     }
 }
