@@ -74,9 +74,11 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
 
             tried.Add(call.ToolId.Value);
             var (result, isUnavailable) = (attempt.IsCompletedSuccessfully ? await attempt : null, UnavailableCodes.Contains(error?.StableCode));
-            if (isUnavailable || result is { IsLost: false })
+
+            // An answer is no success until the caller judges it.
+            if (isUnavailable || (result is { IsLost: false } && ApiResults.From(result, call.Params).Score is not > 0))
             {
-                await RecordAsync(call, query, result is not null && ApiResults.From(result, call.Params).Score > 0);
+                await RecordFailureAsync(call, query);
             }
 
             var isHarmless = result is { Ok: false, IsLost: false, Cost.IsZero: true } && ranked.Any(tool => tool.Id == call.ToolId && IsReadOnly(tool));
@@ -101,8 +103,14 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         var (named, definition) = (call.ToolId.Value.Split('/'), other.Definition);
         var isAsTrusted = GetTrust(other.PeerId) >= GetTrust(named[0]) && (other.IsTrusted || other.Reputation >= first?.Reputation);
 
-        // A tool that may write must do the same job: "delete an issue" also matches "get an issue" quite well.
-        var isSameJob = definition.Name == named[^1] || (other.Score >= MinScore && (IsReadOnly(other) || other.Score >= first?.Score));
+        // A query cannot show that two writing tools do the same job: "close an issue" and "delete an issue" match "issue" equally well.
+        var isSameJob =
+            definition.Name == named[^1]
+            || (
+                first is not null
+                && other.Score >= MinScore
+                && (IsReadOnly(other) || (definition.Description.Length > 0 && definition.Description == first.Definition.Description))
+            );
         using var parameters = StrictJson.Parse(call.Params);
         return isAsTrusted
             && directory.In(actors.Scope).Circles.All(circle => circle.Members.Contains(other.PeerId) || !circle.Members.Contains(named[0]))
@@ -118,9 +126,9 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
     private static bool IsReadOnly(DiscoveredTool tool) => tool.Definition.Hints?.IsReadOnly == true;
 
     // The reply is not awaited, because a failure to learn must not cost the caller a paid result.
-    private async Task RecordAsync(ToolCommands.Invoke call, string query, bool isSuccess)
+    private async Task RecordFailureAsync(ToolCommands.Invoke call, string query)
     {
-        var outcome = new Outcome(OutcomeKind.Tool, call.ToolId.Value, Outcome.ResultOf(isSuccess), actors.Scope.Audience)
+        var outcome = new Outcome(OutcomeKind.Tool, call.ToolId.Value, OutcomeResult.Failed, actors.Scope.Audience)
         {
             Situation = query,
             Occasion = $"{call.SessionId} {call.IdempotencyKey} {call.ToolId}",

@@ -50,10 +50,12 @@ public sealed class FallbackTests : VirtualTimeTest
         await Buyer.ReconnectAsync(First);
         Assert.Equal(result.Content, (await Buyer.CallAsync(call)).Content);
         Assert.Equal((0, 1, 2 * Price), (first.Served, second.Served, (await Buyer.CallAsync(new StateGet(call.SessionId))).Budget.Spent));
+
+        // The failure is an outcome, but the answer has none until this vote.
         foreach (var id in ids)
         {
             Assert.Equal(
-                2,
+                id == ids[0] ? 2 : 1,
                 (int)
                     (
                         await Buyer.CallAsync(
@@ -102,12 +104,25 @@ public sealed class FallbackTests : VirtualTimeTest
         Assert.Equal(isReadOnly ? (1, Price) : (0, 0), (second.Served, (await Buyer.CallAsync(new StateGet(call.SessionId))).Budget.Spent));
     }
 
+    [Fact]
+    public async Task Writing_tool_is_not_replaced_by_another_action_that_matches_the_query()
+    {
+        await Buyer.TrustAsync(Second.Id);
+        var tool = await CountingTool.StartAsync(Network);
+        var call = await CreateCallAsync(await OfferAsync(First, tool.Url, 0, name: "raise-count"));
+        await OfferAsync(Second, tool.Url, 0, name: "delete-count");
+        await First.KillAsync();
+        await Network.PassAsync(TimeSpan.FromSeconds(2));
+
+        Assert.Equal(("PEER_UNREACHABLE", 0), (await Buyer.CallAsync(call).ErrorCodeAsync(), tool.Served));
+    }
+
     private async Task<ToolInvoke> CreateCallAsync(string id) =>
         new(id, (await Buyer.CallAsync(new StateBegin(1))).Id, JsonSerializer.SerializeToElement(new { number = 1 }), IdempotencyKey: "k", Fallback: "count");
 
-    private async Task<string> OfferAsync(TestPeer seller, Uri url, decimal price, bool isReadOnly = false)
+    private async Task<string> OfferAsync(TestPeer seller, Uri url, decimal price, bool isReadOnly = false, string name = "count")
     {
-        var tool = new Actor.ToolDefinition("count", "Counts.", [], """{"type":"object"}""", Amount.MicroUsdc((ulong)(price * Amount.Scale)))
+        var tool = new Actor.ToolDefinition(name, $"Runs {name}.", [], """{"type":"object"}""", Amount.MicroUsdc((ulong)(price * Amount.Scale)))
         {
             Hints = new(null, isReadOnly, null, null, null),
         };
