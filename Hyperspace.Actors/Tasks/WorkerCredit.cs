@@ -25,10 +25,7 @@ internal static class WorkerCredit
         {
             Occasion = $"{task.Begun.Id} {task.Begun.At.UtcTicks} {step.Step.Id} {attempt.Index}",
             Score = score,
-            Precedence =
-                rate is { IsInherited: true } ? 0
-                : rate?.StepId is null ? 1
-                : 2,
+            Precedence = (int)(rate?.Work ?? RatedWork.Session),
         };
 
     /// <summary>Applies a judgement, also to nested plans. The failure of a task is never held against the steps that completed.</summary>

@@ -87,6 +87,9 @@ public sealed record WorkerAvailable(string TaskType);
 /// <param name="SessionId">A session whose budget equals the payment for the task. The agent uses this session to pay for tools and subtasks.</param>
 public sealed record TaskAssigned(string WorkId, string TaskType, string Message, string? Data, SessionId SessionId)
 {
+    /// <summary>The peer ID of the caller, who receives the answer.</summary>
+    public string Caller { get; init; } = "";
+
     /// <inheritdoc cref="WorkerCommands.Assign.ReplyTo"/>
     public string? ReplyTo { get; init; }
 

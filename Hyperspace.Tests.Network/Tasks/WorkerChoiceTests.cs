@@ -25,6 +25,7 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
 
     [Theory]
     [InlineData("recursive.rate")]
+    [InlineData("matrix.feedback")]
     [InlineData("report_outcome")]
     [InlineData("recordTrajectory")]
     [InlineData("rating of the session")]
@@ -60,6 +61,7 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
                 feedback switch
                 {
                     "recursive.rate" => (Task)Caller.CallAsync(new RecursiveRate(task.TaskId, score)),
+                    "matrix.feedback" => Caller.CallAsync(new MatrixFeedback((2 * score) - 1, task.Steps[0].Worker, "sum")),
                     "recordTrajectory" => Caller.CallAsync(new SelfImprovingRecordTrajectory("math", [new("think")], score, SessionId: session)),
                     "rating of the session" => Caller.CallAsync(new ReputationRate((2 * score) - 1, SessionId: session)),
                     _ => Caller.CallAsync(new ReputationRate(score, task.Steps[0].Worker!.Split('/')[0])),
@@ -127,20 +129,51 @@ public sealed class WorkerChoiceTests : VirtualTimeTest
         await Network.PollAsync(() => host.CallAsync(new LessonsList()), page => page.Total == 3);
         await using var worker = await ServeAsync(1, "sum", 4, 0);
         await Caller.CallAsync(new RecursiveRun(Sum, "sum"));
-        await Network.RunAsync(
-            worker.CallAsync(
-                "recursive.serve",
-                new()
-                {
-                    ["taskType"] = "sum",
-                    ["description"] = "Adds.",
-                    ["audience"] = TestNetwork.CircleName,
-                }
-            )
-        );
-        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        await LimitAsync(worker, TestNetwork.CircleName);
         await Caller.CallAsync(new RecursiveRun(Sum, "sum"));
         Assert.Equal(["[]", """["Carry the one."]"""], worker.Tasks.Select(task => task["lessons"]!.ToJsonString()));
+    }
+
+    [Fact]
+    public async Task Private_worker_gets_no_private_lessons_for_a_task_that_a_second_worker_admitted()
+    {
+        var host = Network.Peers[1];
+        await host.CallAsync(new LessonsAdd("Check a sum with the payroll sheet.", "sum", Audience: "private"));
+        await using var first = await ServeAsync(1, "sum", 4, 0);
+        await using var second = await ServeAsync(1, "other", 4, 0);
+        await LimitAsync(first, "private");
+        await LimitAsync(second, TestNetwork.CircleName);
+
+        await host.CallAsync(new RecursiveRun(Sum, "sum"));
+        await Caller.CallAsync(new RecursiveRun(Sum, "sum"));
+
+        Assert.Equal([1, 0], first.Tasks.Select(task => task["lessons"]!.AsArray().Count));
+    }
+
+    [Fact]
+    public async Task Later_rating_of_a_session_replaces_an_earlier_one_but_not_that_of_a_task()
+    {
+        await using var worker = await ServeAsync(1, "sum", 5, 0);
+        var session = (await Caller.CallAsync(new StateBegin(1))).Id;
+        await Caller.CallAsync(new RecursiveRun(Sum, "sum", SessionId: session, Reward: 1));
+        await Caller.CallAsync(new RecursiveRun(Sum, "sum", SessionId: session));
+
+        await Caller.CallAsync(new ReputationRate(1, SessionId: session));
+        await Caller.CallAsync(new ReputationRate(-1, SessionId: session));
+
+        Assert.Equal([0, 1], Assert.Single(Caller.Get<OutcomeLog>().List(OutcomeKind.Worker)).Latest.Select(outcome => outcome.Score));
+    }
+
+    private async Task LimitAsync(TaskAgent worker, string audience)
+    {
+        var serve = new JsonObject
+        {
+            ["taskType"] = "sum",
+            ["description"] = "Adds.",
+            ["audience"] = audience,
+        };
+        await Network.RunAsync(worker.CallAsync("recursive.serve", serve));
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
     }
 
     private async Task<TaskAgent> ServeAsync(int peer, string type, int answer, double price)

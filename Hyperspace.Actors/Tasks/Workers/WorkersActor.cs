@@ -305,6 +305,7 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
         work.Agent!.Tell(
             new TaskAssigned(work.Id, work.Request.TaskType, work.Request.Message, work.Request.Data, session.SessionId)
             {
+                Caller = work.Request.Peer,
                 Traceparent = work.Request.Traceparent,
                 ReplyTo = work.Request.ReplyTo,
             }

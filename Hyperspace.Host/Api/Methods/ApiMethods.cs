@@ -4,6 +4,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Remote;
+using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Sharing;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
@@ -61,6 +62,7 @@ internal static class ApiMethods
             .. skills.All(),
             .. MatrixMethods.All(
                 actors,
+                services.GetRequiredService<OutcomeLog>(),
                 services.GetRequiredService<IPeerDirectory>(),
                 services.GetRequiredService<PeerOptions>(),
                 services.GetRequiredService<PeerSearch>(),

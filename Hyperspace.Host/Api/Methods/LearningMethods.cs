@@ -6,6 +6,7 @@ using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Libp2p.PubSub;
@@ -164,7 +165,7 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
         }
 
         // First, because it is safe to repeat, and recording a run is not.
-        await TaskMethods.RateSessionAsync(actors, request.SessionId, Math.Clamp(request.Reward, 0, 1), cancellationToken);
+        await TaskMethods.RateSessionAsync(actors, request.SessionId, Math.Clamp(request.Reward, 0, 1), RatedWork.Run, cancellationToken);
         var recorded = await actors.AskAsync<ActorKeys.Learning, TrajectoryRecorded>(
             ToRecordCommand(request) with
             {

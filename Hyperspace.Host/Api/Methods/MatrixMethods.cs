@@ -2,7 +2,10 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Matrix.Remote;
+using Hyperspace.Actors.Records;
 using Hyperspace.Contracts.Matrix;
+using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -15,6 +18,7 @@ internal static class MatrixMethods
 {
     public static IEnumerable<ApiMethod> All(
         PeerActors actors,
+        OutcomeLog outcomes,
         IPeerDirectory directory,
         PeerOptions options,
         PeerSearch peers,
@@ -84,6 +88,11 @@ internal static class MatrixMethods
                     };
                     var vote = await actors.AskAsync<ActorKeys.Matrix, MatrixVoteRecorded>(feedback, cancellationToken: ct);
                     await skills.RecordVoteAsync(feedback.Id, request.Vote > 0, feedback.Sharing.Audience);
+                    if (feedback.Id.Contains('/' + WorkerTags.TypePrefix, StringComparison.Ordinal))
+                    {
+                        outcomes.Record(new Outcome(OutcomeKind.Worker, feedback.Id, Outcome.ResultOf(request.Vote > 0), vote.Sharing.Audience));
+                    }
+
                     return new Dto.Feedback(vote.Outcomes, directory.GetAudienceName(vote.Sharing.Audience), vote.Sharing.PublishesCounts, vote.Redacted);
                 }
             ),

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api.JsonRpc;
 using Dto = Hyperspace.Client.Api;
 
@@ -27,6 +28,7 @@ internal static class ReputationMethods
                         actors,
                         (peerId ?? request.RequestId) is null ? request.SessionId : null,
                         (request.Value + 1) / 2,
+                        RatedWork.Session,
                         ct
                     );
                     var rated = await actors.AskAsync<ActorKeys.Reputation, PeersRated>(

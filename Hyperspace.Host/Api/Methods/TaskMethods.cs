@@ -95,12 +95,12 @@ internal sealed class TaskMethods(PeerActors actors, ActorSystem system, IPeerDi
         ];
 
     /// <summary>Passes the judgement of a session on to its latest completed tasks, and returns the peer IDs of their workers.</summary>
-    public static async Task<List<string>> RateSessionAsync(PeerActors actors, string? sessionId, double reward, CancellationToken ct)
+    public static async Task<List<string>> RateSessionAsync(PeerActors actors, string? sessionId, double reward, RatedWork work, CancellationToken ct)
     {
         const int MaxTasks = 16;
         var list = new TaskCommands.List(ToSessionId(sessionId), Limit: MaxTasks);
         var tasks = sessionId is null ? [] : (await actors.AskAsync<ActorKeys.Tasks, TaskList>(list, cancellationToken: ct)).Tasks;
-        var ratings = tasks.Where(task => task.Status == WorkStatus.Completed).Select(task => new TaskCommands.Rate(task.Id, reward) { IsInherited = true });
+        var ratings = tasks.Where(task => task.Status == WorkStatus.Completed).Select(task => new TaskCommands.Rate(task.Id, reward) { Work = work });
         var rated = await Task.WhenAll(ratings.Select(rate => actors.AskAsync<ActorKeys.Tasks, TaskView>(rate, cancellationToken: ct)));
         return [.. rated.SelectMany(task => task.Steps).Select(step => step.Worker?.Value.Split('/')[0]).OfType<string>().Distinct()];
     }

@@ -15,6 +15,8 @@ internal sealed class WorkerLessons(LessonCatalog catalog, RecallSearch search, 
     /// <summary>Returns the lessons that match a task or its type. An answer can repeat them, so all callers must be in their audience.</summary>
     public async Task<List<string>> FindAsync(TaskAssigned task, Audience callers)
     {
+        // Workers of one type share a queue, so a task can come from the audience of another registration.
+        callers = directory.IsInAudience(task.Caller, callers) ? callers : Audience.Public;
         await catalog.WaitUntilCurrentAsync();
         var options = new RecallOptions(task.TaskType) { Scope = new(callers.IsPublic ? Audience.Private : callers), IncludesRuns = false };
         var hits = await search.SearchAsync(task.Message[..Math.Min(task.Message.Length, MaxQueryLength)], options);
