@@ -42,6 +42,13 @@ public sealed class LessonSkillTests
     }
 
     [Fact]
+    public void Unapproved_lessons_are_omitted_or_labelled()
+    {
+        var lessons = "agent web stranger".Split(' ').Select(origin => CreateLesson("Wait.") with { Origin = origin });
+        Assert.Equal(["Wait.", "(unapproved: written after reading a web page) Wait."], LessonSkill.ApplyOrigins(lessons).Select(lesson => lesson.Text));
+    }
+
+    [Fact]
     public void Largest_skill_stays_within_the_specification_and_links_every_lesson()
     {
         var lessons = Enumerable.Range(0, LessonSkill.MaxLessons).Select(i => CreateLesson($"L{i}") with { TaskType = $"{i}{new string('x', 70)}" }).ToList();

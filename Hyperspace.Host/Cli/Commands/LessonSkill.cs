@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -39,6 +40,12 @@ internal static partial class LessonSkill
                 $"Invalid skill name '{folder.Name}'. The folder's name becomes the skill's name: 1 to {MaxNameLength} lowercase letters, digits and single "
                     + "hyphens. Pass a folder such as .claude/skills/team-lessons."
             );
+
+    /// <summary>Omits the lessons that were written after a stranger's text, and labels those that were written after a web page.</summary>
+    public static IEnumerable<Lesson> ApplyOrigins(IEnumerable<Lesson> lessons) =>
+        from lesson in lessons
+        where lesson.Origin != OutsideText.Stranger
+        select OutsideText.GetLabel(lesson.Origin) is { } label ? lesson with { Text = $"({label}) {lesson.Text}" } : lesson;
 
     /// <summary>
     /// Orders lessons by their fraction of helpful ratings, then newest first. Omits generated lessons, because they are about tools that cannot be called

@@ -47,7 +47,8 @@ internal static class PlaybookCommand
                 var target = parsed.GetValue(folder)
                     ?? new DirectoryInfo(Path.Combine(".agents", "skills", LessonSkill.GetDefaultName(parsed.GetValue(project), parsed.GetValue(tag))));
                 var name = LessonSkill.GetName(target);
-                var selected = (await ListActiveAsync(client, parsed.GetValue(tag), parsed.GetValue(project), ct))
+                var selected = LessonSkill
+                    .ApplyOrigins(await ListActiveAsync(client, parsed.GetValue(tag), parsed.GetValue(project), ct))
                     .Where(lesson => parsed.GetValue(audience) is not { } only || lesson.Audience == only)
                     .ToList();
                 if (selected.Count == 0)
