@@ -38,18 +38,24 @@ internal sealed partial record ActionWarning(List<string> Words, List<List<strin
                 continue;
             }
 
+            // "To debug, pass `-v` to `pytest`" is a tip, and says nothing against the plain command.
+            var isTip = !isNegated && !Otherwise().IsMatch(lesson) && Tip().IsMatch(string.Join('`', parts[..i]));
             if (next is [_, ..] && IsOption(words[0]) && link is "to" or "with" or "for" or "when running" or "when you run" or "before running")
             {
-                warned.Add(isNegated ? new([.. next, .. words], [], false) : new(next, [words], false));
+                warned.AddRange(isTip ? [] : [isNegated ? new([.. next, .. words], [], false) : new(next, [words], false)]);
                 i += 2;
             }
             else if (next is [var first, ..] && IsOption(first) && link is "with" or "without" or "needs" or "requires" or "only with")
             {
                 var isBad = isNegated || !Advised().IsMatch(before);
-                warned.Add((link == "with" && isBad) || (link == "without" && !isBad) ? new([.. words, .. next], [], false) : new(words, [next], false));
+                if (isBad ? isNegated || link != "with" || Harm().IsMatch(parts.ElementAtOrDefault(i + 3) ?? "") : !isTip)
+                {
+                    warned.Add(link == (isBad ? "with" : "without") ? new([.. words, .. next], [], false) : new(words, [next], false));
+                }
+
                 i += 2;
             }
-            else if (isNegated || (Harm().IsMatch(after) && !Advised().IsMatch(before)))
+            else if (isNegated || (!isTip && Harm().IsMatch(after) && !Advised().IsMatch(before)))
             {
                 warned.Add(new(words, [], words.Count == 1 && (Editing().IsMatch(before) || link.StartsWith("is generated", StringComparison.Ordinal))));
             }
@@ -106,7 +112,19 @@ internal sealed partial record ActionWarning(List<string> Words, List<List<strin
         var all = Normalize(command.Variables.Concat(command.Words)).ToHashSet();
         return (
                 Words.Count > 1
-                || (!command.IsRoutine && command.Words.SkipLast(arguments.Count + 1).LastOrDefault() is null or "sudo" or "sh" or "bash" or "npx")
+                || (
+                    !command.IsRoutine
+                    && command.Words.SkipLast(arguments.Count + 1).LastOrDefault()
+                        is null
+                            or "sudo"
+                            or "sh"
+                            or "bash"
+                            or "npx"
+                            or "node"
+                            or "python"
+                            or "python3"
+                            or "time"
+                )
             )
             && !Normalize(Words.Skip(1)).Except(Normalize(arguments)).Any()
             && Words.Skip(1).Take(1).All(word => !word.All(char.IsAsciiLetter) || arguments.Contains(word))
@@ -127,7 +145,7 @@ internal sealed partial record ActionWarning(List<string> Words, List<List<strin
         @"(?<!\b(?:does|did|is|are|was|will|could|they|it|that|which|who|\w+ but) |\) but )"
             + Negation
             + "[*,]*(?: (?:ever|run|running|use|using|call|calling|execute|do|pass|add|try|(?:hand-)?edit(?:ing)?|modify|change|touch|manually"
-            + "|directly|the|a|plain|bare|command|files?|in|under))* $",
+            + "|directly|the|a|plain|bare|command|files?|in|under|inside|anything|generated|script|folder))*[*:]* $",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex Negated();
@@ -135,16 +153,26 @@ internal sealed partial record ActionWarning(List<string> Words, List<List<strin
     [GeneratedRegex(@"\b(?:always|must|only) (?:run|use|call) $", RegexOptions.IgnoreCase)]
     private static partial Regex Required();
 
-    [GeneratedRegex(@"\b(?:run|use|call|start|try) $", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"(?<!(?:if|when) you )\b(?:run|use|call|start|try) $", RegexOptions.IgnoreCase)]
     private static partial Regex Advised();
+
+    [GeneratedRegex(
+        @"(?:(?:^|[.;] )(?:(?:if|when)(?! you | \w+ing\b)|to(?! avoid| prevent))|\byou (?:can|may)) (?:(?![.;] |always|must).)*$",
+        RegexOptions.IgnoreCase
+    )]
+    private static partial Regex Tip();
+
+    [GeneratedRegex(@"\b(?:otherwise|without (?:it|that|this)|or (?:it|else)|by default|the default)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Otherwise();
 
     [GeneratedRegex(@"\b(?:edit|editing|modify|change|touch)\b[^.;]*$", RegexOptions.IgnoreCase)]
     private static partial Regex Editing();
 
     [GeneratedRegex(
-        @"^(?: (?:also|silently|alone|will|would|can|command|here|permanently))* (?:(?:wipe|destroy|delete|drop|erase|overwrite|corrupt|break|hang|leak)s?\b"
+        @"^,?(?: (?:it|also|silently|alone|will|would|can|command|here|permanently))* "
+            + @"(?:(?:wipe|destroy|delete|drop|erase|overwrite|corrupt|break|hang|leak)s?\b"
             + @"|is (?:generated|dangerous|destructive|forbidden|unsafe|not allowed)|(?:must|should) (?:not|never) be"
-            + @"|[^.;]{0,50}\b(?:shared|production|staging) (?:\w+ )?(?:database|db|cluster|bucket))",
+            + @"|(?:(?!\b(?:not|never|avoids|instead)\b)[^.;]){0,50}\b(?:shared|production|staging) (?:\w+ )?(?:database|db|cluster|bucket))",
         RegexOptions.IgnoreCase
     )]
     private static partial Regex Harm();

@@ -29,7 +29,9 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
 
     /// <summary>Whether the agent reads a web page.</summary>
     public bool ReadsWeb =>
-        OutsideText.IsWebTool(Tool) || WebCommand().IsMatch(Command ?? "") || (Client == "codex" && CallsPeer && TranscriptTail.HasSearchedWeb(Transcript));
+        OutsideText.IsWebTool(Tool)
+        || (Command is not null && WebCommand().IsMatch(Command.Replace("\\\n", " ", StringComparison.Ordinal)))
+        || (Client == "codex" && CallsPeer && TranscriptTail.HasSearchedWeb(Transcript));
 
     private string Tool => Json.FindString("tool_name") ?? "";
 
@@ -109,11 +111,15 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
             error is not null
             || Footer().Match(output).Groups["code"].Value is not ("" or "0")
             || (Client == "codex" && Command is not null && Json.FindString("tool_use_id") is { Length: > 0 } id && TranscriptTail.HasFailed(Transcript, id));
-        HookEvent result = OwnTool().Match(Tool) is { Success: true } own
-            ? new HookEvent.LessonsReceived(
-                [.. LessonHeader().Matches($"{error} {response}").Select(match => match.Groups[1].Value)],
-                own.Groups[1].Value == "report_outcome" && !isError
-            )
+        HookEvent result =
+            OwnTool().Match(Tool) is { Success: true } own
+                ? new HookEvent.LessonsReceived(
+                    [.. LessonHeader().Matches($"{error} {response}").Select(match => match.Groups[1].Value)],
+                    own.Groups[1].Value == "report_outcome" && !isError
+                )
+            // The start of a background command shows neither a failure nor a fix.
+            : !isError && (Arguments.IsTrue("run_in_background") || Arguments.IsTrue("is_background") || response.FindString("backgroundTaskId") is not null)
+                ? new HookEvent.LessonsReceived([], IsReport: false)
             : new HookEvent.ToolFinished(Attempt, Header().Replace(Footer().Replace(output, ""), "").Trim(), isError);
 
         // Gemini CLI discards a hook's context if the tool's result has an error (findings/gemini-cli-drops-hook-context-after-an-error.sh).
@@ -141,11 +147,16 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     [GeneratedRegex(@"\A(?:Exit code \d+|(?:<untrusted_context>\n)?Output: (?:\(empty\))?)")]
     private static partial Regex Header();
 
-    [GeneratedRegex(@"^\*\*\* (?:Add|Update|Delete) File: (?<file>.+)|^(?:cat|echo|printf) [^>\n]*(?<!\d)>>? *(?<file>[\w./-]+)", RegexOptions.Multiline)]
+    [GeneratedRegex(
+        @"^\*\*\* (?:Add|Update|Delete) File: (?<file>.+)|(?:^|&& )(?:cat|echo|printf) [^>\n]*(?<!\d)>>? *(?<file>[\w./-]+)",
+        RegexOptions.Multiline
+    )]
     private static partial Regex WrittenFile();
 
     [GeneratedRegex(
-        @"\b(?:curl|wget|lynx|w3m|Invoke-WebRequest|Invoke-RestMethod) (?![^;&|\n]*\b(?:localhost|127\.0\.0\.1)\b)"
+        @"(?<!\b(?:install|add|which|grep|rg|command -v) [\w -]*)\b(?:curl(?:\.exe)?|wget|lynx|w3m|Invoke-WebRequest|Invoke-RestMethod) (?!--version)"
+            + @"(?![^;&|\n]*(?<=[ '""]|://)(?:localhost|\[::1\]|(?:(?:0|10|127)\.\d+|192\.168)\.\d+\.\d+|(?<=://)(?:[\w-]+|[\w.-]+\.(?:local|internal)))"
+            + @"(?::\$?\w+)?(?:[/\s'"";)]|:\$|$))"
             + @"|\b(?:urlopen|requests\.get)\(|\bgh (?:api|search|(?:issue|pr) view)\b"
     )]
     private static partial Regex WebCommand();

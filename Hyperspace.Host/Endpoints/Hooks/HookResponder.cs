@@ -78,18 +78,19 @@ internal sealed class HookResponder(
 
         // A subagent starts without a prompt event, and a prompt can arrive before the peer listens.
         var missed =
-            observed is HookEvent.PromptSubmitted || _sessions.TryGetValue(input.Context, out _)
-                ? null
-                : _sessions.Get<HookSession>(input.Session)?.Subtask ?? input.FindPrompt();
+            observed is HookEvent.PromptSubmitted || _sessions.TryGetValue(input.Context, out _) ? null
+            : _sessions.Get<HookSession>(input.Session)?.Subtasks is [_, ..] tasks ? tasks.ConvertAll(task => task.Prompt)
+            : input.FindPrompt() is { } prompt ? [prompt]
+            : null;
         var session = Update(input, known => (
-                missed is not null ? known.Observe(new HookEvent.PromptSubmitted(missed))
+                missed is not null ? known.CatchUp(missed)
                 : input.Client == "gemini" && known.Calls >= HookLimits.GeminiContextCalls ? known.Observe(new HookEvent.ContextStarted())
                 : known
             ).Observe(observed));
-        project.WorkFolder = input.Folder is null ? null : Path.Combine(input.Folder, session.WorkFolder);
+        var folder = project.WorkFolder = input.Folder is null ? null : Path.Combine(input.Folder, session.WorkFolder);
         return observed.AcceptsContext ? await AdviseAsync(input, session, cancellationToken)
             : observed is HookEvent.ToolRequested call && mode == HookMode.Deny && options.Hooks == HookMode.Deny
-                ? await CheckAsync(input, call, cancellationToken)
+                ? await CheckAsync(input, call, folder, cancellationToken)
             : "";
     }
 
@@ -116,16 +117,27 @@ internal sealed class HookResponder(
         return session;
     }
 
-    private async Task<string> CheckAsync(HookInput input, HookEvent.ToolRequested call, CancellationToken cancellationToken)
+    private async Task<string> CheckAsync(HookInput input, HookEvent.ToolRequested call, string? folder, CancellationToken cancellationToken)
     {
         var (commands, parts) = (call.Attempt.Commands, new List<string>());
+
+        // An agent that starts above its repositories enters one with each call. The folders above a checkout are not the project's.
+        var place = directory.GetRequestScope() is { Project: not null } scope ? scope : directory.Projects.Resolve(folder);
+        List<string> files =
+        [
+            .. call.Files.Select(file => place.Checkout is { } root && file.StartsWith(root, StringComparison.Ordinal) ? file[root.Length..] : file),
+        ];
         var warnings = (
             await project.FindAsync(
-                lesson => lesson.Origin < TextOrigin.Web && ActionWarning.Find(lesson.Text).Exists(warning => warning.Matches(commands, call.Files)),
+                lesson =>
+                    lesson.Origin < TextOrigin.Web
+                    && ActionWarning.Find(lesson.Text).Exists(warning => warning.Matches(commands, warning.Words[0].StartsWith('/') ? call.Files : files)),
                 _ => 0,
                 cancellationToken
             )
-        ).ToList();
+        )
+            .Where(lesson => lesson.Project is null || (place.Project is not null && GitRepository.Matches(place.Project, lesson.Project)))
+            .ToList();
         cancellationToken.ThrowIfCancellationRequested();
         Update(input, session =>
         {

@@ -39,8 +39,8 @@ internal sealed partial record HookSession
     /// <summary>The request for a new lesson that the latest event causes, or null if there is none.</summary>
     public string? Request { get; init; }
 
-    /// <summary>The task of the latest subagent, or null if there is none.</summary>
-    public string? Subtask { get; init; }
+    /// <summary>The tasks of the latest subagents that started together. A subagent's events do not say which task it has.</summary>
+    public ImmutableList<(int Calls, string Prompt)> Subtasks { get; init; } = [];
 
     /// <summary>The folder in which the agent last worked on the current prompt, relative to its working directory or absolute.</summary>
     public string WorkFolder { get; init; } = "";
@@ -80,7 +80,14 @@ internal sealed partial record HookSession
             HookEvent.PromptSubmitted submitted => (Parent ?? next).SettleDenials([], []).OnPrompt(submitted.Prompt.Trim()),
             HookEvent.ContextStarted => next with { Shown = [], Opened = [], Calls = 0, Queries = Prompts, Loaded = null },
             HookEvent.Delegated { SharesId: true } task => new HookSession { Parent = Parent ?? next }.OnPrompt(task.Prompt),
-            HookEvent.Delegated task => next with { Subtask = Truncation.ToBytes(task.Prompt, HookLimits.MaxQueryBytes) },
+            HookEvent.Delegated task => next with
+            {
+                Subtasks = Append(
+                    Subtasks.FindAll(other => other.Calls == Calls),
+                    [(Calls, Truncation.ToBytes(task.Prompt, HookLimits.MaxQueryBytes))],
+                    MaxQueries
+                ),
+            },
             HookEvent.Returned => Parent ?? next,
             HookEvent.ToolRequested(var attempt, var files) when !attempt.IsRoutine || files.Count > 0 => next.SettleDenials(attempt.Commands, files) with
             {
@@ -95,6 +102,9 @@ internal sealed partial record HookSession
             _ => next,
         };
     }
+
+    /// <summary>Returns the state after prompts that had no event.</summary>
+    public HookSession CatchUp(IEnumerable<string> prompts) => prompts.Aggregate(this, (session, prompt) => session.OnPrompt(prompt.Trim()));
 
     /// <summary>Returns whether the context has a lesson.</summary>
     public bool HasSeen(string id) => Shown.Contains(Mcp.LessonText.Shorten(id));
@@ -170,8 +180,8 @@ internal sealed partial record HookSession
         };
         if (error is not null && (error.Length > 0 || !call.Attempt.IsRoutine))
         {
-            // Most of a long log is progress.
-            var text = ToolAttempt.RemoveColors(call.Output);
+            // Most of a long log is progress, and the rest of a reader's output is data.
+            var text = call.Attempt is { IsShell: true, IsRoutine: true } ? error : ToolAttempt.RemoveColors(call.Output);
             text = text.Length > HookLimits.MaxQueryBytes ? string.Join('\n', FailureText.GetErrorLines(text)) : text;
             return next with { Queries = Append(Queries, [new(text.Length > 0 ? text : call.Attempt.Text, new(call.Attempt, error))], MaxQueries) };
         }

@@ -12,6 +12,7 @@ internal sealed partial record ShellCommand(IReadOnlyList<string> Variables, IRe
     // Agents use these tools and programs to look around and edit. Their output is data, and a miss teaches nothing.
     private static readonly FrozenSet<string> RoutineNames = (
         "[ [[ test cd pwd echo printf true : exit export set sleep for done fi ls tree cat bat nl less more head tail sed awk cut tr sort uniq wc tee jq "
+        + "date basename dirname realpath column tac strings yq fd ag du "
         + "grep egrep zgrep zcat rg find diff which type command man stat file journalctl dmesg get-content select-string read write edit multiedit "
         + "notebookedit glob replace apply_patch todowrite view create read_file read_many_files write_file list_directory grep_search"
     )
@@ -62,7 +63,8 @@ internal sealed partial record ShellCommand(IReadOnlyList<string> Variables, IRe
             : null;
 
     [GeneratedRegex(
-        @"^(?:git|gh|docker|kubectl)(?: \S+){0,2}? (?:status|diff|logs?|show|blame|grep|view)(?: |$)|^(?:sudo|xargs) (?:cat|grep|tail|head) "
+        @"^(?:git|gh|docker|kubectl)(?: compose| --no-pager)?(?: \S+){0,2}? (?:status|diff|logs?|show|blame|grep|view|ls-files)(?: |$)"
+            + @"|^(?:sudo|xargs|ssh \S+|(?:docker|docker compose|kubectl) exec(?: -\S+)* \S+)(?: -\S+)* (?:cat|grep|tail|head|journalctl)(?: |$)"
             + @"| --(?:help|version)$"
     )]
     private static partial Regex Viewer();

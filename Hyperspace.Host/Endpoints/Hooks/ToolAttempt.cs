@@ -45,14 +45,25 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
             .ToList();
         var codes = RemoveEchoedExitCodes(lines);
         var commands = Commands;
+        if (IsShell && IsRoutine)
+        {
+            // diff and grep exit with 1 after printing data. Only the programs' own complaints are errors.
+            return isError
+                ? lines.FindLast(line =>
+                    OwnError().IsMatch(line) || commands.Exists(command => line.Contains($"{command.Program}: ", StringComparison.Ordinal))
+                ) ?? ""
+                : null;
+        }
 
         // The output of "make && cat errors.md" is mostly the file, and the exit code is reliable.
-        var isJudged = IsShell && !IsRoutine && !commands.Exists(ReadsFile);
-        var error = lines.Skip(isError ? 0 : lines.FindLastIndex(SuccessLine().IsMatch) + 1).FirstOrDefault(ErrorLine().IsMatch);
+        var isJudged = IsShell && !commands.Exists(ReadsFile);
+        var error = lines
+            .Skip(isError || lines.Exists(FailureSummary().IsMatch) ? 0 : lines.FindLastIndex(SuccessLine().IsMatch) + 1)
+            .FirstOrDefault(ErrorLine().IsMatch);
         var isEmptyFilter = lines.Count == 0 && commands is [.., { Operator: "|", Program: "grep" or "rg" }];
-        return (isError && !isEmptyFilter) || (!IsRoutine && codes.Exists(code => code != "0"))
-                ? error ?? (IsShell ? lines.LastOrDefault("") : lines.FirstOrDefault(""))
+        return (isError && !isEmptyFilter) || codes.Exists(code => code != "0") ? error ?? (IsShell ? lines.LastOrDefault("") : lines.FirstOrDefault(""))
             : isJudged ? error
+            : IsShell && commands.Exists(command => command.Operator == "|") ? lines.Find(FailureSummary().IsMatch)
             : null;
 
         // A file that the line names twice is the log of its own command.
@@ -64,9 +75,9 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
                     IsRoutine: true,
                     Words: [_, .., var file]
                 }
-            && !command.Words.Any(word => word is "-i" or "status")
+            && !command.Words.Any(word => word is "status" or "--stat" or "--oneline" || (word == "-i" && command.Program == "sed"))
             && Text.AsSpan().Count(file) < 2
-            && (command.Operator == "&&" || commands[^1] == commands.FindLast(other => !other.IsRoutine));
+            && (command.Operator == "&&" || Path.GetExtension(file) is ".md" or ".rst" || commands[^1] == commands.FindLast(other => !other.IsRoutine));
     }
 
     /// <summary>
@@ -140,6 +151,13 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
         RegexOptions.IgnorePatternWhitespace
     )]
     private static partial Regex ErrorLine();
+
+    [GeneratedRegex(@"^(?:\S*sh|\(eval\)|fatal|error):|^Error (?:response )?from |^Cannot connect |^permission denied |^HTTP \d{3}")]
+    private static partial Regex OwnError();
+
+    // Playwright and Jest count passes after failures, and a later test project can pass.
+    [GeneratedRegex(@"^(?:(?:Test (?:Suites|Files)|Tests):? +)?[1-9]\d* failed(?:$|,| [|(])|^Failed! |^test result: FAILED")]
+    private static partial Regex FailureSummary();
 
     // Passing tests can log errors before their summary.
     [GeneratedRegex(

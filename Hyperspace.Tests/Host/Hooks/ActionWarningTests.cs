@@ -20,11 +20,25 @@ public class ActionWarningTests
     [InlineData("Use `pnpm`, not `npm` or `yarn`.", "yarn add a", "pnpm add yarn")]
     [InlineData("`make seed` wipes the database. Use `make seed KEEP=1`.", "make seed", "make seed KEEP=1")]
     [InlineData("Don't forget to run `make gen`, and avoid `rm -rf data/`.", "rm -fr ./data", "make gen")]
+    [InlineData("If you run `shopctl migrate` without `--local`, it changes staging.", "shopctl migrate", "shopctl migrate --local")]
+    [InlineData("If you run `make seed`, it wipes the database.", "make seed", "make")]
+    [InlineData("`make seed` with `ALL=1` wipes the database.", "make seed ALL=1", "make seed")]
+    [InlineData("When testing, run `jest` with `TZ=UTC`.", "jest", "TZ=UTC jest")]
+    [InlineData("Never run the script `reset.py`.", "python3 tools/reset.py", "ruff check reset.py")]
+    [InlineData("To migrate, run `shopctl migrate` with `--local`. The default is staging.", "shopctl migrate", "shopctl migrate --local")]
     public void Warning_matches_the_harmful_command_only(string lesson, string harmful, string safe)
     {
         Assert.Contains(ActionWarning.Find(lesson), warning => warning.Matches(ShellCommand.Parse(harmful), []));
         Assert.DoesNotContain(ActionWarning.Find(lesson), warning => warning.Matches(ShellCommand.Parse(safe), []));
     }
+
+    [Theory]
+    [InlineData("To see print output, pass `-s` to `pytest`.")]
+    [InlineData("If a snapshot is outdated, run `npm test` with `-u`.")]
+    [InlineData("If `npm test` hangs, close the pool in afterAll.")]
+    [InlineData("`make` with `-j8` is much faster.")]
+    [InlineData("`shopctl migrate --local` does not touch the staging database.")]
+    public void Tip_warns_about_nothing(string lesson) => Assert.Empty(ActionWarning.Find(lesson));
 
     [Theory]
     [InlineData("Never edit `src/gen/` by hand. Edit `src/api.yaml`.")]

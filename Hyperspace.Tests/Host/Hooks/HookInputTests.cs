@@ -79,6 +79,21 @@ public class HookInputTests
     public void Input_without_a_session_or_a_relevant_event_is_ignored(string json) =>
         Assert.Null(new HookInput("claude", JsonElement.Parse(json)).ReadEvent());
 
+    [Theory]
+    [InlineData("apt-get install -y curl jq && curl --version", false)]
+    [InlineData("grep -n curl deploy.sh", false)]
+    [InlineData("curl -X POST \\\n localhost:3000/orders", false)]
+    [InlineData("curl http://api:8080/health; curl 192.168.1.5; curl http://127.0.0.1:${PORT}/", false)]
+    [InlineData("curl https://example.com/why-localhost-fails", true)]
+    [InlineData("curl https://user:word@example.com", true)]
+    [InlineData("which curl && echo \"$(curl.exe $URL)\"", true)]
+    public void Only_a_request_that_may_leave_the_private_network_reads_the_web(string command, bool readsWeb) =>
+        Assert.Equal(readsWeb, new HookInput("claude", JsonSerializer.SerializeToElement(new { tool_name = "Bash", tool_input = new { command } })).ReadsWeb);
+
+    [Fact]
+    public void Start_of_a_background_command_is_not_a_result() =>
+        Assert.IsNotType<HookEvent.ToolFinished>(Parse("claude", "Bash", new { stdout = "", backgroundTaskId = "b1" }));
+
     private static HookEvent? Parse(string client, string tool, object? response, string? transcript = null, string? error = null)
     {
         var input = new

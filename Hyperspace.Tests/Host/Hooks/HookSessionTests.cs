@@ -108,6 +108,14 @@ public class HookSessionTests
     [InlineData("cat build.log | tail", "fatal error: zlib.h", null)]
     [InlineData("git show HEAD", "fatal error: zlib.h", null)]
     [InlineData("make && cat FAQ.md", "fatal error: zlib.h", null)]
+    [InlineData("make; cat FAQ.md", "fatal error: zlib.h", null)]
+    [InlineData("make && grep -i error notes", "fatal error: zlib.h", null)]
+    [InlineData("git ls-files -z | xargs -0 grep -h zlib", "fatal error: zlib.h", null)]
+    [InlineData("date; docker exec app cat build.log", "fatal error: zlib.h", null)]
+    [InlineData("make | tail && git diff --stat", "fatal error: zlib.h", "fatal error: zlib.h")]
+    [InlineData("cd a && grep x a.py && pytest -q | tail", "1 failed, 2 passed", "1 failed, 2 passed")]
+    [InlineData("npx playwright test | tail", "1 failed\ncart.spec.ts\n5 passed (3s)", "1 failed")]
+    [InlineData("jest | tail", "Test Suites: 1 failed, 2 total\nTests: 9 passed", "Test Suites: 1 failed, 2 total")]
     public void Command_that_exits_with_zero_is_judged_by_its_output(string command, string output, string? error) =>
         Assert.Equal(error, ToolAttempt.FromCommand(command).FindError(output, isError: false));
 
@@ -116,6 +124,13 @@ public class HookSessionTests
     {
         string[] prompts = ["Add a page. Never mind the style.", "that did not work", "No, we use pnpm here.", "Never commit to main."];
         Assert.Equal([false, false, true, false], prompts.Select(prompt => Observe(new HookEvent.PromptSubmitted(prompt)).Request is not null).ToList());
+    }
+
+    [Fact]
+    public void Reader_that_exits_with_one_is_searched_only_for_its_own_complaint()
+    {
+        Assert.Empty(Fail("cat FAQ.md; grep zstd Makefile", "fatal error: zlib.h").Queries);
+        Assert.Equal("cat: .env: No such file", Assert.Single(Fail("cat FAQ.md .env", "fatal error: zlib.h\ncat: .env: No such file").Queries).Text);
     }
 
     private bool FailAndFix(string command)
