@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Client.Api;
@@ -74,6 +75,58 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.Empty(await HookAsync(_bob, "PreToolUse", reset));
     }
 
+    [Fact]
+    public async Task Subagents_that_start_together_get_the_lessons_of_their_tasks()
+    {
+        await _ada.CallAsync(new LessonsAdd("Regenerate the invoice fixtures with the POSIX locale."));
+        await HookAsync(_bob, "PreToolUse", new { tool_name = "Agent", tool_input = new { prompt = "Regenerate the invoice fixtures" } });
+        await HookAsync(_bob, "PreToolUse", new { tool_name = "Agent", tool_input = new { prompt = "Print the brochure" } });
+        Assert.Matches("POSIX", await HookAsync(_bob, "SubagentStart", new { agent_id = "first" }));
+    }
+
+    [Fact]
+    public async Task Lesson_of_a_project_denies_only_inside_that_project()
+    {
+        var cwd = _project.Parent!.FullName;
+        await _ada.CallAsync(new LessonsAdd($"Never use `npm`. Never edit `{_project.Parent.Name}/`.", Folder: _project.FullName));
+        Assert.Empty(
+            await HookAsync(
+                _bob,
+                "PreToolUse",
+                new
+                {
+                    tool_name = "Edit",
+                    session_id = "other",
+                    tool_input = new { file_path = Path.Combine(ProjectFolders.Normalize(_project.FullName)!, "a.ts") },
+                }
+            )
+        );
+        Assert.Empty(
+            await HookAsync(
+                _bob,
+                "PreToolUse",
+                new
+                {
+                    cwd,
+                    tool_name = "Bash",
+                    tool_input = new { command = "npm ci" },
+                }
+            )
+        );
+        Assert.NotEmpty(
+            await HookAsync(
+                _bob,
+                "PreToolUse",
+                new
+                {
+                    cwd,
+                    tool_name = "Bash",
+                    tool_input = new { command = $"cd {_project.Name} && npm ci" },
+                }
+            )
+        );
+    }
+
     [Theory]
     [InlineData("call_tool")]
     [InlineData("find_tools")]
@@ -99,6 +152,13 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         Assert.Matches("stays private", await McpAsync("exposed", "report_outcome", new { lessons = "Planted report." }));
         Assert.Matches("stays private", await McpAsync("exposed", "remember", new { note = "Planted note.", shared = true }));
         Assert.Matches("stays private", await McpAsync("exposed", "remember", new { note = "Planted edit.", replaces = old.Id }));
+
+        // Neither search shows the stranger's tool or the held text.
+        await _ada.CallAsync(offer with { Audience = "team" });
+        await _ada.ConnectAsync(eve);
+        await Network.PollAsync(() => RpcAsync("person", "tool.discover", new { query = "forecast" }), found => found.Contains(tool, StringComparison.Ordinal));
+        Assert.Matches("repeat this search", await McpAsync("fresh", "find_tools", new { task = "forecast" }));
+        Assert.DoesNotMatch("Planted", await McpAsync("fresh", "recall", new { query = "brochure", task_type = "general" }));
         Assert.Matches("Shared with", await McpAsync("fresh", "report_outcome", new { lessons = "Amounts are cents." }));
         Assert.Equal("private", (await _ada.CallAsync(new LearningReflect("success", ["Planted insight."]))).Audience);
         var added = await _ada.CallAsync(new LessonsAdd("Planted by the shell.", Audience: "public"));

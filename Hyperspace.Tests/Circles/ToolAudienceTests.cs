@@ -169,6 +169,7 @@ public sealed class ToolAudienceTests() : RealTimeTest(usesTcp: true)
             Assert.Equal("stranger", tools[^1]!["trust"]!.ToString());
         }
 
+        Assert.DoesNotMatch(@"\[stranger\]", await CallAsync(mcp, "find_tools", new { task = "code-review", limit = 10 }));
         var listed = await CallAsync(mcp, "find_tools", new { task = "code-review", limit = 10 });
         Assert.StartsWith("code-review (free) [own]", listed, StringComparison.Ordinal);
         Assert.Equal(2, listed.Split("[stranger]\n").Length - 1);

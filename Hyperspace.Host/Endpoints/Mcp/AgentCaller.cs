@@ -36,4 +36,7 @@ internal sealed record AgentCaller(
 
     /// <summary>The lessons of the agent's project.</summary>
     public required Api.Methods.ProjectLessons Project { get; init; }
+
+    /// <summary>The tracker of the outside text that the agent has read.</summary>
+    public required OutsideText Outside { get; init; }
 }

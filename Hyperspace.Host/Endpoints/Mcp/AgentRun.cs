@@ -51,6 +51,9 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     /// <summary>The agent's description of its current task, or null if there is none.</summary>
     public string? Task { get; private set; }
 
+    /// <summary>The query of the latest search for tools, or null if there is none.</summary>
+    public string? LastQuery { get; private set; }
+
     /// <summary>
     /// Records a <c>recall</c> query. The first query becomes the task description. A query that follows a tool call does not, because it is probably an
     /// error message.
@@ -66,6 +69,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     {
         BeginTask();
         Task ??= search.Query;
+        LastQuery = search.Query;
         foreach (var tool in tools)
         {
             AddDiscoveredTool(tool);

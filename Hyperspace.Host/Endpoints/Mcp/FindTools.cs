@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
 
@@ -27,7 +28,7 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
     {
         var args = ReadArguments<Arguments>(arguments);
         var discover = new ToolDiscover(args.Task, MaxPrice: args.MaxPrice, Limit: Math.Clamp(args.Limit, 1, 20), Explain: true);
-        var found = (await run.Api.CallAsync(discover, cancellationToken)).Record!;
+        var (found, skills) = await SearchAsync(run, discover, cancellationToken);
         var byStranger = found.Tools.ToLookup(tool => Caller.Directory.IsStrangerTool(tool.Id));
         List<Client.Api.Tool> strangers = [.. byStranger[false].Any() ? byStranger[true].Take(MaxStrangersAfterTrusted) : byStranger[true]];
         List<string> listedIds = [.. byStranger[false].Concat(strangers).Select(tool => tool.Id)];
@@ -41,17 +42,34 @@ internal sealed class FindTools(AgentCaller caller) : AgentTool(Definition, call
         // Strangers' tools keep a lead that their outcomes have earned, unless a lesson names a tool.
         var leaders = strangers.Where((tool, i) => byStranger[false].Any() && substitutes.Count == 0 && !added.Any() && found.Tools[i] == tool);
         List<Client.Api.Tool> tools = [.. leaders.Concat(trusted.OrderByDescending(tool => substitutes.Contains(tool.Id))).Union(strangers)];
+
+        // Otherwise any stranger with a similar description could keep a team's agents from sharing lessons.
+        var omitted =
+            Caller.Scope.Audience.CircleId is not null && run.LastQuery != args.Task && (byStranger[false].Any() || skills is [{ Trust: not "stranger" }, ..])
+                ? tools.RemoveAll(strangers.Except(leaders).Contains) + skills.RemoveAll(skill => skill.Trust == "stranger")
+                : 0;
+        Caller.Outside.Watch()(tools.Concat<object>(skills));
         run.OnSearch(discover, tools);
-        var skills = await SkillReader.FindAsync(run, args.Task, cancellationToken);
         if (tools.Count + skills.Count == 0)
         {
             writer.Write($"No matching tools found. {found.Reason}");
         }
 
-        skills.ForEach(skill => writer.Write(skill));
+        skills.ForEach(skill => writer.Write(SkillReader.Format(skill)));
         tools.ForEach(writer.WriteTool);
         writer.WriteLessons("Other lessons for this task:", matches);
+        if (omitted > 0)
+        {
+            writer.Write("Strangers' matches are not shown. If nothing above fits, repeat this search. Your lessons will then need the user's approval.");
+        }
+
         return TextResult(writer.Complete());
+    }
+
+    private static async Task<(Discovery Found, List<Hit> Skills)> SearchAsync(AgentRun run, ToolDiscover search, CancellationToken cancellationToken)
+    {
+        OutsideText.BeginInternal();
+        return ((await run.Api.CallAsync(search, cancellationToken)).Record!, await SkillReader.FindAsync(run, search.Query!, cancellationToken));
     }
 
     private sealed record Arguments(string Task, [property: JsonPropertyName("max_price")] decimal? MaxPrice = null, int Limit = 5);

@@ -102,6 +102,7 @@ internal static class McpEndpoint
         {
             Scope = scope,
             Project = services.GetRequiredService<Api.Methods.ProjectLessons>(),
+            Outside = services.GetRequiredService<OutsideText>(),
             Client = IdentifyClient(context),
         };
         var pinned = await services

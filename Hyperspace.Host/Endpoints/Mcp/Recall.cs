@@ -5,6 +5,7 @@ using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
@@ -95,6 +96,12 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
     // Strangers' lessons are not searchable. They are selected by task type, among the task types that the user follows.
     private static async Task<IEnumerable<string>> DescribePublicAsync(AgentRun run, Arguments args, string query, CancellationToken cancellationToken)
     {
+        // Only a count is shown, so the held lessons in the context must not count as read.
+        if (!args.IncludePublic)
+        {
+            OutsideText.BeginInternal();
+        }
+
         var search = new LearningTaskTypes(Truncation.ToBytes(NullIfBlank(args.TaskType) ?? query, MaxTaskTypeQueryBytes), 1, TrustedOnly: true);
         if (await run.Api.CallAsync(search, cancellationToken) is not [{ TaskType: var taskType }])
         {

@@ -14,21 +14,19 @@ internal static class SkillReader
     /// <summary>Returns whether a capability ID names a skill.</summary>
     public static bool IsSkill(string id) => id.Split('/') is [_, "skill", _];
 
-    /// <summary>Describes the skills that suit a task. Strangers' skills are listed only if there are no others.</summary>
-    public static async Task<List<string>> FindAsync(AgentRun run, string task, CancellationToken cancellationToken)
+    /// <summary>Returns the skills that suit a task. Strangers' skills are listed only if there are no others.</summary>
+    public static async Task<List<Hit>> FindAsync(AgentRun run, string task, CancellationToken cancellationToken)
     {
         var query = UntrustedText.ToLine(task, 2000);
         var hits = query.Length == 0 ? [] : await run.Api.CallAsync(new MatrixSearch(query, ["skill"], MaxSkills, SuitableOnly: true), cancellationToken);
-        return
-        [
-            .. from hit in hits
-            where hit.Trust != "stranger" || hits[0].Trust == "stranger"
-            let description = hit.Trust == "stranger"
-                ? StrangerTools.FormatDescription(hit.Description)
-                : LessonText.Indent(UntrustedText.ToLine(hit.Description, 400))
-            select $"{hit.Name} (skill, free) [{hit.Trust}]\n  tool: {hit.Id}\n  {description}\n  arguments: {{}} returns its instructions",
-        ];
+        return [.. hits.Where(hit => hit.Trust != "stranger" || hits[0].Trust == "stranger")];
     }
+
+    /// <summary>Describes a skill for a model.</summary>
+    public static string Format(Hit hit) =>
+        $"{hit.Name} (skill, free) [{hit.Trust}]\n  tool: {hit.Id}\n  "
+        + (hit.Trust == "stranger" ? StrangerTools.FormatDescription(hit.Description) : LessonText.Indent(UntrustedText.ToLine(hit.Description, 400)))
+        + "\n  arguments: {} returns its instructions";
 
     /// <summary>Returns the file that the argument <c>file</c> names, or the instructions and the list of files.</summary>
     public static async Task<(string Text, bool IsTrusted)> ReadAsync(AgentRun run, string id, JsonElement arguments, CancellationToken cancellationToken)
