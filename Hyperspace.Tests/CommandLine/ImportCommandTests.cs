@@ -69,6 +69,8 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
         Assert.Equal(["private diary", "private webshop"], await GetRecipientsAsync());
         Assert.Equal(["private diary", "team webshop"], await GetRecipientsAsync("--share"));
         File.Delete(moving);
+        await ImportAsync("--task-type", "drafts", "--yes");
+        await Eventually.PollAsync(QueryDraftsAsync, runs => runs.Contains("Order from webshop"));
         Assert.Equal(["public ", "public "], await GetRecipientsAsync("--audience", "public"));
         Assert.Equal(["team ", "team webshop"], await GetRecipientsAsync("--audience", "team", "--task-type", "Shop Orders", "--yes"));
         await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "team" });
@@ -81,6 +83,13 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
             found => found.Count >= 2
         );
         Assert.Equal(["team ", "team webshop"], lessons.Select(lesson => $"{lesson!["audience"]} {lesson["project"]}").Order(StringComparer.Ordinal));
+        await Eventually.PollAsync(QueryDraftsAsync, runs => !runs.Contains("Order from webshop"));
+
+        async Task<string> QueryDraftsAsync()
+        {
+            using var client = Hyperspace.Host.Api.ApiClient.ForDataDirectory(peer.DataDirectory).InProject(Path.Combine(_home.FullName, "webshop"));
+            return JsonSerializer.Serialize(await client.CallAsync(new Hyperspace.Client.Api.SelfImprovingQuery("drafts")));
+        }
     }
 
     public void Dispose() => _home.Delete(recursive: true);

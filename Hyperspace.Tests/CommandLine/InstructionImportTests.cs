@@ -29,20 +29,30 @@ public sealed class InstructionImportTests(PeerProcessFixture peer) : IClassFixt
 
         await File.WriteAllTextAsync($"{shop}/AGENTS.md", "# Style\nUse spaces.\n# Tests\nSet TZ=UTC.");
         Directory.Delete($"{shop}/api", recursive: true);
-        Assert.Equal(["AGENTS.md private Style: Use spaces.", "AGENTS.md team Tests: Set TZ=UTC.", Personal], await ImportAsync($"{shop}"));
+        Assert.Equal(
+            [
+                "AGENTS.md private Style: Use spaces.",
+                "AGENTS.md team Style: Use tabs.",
+                "AGENTS.md team Tests: Set TZ=UTC.",
+                Personal,
+                "api/.cursor/rules/db.mdc team api/: Quote names.",
+            ],
+            await ImportAsync($"{shop}")
+        );
 
         // A passage that was taken down blocks no other, and a client's own file stays personal inside a repository.
         var lessons = (await peer.CallAsync("lessons.list", new JsonObject { ["project"] = "shop" }))["result"]!["lessons"]!.AsArray();
-        var id = lessons.Single(lesson => (string?)lesson!["audience"] == "team")!["id"]!.DeepClone();
-        await peer.CallAsync("lessons.review", new JsonObject { ["ids"] = new JsonArray(id), ["decision"] = "takedown" });
+        JsonNode GetId(string text) => lessons.Single(lesson => (string?)lesson!["text"] == text)!["id"]!.DeepClone();
+        await peer.CallAsync("lessons.review", new JsonObject { ["ids"] = new JsonArray(GetId("Tests: Set TZ=UTC.")), ["decision"] = "takedown" });
         await File.WriteAllTextAsync($"{shop.CreateSubdirectory("dotfiles")}/AGENTS.md", "Be kind.");
         _variables["CODEX_HOME"] = $"{shop}/dotfiles";
         var shared = await ImportAsync($"{shop}", "--share");
         Assert.Equal(["AGENTS.md team Style: Use spaces."], shared.Where(line => line.Contains(" team ")));
 
-        // Importing one file says nothing about a renamed one.
+        // Importing one file says nothing about a renamed one, and a deleted lesson stays deleted.
+        await peer.CallAsync("lessons.delete", new JsonObject { ["id"] = GetId("Call me Ann.") });
         File.Move($"{shop}/AGENTS.md", $"{shop}/CLAUDE.md");
-        Assert.Equal(shared, await ImportAsync($"{shop}/CLAUDE.local.md"));
+        Assert.Equal(shared.Except([Personal]), await ImportAsync($"{shop}/CLAUDE.local.md"));
 
         _variables["AI_AGENT"] = "1";
         Assert.Contains(

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
@@ -71,8 +72,8 @@ internal static class ImportCommand
                     );
                 }
 
-                var instructions = await InstructionImport.PlanAsync(data, path, target, cancellationToken);
-                var imported = new ImportedRuns(data, isSharing: target != "private");
+                var imported = new ImportLog(data, isSharing: target != "private");
+                var instructions = await InstructionImport.PlanAsync(data, imported, path, target, cancellationToken);
                 var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
                 var folders = TranscriptFolders.GetDefaults(home, Environment.GetEnvironmentVariable);
                 FoundRuns found;
@@ -84,7 +85,7 @@ internal static class ImportCommand
                     {
                         if (
                             await PreviewAsync(client, run, parsed.GetValue(taskType), parsed.GetValue(audience), target, cancellationToken) is { } preview
-                            && !((string?)preview.Preview["audience"] == "private" && imported.ContainsPrivate(run.Id))
+                            && !((string?)preview.Preview["audience"] == "private" && imported.Find(run.Id) is not null)
                         )
                         {
                             previews.Add(preview);
@@ -108,10 +109,10 @@ internal static class ImportCommand
                     using var waiting = ProgressIndicator.Start("Importing");
                     foreach (var project in instructions)
                     {
-                        added -= await project.ApplyAsync(data, cancellationToken);
+                        added -= await project.ApplyAsync(data, imported, cancellationToken);
                     }
 
-                    await RecordAsync(client, previews, imported, cancellationToken);
+                    await RecordAsync(client, data, previews, imported, cancellationToken);
                 }
 
                 if (json)
@@ -142,7 +143,7 @@ internal static class ImportCommand
     }
 
     /// <summary>Finds the newest runs that have not been imported yet.</summary>
-    private static FoundRuns FindRuns(IEnumerable<FileInfo> files, ImportedRuns imported, int limit, CancellationToken cancellationToken)
+    private static FoundRuns FindRuns(IEnumerable<FileInfo> files, ImportLog imported, int limit, CancellationToken cancellationToken)
     {
         var runs = new Dictionary<string, TranscriptRun>(StringComparer.Ordinal);
         var (read, skipped, alreadyImported) = (0, 0, 0);
@@ -249,7 +250,13 @@ internal static class ImportCommand
     private static async Task<string?> GetAudienceAsync(ApiClient client, string folder, CancellationToken cancellationToken) =>
         (string?)(await client.CallAsync("circle.getDefault", new JsonObject { ["folder"] = folder }, cancellationToken))!["audience"];
 
-    private static async Task RecordAsync(ApiClient client, IEnumerable<PreviewedRun> runs, ImportedRuns imported, CancellationToken cancellationToken)
+    private static async Task RecordAsync(
+        ApiClient client,
+        string data,
+        IEnumerable<PreviewedRun> runs,
+        ImportLog imported,
+        CancellationToken cancellationToken
+    )
     {
         // Record in chronological order.
         foreach (var run in runs.Reverse())
@@ -257,7 +264,21 @@ internal static class ImportCommand
             var recorded = (await client.CallAsync("selfImproving.recordTrajectory", (JsonObject)run.Parameters.DeepClone(), cancellationToken))![
                 "trajectoryId"
             ]!;
-            await imported.AddAsync(run.Id, isPrivate: (string?)run.Preview["audience"] == "private");
+            var folder = Uri.EscapeDataString((string?)run.Parameters["folder"] ?? Environment.CurrentDirectory);
+            await imported.SetAsync(run.Id, (string?)run.Preview["audience"] == "private" ? [run.TaskType, (string)recorded!, folder] : []);
+            if (imported.Find(run.Id) is [var taskType, var privateCopy, var project])
+            {
+                try
+                {
+                    using var owner = ApiClient.ForDataDirectory(data).InProject(Uri.UnescapeDataString(project));
+                    await owner.CallAsync(new LearningRetract(taskType, privateCopy), cancellationToken);
+                }
+                catch (CommandException e) when (e.Code == ErrorCodes.NotFound)
+                {
+                    // The private copy was deleted or has expired.
+                }
+            }
+
             if (run.Lessons.Count > 0)
             {
                 var reflection = new JsonObject

@@ -8,6 +8,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Tasks;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Transcripts;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Instructions;
 
@@ -15,16 +16,17 @@ namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>The changes that make a project's imported lessons match its instruction files.</summary>
 /// <param name="Root">The project's folder.</param>
+/// <param name="Circle">The name of the project's audience.</param>
 /// <param name="Added">The lessons to add or to share.</param>
 /// <param name="Removed">This peer's lessons that are no longer in their files.</param>
 /// <param name="Unchanged">The number of lessons that need no change.</param>
 /// <param name="Skipped">The number of passages that do not fit in a lesson.</param>
-internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> Added, IReadOnlyList<Lesson> Removed, int Unchanged, int Skipped)
+internal sealed record InstructionImport(string Root, string Circle, IReadOnlyList<LessonsAdd> Added, IReadOnlyList<Lesson> Removed, int Unchanged, int Skipped)
 {
     private const string Private = "private";
 
     /// <summary>Plans the import of a path, or else of the current project and the clients' memories. A null audience is the project's circle.</summary>
-    public static async Task<List<InstructionImport>> PlanAsync(string data, string? path, string? audience, CancellationToken cancellationToken)
+    public static async Task<List<InstructionImport>> PlanAsync(string data, ImportLog log, string? path, string? audience, CancellationToken cancellationToken)
     {
         var current = GitRepository.Find(Environment.CurrentDirectory);
         var paths =
@@ -52,7 +54,15 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
             }
 
             plans.Add(
-                await PlanAsync(client, project, file => isShared && (!file.IsPersonal || File.Exists(path)) ? circle : Private, IsDeleted, cancellationToken)
+                await PlanAsync(
+                    client,
+                    log,
+                    circle,
+                    project,
+                    file => isShared && (!file.IsPersonal || File.Exists(path)) ? circle : Private,
+                    IsDeleted,
+                    cancellationToken
+                )
             );
         }
 
@@ -85,13 +95,13 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
 
         Console.Out.Write(string.Concat(Removed.Select(lesson => $"  - ({lesson.Source}, {lesson.Audience}) {lesson.Text}\n")));
         Console.Out.WriteLine(
-            $"Lessons in {Print.EscapeLine(Root)}: {Added.Count} to add, {Removed.Count} to remove, {Unchanged} unchanged. "
+            $"Lessons in {Print.EscapeLine(Root)}: {Added.Count} to add, {Removed.Count} to remove, {Unchanged} unchanged or deleted by you. "
                 + $"Skipped {Skipped} diagrams and long examples."
         );
     }
 
     /// <summary>Applies the changes, and returns the number of refused lessons. Importing again completes an interrupted import.</summary>
-    public async Task<int> ApplyAsync(string data, CancellationToken cancellationToken)
+    public async Task<int> ApplyAsync(string data, ImportLog log, CancellationToken cancellationToken)
     {
         using var client = ApiClient.ForDataDirectory(data).InProject(Root);
         var refused = 0;
@@ -100,6 +110,7 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
             try
             {
                 await client.CallAsync(lesson, cancellationToken);
+                await log.SetAsync(lesson.TaskType + GetKey(lesson.Text), Circle);
             }
             catch (CommandException e) when (e.Code == ErrorCodes.OperationDenied)
             {
@@ -111,6 +122,7 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
 
         foreach (var lesson in Removed)
         {
+            await log.SetAsync(lesson.TaskType + GetKey(lesson.Text));
             await client.CallAsync(new LessonsDelete(lesson.Id), cancellationToken);
         }
 
@@ -119,6 +131,8 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
 
     private static async Task<InstructionImport> PlanAsync(
         ApiClient client,
+        ImportLog log,
+        string circle,
         IGrouping<string, InstructionFile> files,
         Func<InstructionFile, string> getAudience,
         Func<string, string, bool> isDeleted,
@@ -155,14 +169,22 @@ internal sealed record InstructionImport(string Root, IReadOnlyList<LessonsAdd> 
         var added = wanted
             .Values.Where(add => !stored[GetKey(add.Text)].Any(old => add.Audience == Private || old.Audience != Private || old.ReplacedBy is not null))
             .ToList();
+
+        // An imported lesson that is gone was deleted by the user, unless the project has moved to another circle.
+        added.RemoveAll(add => !stored.Contains(GetKey(add.Text)) && log.Find(tag + GetKey(add.Text)) is [var then] && (then == circle || then == Private));
         var removed = known.FindAll(old =>
             old is { Source: { } source }
             && old.Author == self
             && !wanted.ContainsKey(GetKey(old.Text))
             && (sources.Contains(source) || isDeleted(files.Key, source))
         );
-        return new(files.Key, added, removed, wanted.Count - added.Count, skipped);
+        if (!log.IsSharing && removed.RemoveAll(old => old.Audience != Private) is > 0 and var kept)
+        {
+            await Console.Error.WriteLineAsync($"{kept} shared lessons are no longer in their files. To retract them, pass --share.");
+        }
 
-        static string GetKey(string text) => PlaybookRules.ComputeBulletId("", "", text);
+        return new(files.Key, circle, added, removed, wanted.Count - added.Count, skipped);
     }
+
+    private static string GetKey(string text) => PlaybookRules.ComputeBulletId("", "", text);
 }
