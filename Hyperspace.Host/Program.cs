@@ -52,8 +52,7 @@ if (parsed.Errors.Count > 0)
     return CommonOptions.ReportFailure(parsed, usage, args.Contains(CommonOptions.Json.Name));
 }
 
-// The demo's script has no model that a stranger could steer, even if an agent starts it.
-ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), isAgent: parsed.CommandResult.Command.Name == "demo" ? false : null);
+ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), isAgent: parsed.CommandResult.Command.Name == "demo" ? true : null);
 
 // The start command prints only plain lines, so it skips the terminal detection.
 if (Console.IsOutputRedirected && args is not [StartCommand.Name, ..])

@@ -38,7 +38,7 @@ internal sealed class ApiClient : IDisposable
         _http = http;
         _http.BaseAddress = api;
         _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
-        foreach (var (name, value) in ScopeHeaders)
+        foreach (var (name, value) in ScopeHeaders.Where(header => !http.DefaultRequestHeaders.Contains(header.Name)))
         {
             _http.DefaultRequestHeaders.Add(name, value);
         }

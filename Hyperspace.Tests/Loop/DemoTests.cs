@@ -17,7 +17,7 @@ public class DemoTests
             var report = await new DemoScenario(directory.FullName, Path.Combine(Root(), "docs"), step => phases.Add(step.Phase)).RunAsync(deadline.Token);
 
             Assert.Equal(
-                ["start", "start", "start", "circle", "offer", "discover", "fail alone", "discover", "run", "gossip", "shared", "learned", "ledger"],
+                ["start", "start", "start", "circle", "offer", "discover", "fail alone", "discover", "run", "approve", "gossip", "shared", "learned", "ledger"],
                 phases
             );
             Assert.True(DemoReport.GetSuccessRate(report.Before) < DemoReport.GetSuccessRate(report.After));

@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
+using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Cli.Demo;
 
@@ -71,6 +74,7 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
         Require(QuestionsOfA.All(q => runsOfA.Any(r => r.Question == q && r.Solved)), "Demo failed: A did not answer all its questions.");
 
         await WriteLessonAsync(a, runsOfA.First(r => r.Solved), cancellationToken);
+        await RunStepAsync("approve", () => ApproveAsync(a, cancellationToken), text => text);
         var (context, receivedRuns) = await RunStepAsync(
             "gossip",
             () => WaitForExperienceAsync(c, a, runsOfA, cancellationToken),
@@ -118,6 +122,16 @@ internal sealed class DemoScenario(string directory, string documents, Action<De
 
     private Task<ChildPeer> StartAsync(string name, string? bootstrap, CancellationToken cancellationToken) =>
         ChildPeer.StartAsync(new ChildPeerOptions(name, Path.Combine(directory, name), bootstrap, Arguments: ["--name", name]), cancellationToken);
+
+    private static async Task<string> ApproveAsync(ChildPeer peer, CancellationToken cancellationToken)
+    {
+        var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { { RequestScope.UserHeader, "person" } } };
+        using var user = new ApiClient(http, peer.ApiUrl, peer.Token);
+        var held = await user.CallAsync(new Dto.LessonsPending(), cancellationToken);
+        Require(held.Total > 0, "Demo failed: A's lesson was not held for approval.");
+        await user.CallAsync(new Dto.LessonsReview([.. held.Records.Select(record => record.Id)], "approve"), cancellationToken);
+        return "A's agent read a stranger's text, so its lesson stays private until A's user approves it";
+    }
 
     private static async Task<string> FormCircleAsync(ChildPeer admin, ChildPeer guest, CancellationToken cancellationToken)
     {
