@@ -136,7 +136,9 @@ public sealed class McpSandboxTests : IDisposable
     [InlineData(true, "xyy")]
     public async Task Buyer_changes_only_its_own_copy_of_the_package_caches(bool isTrusted, string afterRestart)
     {
-        const string Append = "printf $MARK | tee -a ~/.npm/_cacache/p ~/.cache/uv/p /.caches/uv/p > /dev/null; cat ~/.npm/_cacache/p; echo; cat ~/.cache/uv/p";
+        const string Append =
+            "mkdir -p ~/.cache/uv; printf $MARK | tee -a ~/.npm/_cacache/p ~/.cache/uv/p /.caches/_cacache/p > /dev/null; "
+            + "cat ~/.npm/_cacache/p; echo; cat ~/.cache/uv/p";
         var owner = Shell(Append, SandboxSettings.Default) with { Env = new Dictionary<string, string> { ["MARK"] = "x" } };
         var ann = owner with
         {
@@ -146,7 +148,8 @@ public sealed class McpSandboxTests : IDisposable
         var bob = ann with { Buyer = new McpBuyer("bob", isTrusted) };
         foreach (var (spec, expected) in new[] { (owner, "x"), (ann, "xy"), (bob, "xy"), (ann, afterRestart), (owner, "xx") })
         {
-            Assert.Equal($"{expected}\n{expected}", await RunAsync(spec));
+            // uvx runs a server inside its cache, so the owner's mark must not reach a buyer there.
+            Assert.Equal($"{expected}\n{(spec.Buyer is null ? expected : expected[1..])}", await RunAsync(spec));
         }
     }
 

@@ -58,7 +58,8 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
 
     // Only the owner's instance writes these download caches, because they hold code. A buyer starts with a copy, which saves another download.
     // Servers also store their users' data in installed packages, so those are copied from an installer that has served nobody.
-    private static readonly string[] PackageCaches = [".npm/_cacache", ".cache/uv", NpxPackages];
+    // uvx runs its packages inside its cache, so that cache is not shared.
+    private static readonly string[] PackageCaches = [".npm/_cacache", NpxPackages];
 
     // Sorted from the weakest access to the strongest.
     private enum Access
