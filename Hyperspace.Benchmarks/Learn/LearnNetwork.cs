@@ -217,6 +217,9 @@ internal sealed class LearnNetwork : IAsyncDisposable
             }
 
             missing = _ids.Values.First(id => !known.Contains(id));
+
+            // Browsing lists only some of the strangers, so the others are found by name.
+            await peer.GetToolIdsAsync(_ids.Count, cancellationToken, _ids.Where(tool => !known.Contains(tool.Value)).Shuffle().First().Key);
             await Task.Delay(PollInterval, cancellationToken);
         }
 

@@ -143,10 +143,10 @@ internal sealed class LearnPeer : IAsyncDisposable
     }
 
     /// <summary>Returns the IDs of the tools that the peer has discovered, up to the given count.</summary>
-    public async Task<IReadOnlyList<string>> GetToolIdsAsync(int count, CancellationToken cancellationToken) =>
+    public async Task<IReadOnlyList<string>> GetToolIdsAsync(int count, CancellationToken cancellationToken, string? query = null) =>
         [
             .. (
-                await AskAsync<ActorKeys.Tools, DiscoveryResult>(new ToolCommands.Discover(null, [], null, null, count, DiscoveryTimeout), cancellationToken)
+                await AskAsync<ActorKeys.Tools, DiscoveryResult>(new ToolCommands.Discover(query, [], null, null, count, DiscoveryTimeout), cancellationToken)
             ).Tools.Select(static t => t.Id.Value),
         ];
 
