@@ -29,7 +29,12 @@ public class McpWorkerProcessTests(PostgresServer server, McpServersFixture part
         var data = Directory.CreateDirectory($"{pair.PayeeData}-2").FullName;
         ClusterKeys.Read(pair.PayeeData).WriteTo(data);
         using var end = new CancellationTokenSource();
-        var standing = ChildPeer.StartAsync(new ChildPeerOptions("payee 2", data, Bootstrap: pair.Payer.Listen) { Environment = shared }, end.Token);
+
+        // A follower never reports that it is ready, so a start timeout would kill it in the middle of the test.
+        var standing = ChildPeer.StartAsync(
+            new ChildPeerOptions("payee 2", data, Bootstrap: pair.Payer.Listen) { Environment = shared, StartTimeout = Timeout.InfiniteTimeSpan },
+            end.Token
+        );
         try
         {
             var registered = await pair.Payee.Api.CallAsync(
