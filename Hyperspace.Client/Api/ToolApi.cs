@@ -172,7 +172,7 @@ public sealed record ToolDiscover(
 /// </param>
 /// <param name="Fallback">
 /// A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params.
-/// They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each try trains the ranking.
+/// They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each failure trains the ranking.
 /// </param>
 [Method("tool.invoke")]
 public sealed record ToolInvoke(

@@ -27,7 +27,7 @@ internal static class SkillsCommand
             Description = "Install for one project's folder (default: your home directory).",
             CustomParser = CommonOptions.ParseDirectory,
         };
-        return new("skills", "Share Agent Skills with your circle, and install them for your coding agents.")
+        return new("skills", "Share Agent Skills, and install them for coding agents.")
         {
             new Command("add", "Add a skill's folder, or a new version of it.") { folder, audience, examples, replace, yes }.WithTypedCall(
                 async (parsed, client, ct) =>

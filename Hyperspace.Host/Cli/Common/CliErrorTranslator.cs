@@ -27,6 +27,8 @@ internal static partial class CliErrorTranslator
             ["learning.context"] = "context",
             ["lessons.add"] = "lessons add",
             ["lessons.list"] = "lessons list",
+            ["lessons.pending"] = "lessons pending",
+            ["skills.list"] = "skills list",
             ["lessons.publish"] = "lessons publish",
             ["matrix.search"] = "matrix search",
             ["memory.export"] = "memory export --key",

@@ -122,6 +122,7 @@ internal static class CommandExamples
         "task resume TASK_ID --budget 0.2",
         "task list",
         "task cancel TASK_ID",
+        "task rate TASK_ID 0.9",
         "task serve research --price 0.05 -- python3 research.py",
         "session begin 5",
         "session get SESSION_ID",

@@ -33,7 +33,7 @@ internal sealed class PracticeCommand
     };
 
     public static Command Create() =>
-        new PracticeCommand().Build(new("practice", "Run your agent in copies of this folder, and keep the lessons that help on held-out tasks."), null);
+        new PracticeCommand().Build(new("practice", "Run your agent on tasks, and keep the lessons that help. It works in copies of this folder."), null);
 
     public static Command CreateLessonTest(Argument<string> id) =>
         new PracticeCommand().Build(new("test", "Run your agent on tasks with and without a lesson, and attach the result to the lesson.") { id }, id);

@@ -1744,7 +1744,7 @@ export interface ToolInvokeParams {
   folder?: string | null | undefined
   /** A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the WebSocket (/ws) or an NDJSON response. */
   progressId?: string | null | undefined
-  /** A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params. They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each try trains the ranking. */
+  /** A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this query receive the same params. They are never less trusted, and cost at most maxPrice or else the first tool's price. Requires idempotencyKey. Each failure trains the ranking. */
   fallback?: string | null | undefined
 }
 

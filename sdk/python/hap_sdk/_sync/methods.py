@@ -2064,7 +2064,7 @@ class ToolMethods(ToolMixin, Methods):
             WebSocket (/ws) or an NDJSON response.
         fallback: A search query. If the tool is unavailable, or is read-only and fails at no cost, up to two next-ranked tools for this
             query receive the same params. They are never less trusted, and cost at most max_price or else the first tool's price.
-            Requires idempotency_key. Each try trains the ranking.
+            Requires idempotency_key. Each failure trains the ranking.
         """
         params = {
             "toolId": tool_id,
