@@ -138,7 +138,9 @@ public sealed class ParameterNamesTests(PeerProcessFixture peer) : IClassFixture
             ({ } record, true) => new JsonArray(Sample(record)),
             ({ } record, false) => Sample(record),
             _ when member.AllowedValues is { } allowed => JsonSerializer.SerializeToNode(allowed[0]),
-            _ when member.Type == typeof(string) => member.Pattern is null ? "x" : "USDC",
+            _ when member.Type == typeof(string) => member.Pattern is null ? "x"
+            : member.Name == "trajectoryId" ? new string('0', 64)
+            : "USDC",
             _ when member.Type == typeof(bool) => false,
             _ when member.Type == typeof(byte[]) => "eA==",
             _ when member.Type == typeof(DateTimeOffset) => "2999-12-31T23:59:59Z",
