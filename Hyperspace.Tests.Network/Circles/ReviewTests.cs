@@ -84,7 +84,7 @@ public sealed class ReviewTests : VirtualTimeTest
         Assert.Equal(("tools", true), (pending.Kind, pending.Text.Contains(Text, StringComparison.Ordinal)));
         await _admin.CallAsync(new LessonsReview([pending.Id], "approve"));
         await _author.RestartAsync();
-        await ExpectAsync("admins", "shared");
+        await ExpectAsync("admins", "published", "shared");
 
         await _admin.CallAsync(new LessonsReview([pending.Id], "takedown"));
         await ExpectAsync("admins");

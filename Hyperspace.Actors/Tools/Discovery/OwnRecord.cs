@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Indexing;
@@ -119,6 +120,9 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
         }
     }
 
+    // Members ignore the public record of a peer under review, so an admin must be able to approve its content.
+    private bool ListsPublicInCircles => !IsBroadcast || peer.Directory.NeedsReview(peer.Identity.PeerId.ToString());
+
     private ToolRegistryState State => peer.Options.Profile == PeerProfile.Full ? getTools() : ToolRegistryState.Empty;
 
     private SignedEnvelope? TakeUpdate(Audience audience)
@@ -144,9 +148,9 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
     {
         var (now, tools, addresses) = (peer.Time.GetUtcNow(), State, getAddresses().ToList());
         FollowClock(now);
-        var listed = string.Join(' ', addresses);
+        var (listed, listsPublic) = (string.Join(' ', addresses), ListsPublicInCircles);
         var last = _records.GetValueOrDefault(audience) is { } entry && now - entry.Record.SignedAt < DiscoveryLimits.RecordLifetime / 2 ? entry : null;
-        if (last is not null && ReferenceEquals(last.Tools, tools) && last.Addresses == listed)
+        if (last is not null && ReferenceEquals(last.Tools, tools) && last.Addresses == listed && last.ListsPublic == listsPublic)
         {
             return last.Record;
         }
@@ -162,7 +166,7 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
             GetModels(audience)
         );
         var record = last is not null && last.Record.Content.Equals(content) ? last.Record : Seal(content, audience, now);
-        _records[audience] = new Entry(record, tools, listed);
+        _records[audience] = new Entry(record, tools, listed, listsPublic);
         return record;
     }
 
@@ -185,7 +189,7 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
 
     private IEnumerable<ModelOffer> GetModels(Audience audience) => State.Models.Values.Select(m => m.Offer).Where(m => IsListed(m.Audience, audience));
 
-    private bool IsListed(Audience capability, Audience record) => capability == record || (capability.IsPublic && !IsBroadcast);
+    private bool IsListed(Audience capability, Audience record) => capability == record || (capability.IsPublic && ListsPublicInCircles);
 
     private SignedCapabilities Seal(CapabilityRecord content, Audience audience, DateTimeOffset now)
     {
@@ -197,5 +201,5 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
         return new(content, record.Sequence, envelope, now);
     }
 
-    private sealed record Entry(SignedCapabilities Record, ToolRegistryState Tools, string Addresses);
+    private sealed record Entry(SignedCapabilities Record, ToolRegistryState Tools, string Addresses, bool ListsPublic);
 }

@@ -145,6 +145,8 @@ try {
   for (const [name, price] of [['draft', 0.03], ['broken', 0]]) {
     const provider = { type: 'http', url: `http://127.0.0.1:${program.address().port}/${name}` }
     await buy('tool.register', { name, description: `The ${name} step`, inputSchema: {}, provider, price, audience: 'public' })
+    const pending = await until(`${name} to await review`, async () => (await sell('lessons.pending', {})).records.find(r => r.text.includes(`The ${name} step`)))
+    await sell('lessons.review', { ids: [pending.id], decision: 'approve' })
     const { id } = await until(`the tool ${name}`, async () => (await sell('tool.discover', { query: `${name} step` })).find(t => t.name === name))
     steps.push({ id: name, tool: id, input: { $from: steps.at(-1).id }, tries: 1 })
   }
