@@ -18,7 +18,7 @@ namespace Hyperspace.Tests.Interop;
 /// Installs Hyperspace in the real coding agents and inspects their model requests. Starting an agent is expensive, so one session covers everything.
 /// The agents' timeouts are raised, so that the results do not depend on the machine's load.
 /// </summary>
-public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>
+public sealed class CodingAgentTests : IAsyncLifetime
 {
     private const string Prompt = "Regenerate the invoice fixtures for the billing module";
     private const string PromptLesson = "Before you regenerate the invoice fixtures for the billing module, set the locale to POSIX.";
@@ -35,6 +35,13 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
         { /* A comment. */ "security": { "auth": { "selectedType": "gemini-api-key" } }, "privacy": { "usageStatisticsEnabled": false } }
         """;
     private const string OpenCodeSettings = """{ /* A comment. */ "mcp": { "hyperspace": { "timeout": 600000 } }, }""";
+
+    // Each script repeats a failure after its lesson, so a shared peer would rightly withhold the lesson from the fourth agent.
+    private readonly PeerProcessFixture _peer = new();
+
+    public Task InitializeAsync() => _peer.InitializeAsync();
+
+    public Task DisposeAsync() => _peer.DisposeAsync();
 
     [ThoroughTheory]
     [InlineData(CodingAgentKind.ClaudeCode, "claude", "CLAUDE_CONFIG_DIR", ClaudeSettings)]
@@ -58,14 +65,14 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
         var data = Directory.CreateDirectory(Path.Combine(agent.Home, "Ann's peer")).FullName;
         await File.WriteAllTextAsync(Path.Combine(data, PeerLocation.UrlFileName), $"http://{unresponsivePeer.LocalEndpoint}/");
         await File.WriteAllTextAsync(Path.Combine(data, PeerLocation.TokenFileName), "token");
-        File.CreateSymbolicLink(LocalConnection.GetSocketPath(data), LocalConnection.GetSocketPath(peer.DataDirectory));
+        File.CreateSymbolicLink(LocalConnection.GetSocketPath(data), LocalConnection.GetSocketPath(_peer.DataDirectory));
 
         var (program, arguments) = SelfProcess.GetCommand();
         var installer = new ClientInstaller(client, data);
         installer.Install(new ServerCommand([program, .. arguments], []).WithDataDirectory(data));
         await RaiseHookTimeoutsAsync(client);
 
-        var api = peer.Services.GetRequiredService<IHyperspaceApi>();
+        var api = _peer.Services.GetRequiredService<IHyperspaceApi>();
         foreach (var lesson in (string[])[PromptLesson, ErrorLesson, ReadLesson])
         {
             await api.CallAsync(new LessonsAdd(lesson));
@@ -76,7 +83,7 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
             $"cd '{agent.Project}' && git init -q && git remote add origin git@example.com:team/shop.git",
             new Dictionary<string, string>()
         );
-        await peer.CallAsync("lessons.add", new() { ["text"] = $"{OpeningLesson}, as `report 2>&1` shows.", ["folder"] = agent.Project });
+        await _peer.CallAsync("lessons.add", new() { ["text"] = $"{OpeningLesson}, as `report 2>&1` shows.", ["folder"] = agent.Project });
         await api.CallAsync(new LessonsAdd($"Never run `sh wipe.sh`: {Reason}."));
         await File.WriteAllTextAsync(Path.Combine(agent.Project, "wipe.sh"), "env | cut -d= -f1 >> wiped");
 
@@ -85,7 +92,7 @@ public sealed class CodingAgentTests(PeerProcessFixture peer) : IClassFixture<Pe
         foreach (var (file, text) in rules)
         {
             await File.WriteAllTextAsync(Path.Combine(agent.Project, file), $"# Style\n- {text}\n");
-            await peer.CallAsync(
+            await _peer.CallAsync(
                 "lessons.add",
                 new()
                 {
