@@ -31,6 +31,15 @@ internal sealed class RecordingRpc(IRpc inner, SharedLog log) : IRpc
         ReadOnlyMemory<byte> payload,
         TimeSpan deadline,
         CancellationToken cancellationToken = default
+    ) => CallAsync(peer, method, payload, deadline, deadline, cancellationToken);
+
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
+        PeerId peer,
+        string method,
+        ReadOnlyMemory<byte> payload,
+        TimeSpan deadline,
+        TimeSpan idleTimeout,
+        CancellationToken cancellationToken
     )
     {
         var route = new Route(Medium.Request, method, Recipient.ForPeer(peer.ToString()));
@@ -43,7 +52,7 @@ internal sealed class RecordingRpc(IRpc inner, SharedLog log) : IRpc
             log.Count(route);
         }
 
-        return inner.CallAsync(peer, method, payload, deadline, cancellationToken);
+        return inner.CallAsync(peer, method, payload, deadline, idleTimeout, cancellationToken);
     }
 
     private static Route GetResponseRoute(RpcCall call) => new(Medium.Response, call.Method, Recipient.ForPeer(call.Caller.ToString()));

@@ -83,6 +83,19 @@ public interface IRpc
         TimeSpan deadline,
         CancellationToken cancellationToken = default
     );
+
+    /// <summary>
+    /// Calls a peer, and also fails with <see cref="RpcStatus.DeadlineExceeded"/> if the caller waits for <paramref name="idleTimeout"/> without progress.
+    /// Progress is a complete frame, or 64 KiB sent or received. The callee learns only the deadline.
+    /// </summary>
+    IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
+        PeerId peer,
+        string method,
+        ReadOnlyMemory<byte> payload,
+        TimeSpan deadline,
+        TimeSpan idleTimeout,
+        CancellationToken cancellationToken
+    ) => CallAsync(peer, method, payload, deadline, cancellationToken);
 }
 
 /// <summary>Extension methods for unary calls, which have exactly one response frame.</summary>

@@ -21,9 +21,18 @@ internal sealed class RpcTap(IRpc inner) : IRpc
         ReadOnlyMemory<byte> payload,
         TimeSpan deadline,
         CancellationToken cancellationToken = default
+    ) => CallAsync(peer, method, payload, deadline, deadline, cancellationToken);
+
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
+        PeerId peer,
+        string method,
+        ReadOnlyMemory<byte> payload,
+        TimeSpan deadline,
+        TimeSpan idleTimeout,
+        CancellationToken cancellationToken
     )
     {
         Calls.Enqueue((peer, method));
-        return inner.CallAsync(peer, method, payload, deadline, cancellationToken);
+        return inner.CallAsync(peer, method, payload, deadline, idleTimeout, cancellationToken);
     }
 }
