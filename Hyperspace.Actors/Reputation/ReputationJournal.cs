@@ -23,27 +23,14 @@ internal sealed record ReputationSnapshot(IReadOnlyDictionary<string, PeerEviden
 /// <summary>The journal serialization of <see cref="IReputationEvent"/> records and of the reputation snapshot.</summary>
 internal static class ReputationJournal
 {
+    private static readonly RecordMapper Mapper = new RecordMapper()
+        .Except<PeerEvidence>(nameof(PeerEvidence.Replays), nameof(PeerEvidence.Ratings))
+        .Except<RatingEntry>(nameof(RatingEntry.RecordId));
+
     /// <summary>The journal format for all reputation events and the snapshot.</summary>
     public static JournalFormat Format { get; } =
-        new JournalFormat()
-            .Map<ReplaysUpdated, ReplaysTakenV1>(
-                "reputation-replays:1",
-                e => new ReplaysTakenV1
-                {
-                    Source = e.Source,
-                    AtTicks = e.At.UtcTicks,
-                    Replays =
-                    {
-                        e.Replays.Select(r => new ReplayV1
-                        {
-                            PeerId = r.PeerId,
-                            Agreed = r.Agreed,
-                            Disagreed = r.Disagreed,
-                        }),
-                    },
-                },
-                m => new ReplaysUpdated(m.Source, [.. m.Replays.Select(r => new Replay(r.PeerId, r.Agreed, r.Disagreed))], FromTicks(m.AtTicks))
-            )
+        new JournalFormat(Mapper)
+            .Map<ReplaysUpdated, ReplaysTakenV1>("reputation-replays:1")
             .Map<CallRecorded, CallNotedV1>(
                 "reputation-call:1",
                 e => new CallNotedV1
@@ -58,23 +45,7 @@ internal static class ReputationJournal
                 },
                 m => new CallRecorded(m.PeerId, m.Ok, m.Paid, FromTicks(m.AtTicks), m.Receipt.IsEmpty ? null : ReadReceipt(m.Receipt, m.SessionId, m.Audience))
             )
-            .Map<RatingAccepted, RatingTakenV1>(
-                "reputation-rating:1",
-                e => new RatingTakenV1
-                {
-                    Ratee = e.Ratee,
-                    Rater = e.Rater,
-                    Entry = ConvertEntry(e.Entry),
-                    AtTicks = e.At.UtcTicks,
-                    Scope = (int)e.Scope,
-                    RatedId = e.RatedId ?? "",
-                },
-                m => new RatingAccepted(m.Ratee, m.Rater, ConvertEntry(m.Entry), FromTicks(m.AtTicks))
-                {
-                    Scope = (RatingScope)m.Scope,
-                    RatedId = m.RatedId.Length > 0 ? m.RatedId : null,
-                }
-            )
+            .Map<RatingAccepted, RatingTakenV1>("reputation-rating:1")
             .Map<ReputationSnapshot, ReputationSnapshotV1>("reputation-snapshot:1", ConvertSnapshot, ConvertSnapshot);
 
     private static ReputationSnapshotV1 ConvertSnapshot(ReputationSnapshot snapshot) =>
@@ -99,55 +70,22 @@ internal static class ReputationJournal
             [.. message.Receipts.Select(r => ReadReceipt(r.Envelope, r.SessionId, r.Audience) with { FailureWeight = r.Against })]
         );
 
-    private static PeerV1 ConvertPeer(string peerId, PeerEvidence record) =>
-        new()
-        {
-            PeerId = peerId,
-            Replays = { record.Replays.Select(r => new SourceV1 { Source = r.Key, Tally = ConvertTally(r.Value) }) },
-            Recent = ConvertTally(record.RecentPredictions),
-            CaughtAtTicks = record.LieDetectedAt?.UtcTicks ?? 0,
-            SinceCaught = ConvertTally(record.PredictionsSinceLie),
-            Calls = ConvertTally(record.Calls),
-            CallsAtTicks = record.CallsUpdatedAt.UtcTicks,
-            PaidCalls = record.PaidCalls,
-            Raters = { record.Ratings.Raters.Select(r => new RaterV1 { PeerId = r.Key, Entries = { r.Value.Values.Select(ConvertEntry) } }) },
-        };
+    private static PeerV1 ConvertPeer(string peerId, PeerEvidence record)
+    {
+        var message = Mapper.Write(record, new PeerV1 { PeerId = peerId });
+        message.Replays.Add(record.Replays.Select(r => new SourceV1 { Source = r.Key, Tally = Mapper.Write(r.Value, new TallyV1()) }));
+        message.Raters.Add(
+            record.Ratings.Raters.Select(r => new RaterV1 { PeerId = r.Key, Entries = { r.Value.Values.Select(e => Mapper.Write(e, new RatingEntryV1())) } })
+        );
+        return message;
+    }
 
     private static PeerEvidence ConvertPeer(PeerV1 message) =>
-        new()
+        Mapper.Read<PeerEvidence>(message) with
         {
-            Replays = PeerEvidence.Empty.Replays.AddRange(message.Replays.Select(r => KeyValuePair.Create(r.Source, ConvertTally(r.Tally)))),
-            RecentPredictions = ConvertTally(message.Recent),
-            LieDetectedAt = message.CaughtAtTicks == 0 ? null : FromTicks(message.CaughtAtTicks),
-            PredictionsSinceLie = ConvertTally(message.SinceCaught),
-            Calls = ConvertTally(message.Calls),
-            CallsUpdatedAt = FromTicks(message.CallsAtTicks),
-            PaidCalls = message.PaidCalls,
-            Ratings = RatingBook.Restore(message.Raters.Select(rater => (rater.PeerId, rater.Entries.Select(ConvertEntry)))),
+            Replays = PeerEvidence.Empty.Replays.AddRange(message.Replays.Select(r => KeyValuePair.Create(r.Source, Mapper.Read<Tally>(r.Tally)))),
+            Ratings = RatingBook.Restore(message.Raters.Select(rater => (rater.PeerId, rater.Entries.Select(Mapper.Read<RatingEntry>)))),
         };
-
-    private static RatingEntryV1 ConvertEntry(RatingEntry entry) =>
-        new()
-        {
-            ReceiptId = entry.ReceiptId,
-            Value = entry.Value,
-            Micros = entry.PaidMicroUnits,
-            PaidAtTicks = entry.PaidAt.UtcTicks,
-            Stamp = entry.Stamp,
-            Scope = (int)entry.Scope,
-            Session = entry.Session,
-        };
-
-    private static RatingEntry ConvertEntry(RatingEntryV1 message) =>
-        new(message.ReceiptId, message.Value, message.Micros, FromTicks(message.PaidAtTicks), message.Stamp)
-        {
-            Scope = (RatingScope)message.Scope,
-            Session = message.Session,
-        };
-
-    private static TallyV1 ConvertTally(Tally tally) => new() { For = tally.For, Against = tally.Against };
-
-    private static Tally ConvertTally(TallyV1? message) => new(message?.For ?? 0, message?.Against ?? 0);
 
     private static DateTimeOffset FromTicks(long ticks) => new(ticks, TimeSpan.Zero);
 

@@ -15,35 +15,7 @@ public static class RetentionExtensions
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest => new() { JournalFormats = [("retention", () => Format)] };
 
-    internal static JournalFormat Format { get; } =
-        new JournalFormat().Map<RetentionState, RetentionStateV1>(
-            "retention-state:1",
-            state =>
-                new()
-                {
-                    WallTicks = state.Wall.UtcTicks,
-                    AgeTicks = state.Age.Ticks,
-                    GapTicks = state.Gap.Ticks,
-                    ShortenedTicks = state.Shortened?.Ticks ?? 0,
-                    Marks =
-                    {
-                        state.Marks.Select(mark => new RetentionMarkV1
-                        {
-                            AgeTicks = mark.Age.Ticks,
-                            DefaultPosition = mark.Positions.Default,
-                            PaymentsPosition = mark.Positions.Payments,
-                        }),
-                    },
-                },
-            m =>
-                new(new DateTimeOffset(m.WallTicks, TimeSpan.Zero))
-                {
-                    Age = new(m.AgeTicks),
-                    Gap = new(m.GapTicks),
-                    Shortened = m.ShortenedTicks == 0 ? null : new TimeSpan(m.ShortenedTicks),
-                    Marks = [.. m.Marks.Select(mark => new RetentionMark(new(mark.AgeTicks), new(mark.DefaultPosition, mark.PaymentsPosition)))],
-                }
-        );
+    internal static JournalFormat Format { get; } = new JournalFormat().Map<RetentionState, RetentionStateV1>("retention-state:1");
 
     /// <summary>Deletes old records periodically and reports disk use as a metric. Requires the <see cref="PeerStorage"/> service.</summary>
     public static AkkaConfigurationBuilder WithRetention(this AkkaConfigurationBuilder builder) =>

@@ -8,11 +8,13 @@ namespace Hyperspace.Actors.Tokens;
 /// <summary>Declares the journal format of the scoped tokens (<c>tokens_journal.proto</c>).</summary>
 public static class TokensJournal
 {
+    private static readonly RecordMapper Mapper = new RecordMapper().Except<ScopedToken>(nameof(ScopedToken.Limit), nameof(ScopedToken.Reservations));
+
     /// <inheritdoc cref="StoreManifest"/>
     public static StoreManifest Manifest => new() { JournalFormats = [("inference-keys", () => Format)] };
 
     internal static JournalFormat Format { get; } =
-        new JournalFormat()
+        new JournalFormat(Mapper)
             .Map<ScopedToken, Journal.TokenRecord>("inference-key:1", ToMessage, ToToken)
             .Map<TokensState, Journal.TokenRecords>(
                 "inference-keys:1",
@@ -20,28 +22,7 @@ public static class TokensJournal
                 message => message.Tokens.Select(ToToken).Aggregate(TokensState.Empty, (state, token) => state.Apply(token))
             );
 
-    private static Journal.TokenRecord ToMessage(ScopedToken token) =>
-        new()
-        {
-            Name = token.Name,
-            SecretHash = token.SecretHash,
-            LimitMicro = token.Limit.MicroUnits,
-            UsedMicro = token.UsedMicro,
-            CreatedMs = token.CreatedAt.ToUnixTimeMilliseconds(),
-            Revoked = token.IsRevoked,
-            Scope = (int)token.Scope,
-            Audience = token.Audience?.Value ?? "",
-            ExpiresMs = token.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0,
-        };
+    private static Journal.TokenRecord ToMessage(ScopedToken token) => Mapper.Write(token, new Journal.TokenRecord { LimitMicro = token.Limit.MicroUnits });
 
-    private static ScopedToken ToToken(Journal.TokenRecord message) =>
-        new(message.Name, Amount.MicroUsdc(message.LimitMicro), DateTimeOffset.FromUnixTimeMilliseconds(message.CreatedMs))
-        {
-            SecretHash = message.SecretHash,
-            UsedMicro = message.UsedMicro,
-            IsRevoked = message.Revoked,
-            Scope = (TokenScope)message.Scope,
-            Audience = message.Audience.Length > 0 ? new Audience(message.Audience) : null,
-            ExpiresAt = message.ExpiresMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(message.ExpiresMs) : null,
-        };
+    private static ScopedToken ToToken(Journal.TokenRecord message) => Mapper.Read<ScopedToken>(message) with { Limit = Amount.MicroUsdc(message.LimitMicro) };
 }

@@ -27,6 +27,12 @@ public class PeerStoresTests
     }
 
     [Fact]
+    public void Every_property_of_a_journaled_record_has_a_field() =>
+        Assert.All(FindDeclared<JournalFormat>(), format =>
+            Assert.All(format.Manifests, manifest => Assert.Null(Record.Exception(() => format.FromBytes(manifest, [])) as MissingFieldException))
+        );
+
+    [Fact]
     public void Every_shared_store_is_declared_with_its_file() =>
         Assert.All(FindDeclared<SharedStore>(), store =>
             Assert.Same(store, PeerStores.All.Files.Single(file => file.Name == store.FileName).SharedTables?.Invoke())

@@ -33,34 +33,8 @@ internal static class TransferJournal
     /// <summary>The journal format for all transfer events.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
-            .Map<TransferEvents.Begun, TransferBegunV1>(
-                "transfer-begun:1",
-                e =>
-                    new()
-                    {
-                        ChannelId = e.ChannelId.Value,
-                        ChannelKey = e.ChannelKey.ToString(),
-                        PayeePeerId = e.ChannelKey.PayeePeerId,
-                        Currency = e.ChannelKey.Currency.Code,
-                        FromChainId = e.FromChainId,
-                        ToChainId = e.ToChainId,
-                        AtTicks = e.At.UtcTicks,
-                    },
-                m => new(new(m.ChannelId), ChannelKey.Parse(m.ChannelKey), m.FromChainId, m.ToChainId, new DateTimeOffset(m.AtTicks, TimeSpan.Zero))
-            )
-            .Map<TransferEvents.Closed, TransferClosedV1>(
-                "transfer-closed:1",
-                e => new() { ChannelId = e.ChannelId.Value, RefundedMicro = e.RefundedMicro },
-                m => new(new(m.ChannelId), m.RefundedMicro)
-            )
-            .Map<TransferEvents.Opened, TransferOpenedV1>(
-                "transfer-opened:1",
-                e => new() { ChannelId = e.ChannelId.Value, NewChannelId = e.NewChannelId.Value },
-                m => new(new(m.ChannelId), new(m.NewChannelId))
-            )
-            .Map<TransferEvents.Failed, TransferFailedV1>(
-                "transfer-failed:1",
-                e => new() { ChannelId = e.ChannelId.Value, Reason = e.Reason },
-                m => new(new(m.ChannelId), m.Reason)
-            );
+            .Map<TransferEvents.Begun, TransferBegunV1>("transfer-begun:1")
+            .Map<TransferEvents.Closed, TransferClosedV1>("transfer-closed:1")
+            .Map<TransferEvents.Opened, TransferOpenedV1>("transfer-opened:1")
+            .Map<TransferEvents.Failed, TransferFailedV1>("transfer-failed:1");
 }

@@ -14,21 +14,7 @@ internal sealed record QuotaState(
 )
 {
     /// <summary>The journal format of the state (<c>quotas_journal.proto</c>).</summary>
-    public static JournalFormat Format { get; } =
-        new JournalFormat().Map<QuotaState, Journal.QuotaTotals>(
-            "quota-totals:1",
-            s =>
-                new()
-                {
-                    Day = s.Day,
-                    SpendingMicro = s.SpendingMicro,
-                    StrangerCreditMicro = s.StrangerCreditMicro,
-                    StrangerCalls = s.StrangerCalls,
-                    StrangerJournalBytes = s.StrangerJournalBytes,
-                    RelayGas = s.RelayGas,
-                },
-            m => new(m.Day, m.SpendingMicro, m.StrangerCreditMicro, m.StrangerCalls, m.StrangerJournalBytes, m.RelayGas)
-        );
+    public static JournalFormat Format { get; } = new JournalFormat().Map<QuotaState, Journal.QuotaTotals>("quota-totals:1");
 
     /// <summary>Returns the UTC day of a time, in days since the Unix epoch.</summary>
     public static int GetDay(DateTimeOffset time) => (int)(time.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay);

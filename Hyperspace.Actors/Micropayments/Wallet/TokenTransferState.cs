@@ -42,13 +42,7 @@ internal sealed record TokenTransferState(ImmutableList<TokenTransfer> Transfers
 
     /// <summary>The journal format of the events and snapshots (<c>wallet_journal.proto</c>).</summary>
     public static JournalFormat Format { get; } =
-        new JournalFormat()
-            .Map<TokenTransfer, TokenTransferV1>("token-transfer:1", ToMessage, FromMessage)
-            .Map<TokenTransferState, TokenTransfersV1>(
-                "token-transfers:1",
-                state => new() { Transfers = { state.Transfers.Select(ToMessage) } },
-                m => new([.. m.Transfers.Select(FromMessage)])
-            );
+        new JournalFormat().Map<TokenTransfer, TokenTransferV1>("token-transfer:1").Map<TokenTransferState, TokenTransfersV1>("token-transfers:1");
 
     public IEnumerable<TokenTransfer> Unfinished => Transfers.Where(transfer => !transfer.IsFinished);
 
@@ -94,39 +88,4 @@ internal sealed record TokenTransferState(ImmutableList<TokenTransfer> Transfers
         var all = index < 0 ? Transfers.Add(transfer) : Transfers.SetItem(index, transfer);
         return new(all.Count > WalletLimits.MaxRetainedTransfers ? all.RemoveAt(all.FindIndex(known => known.IsFinished)) : all);
     }
-
-    private static TokenTransferV1 ToMessage(TokenTransfer t) =>
-        new()
-        {
-            Id = t.Order.Id,
-            ChainId = t.Order.ChainId,
-            To = t.Order.To,
-            AmountMicro = t.Order.AmountMicro,
-            Creditor = t.Order.Creditor ?? "",
-            Token = t.Token,
-            Currency = t.Currency.Code,
-            Nonce = t.Nonce,
-            FirstBlock = t.FirstBlock,
-            ValidBefore = t.ValidBefore,
-            DebtAddress = t.DebtAddress,
-            Status = (uint)t.Status,
-            TransactionHash = t.TransactionHash ?? "",
-            Error = t.Error ?? "",
-        };
-
-    private static TokenTransfer FromMessage(TokenTransferV1 m) =>
-        new(
-            new(m.Id, m.ChainId, m.To, m.AmountMicro, ChannelJournal.NullIfEmpty(m.Creditor)),
-            m.Token,
-            Currency.Parse(m.Currency),
-            m.Nonce,
-            m.FirstBlock,
-            m.ValidBefore
-        )
-        {
-            DebtAddress = m.DebtAddress,
-            Status = (TokenTransferStatus)m.Status,
-            TransactionHash = ChannelJournal.NullIfEmpty(m.TransactionHash),
-            Error = ChannelJournal.NullIfEmpty(m.Error),
-        };
 }

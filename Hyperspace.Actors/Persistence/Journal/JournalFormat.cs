@@ -9,8 +9,9 @@ namespace Hyperspace.Actors.Persistence.Journal;
 /// Maps a component's event and snapshot records to protobuf messages. Each record type has a versioned serializer manifest, such as <c>session-begun:1</c>. A
 /// manifest never changes its meaning: a changed record gets the next version, and the old version stays readable. This type does not need an ActorSystem.
 /// </summary>
-internal sealed class JournalFormat
+internal sealed class JournalFormat(RecordMapper? mapper = null)
 {
+    private readonly RecordMapper _mapper = mapper ?? new();
     private readonly Dictionary<Type, (string Manifest, Func<object, byte[]> Write)> _writers = [];
     private readonly Dictionary<string, Func<byte[], object>> _readers = [];
 
@@ -19,6 +20,12 @@ internal sealed class JournalFormat
 
     /// <summary>The manifests that this format can read.</summary>
     public IReadOnlyCollection<string> Manifests => _readers.Keys;
+
+    /// <summary>Stores <typeparamref name="TRecord"/> in the fields of the same names (see <see cref="RecordMapper"/>).</summary>
+    public JournalFormat Map<TRecord, TMessage>(string manifest)
+        where TRecord : class
+        where TMessage : class, IMessage<TMessage>, new() =>
+        Map<TRecord, TMessage>(manifest, record => _mapper.Write(record, new TMessage()), _mapper.Read<TRecord>);
 
     /// <summary>Adds a two-way mapping between <typeparamref name="TRecord"/> and <typeparamref name="TMessage"/> under <paramref name="manifest"/>.</summary>
     public JournalFormat Map<TRecord, TMessage>(string manifest, Func<TRecord, TMessage> toMessage, Func<TMessage, TRecord> toRecord)

@@ -8,6 +8,7 @@ using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Registry;
 
@@ -16,21 +17,25 @@ internal static class ToolsJournal
 {
     private const string Published = "public";
 
+    private static readonly RecordMapper Mapper = new RecordMapper()
+        .Convert<Audience, string>(ToEntry, ReadAudience)
+        .Convert<Uri, string>(url => url.AbsoluteUri, url => new(url))
+        .Convert<AnnouncedCard, string>(card => card.Json, AnnouncedCard.FromJson)
+        .Convert<ToolHints, ToolHintsDescriptor>(hints => hints.ToWire(), hints => hints.ToHints())
+        .Except<SoldModel>(nameof(SoldModel.Offer))
+        .Except<McpServerSpec>(nameof(McpServerSpec.Env), nameof(McpServerSpec.Headers), nameof(McpServerSpec.Buyer), nameof(McpServerSpec.IsInstaller));
+
     public static JournalFormat Format { get; } =
-        new JournalFormat()
-            .Map<ToolAdded, ToolEntry>("tool-added:1", e => ToEntry(e.Tool), m => new ToolAdded(FromEntry(m)))
-            .Map<ToolRemoved, ToolRemovedEntry>("tool-removed:1", e => new ToolRemovedEntry { Name = e.Name }, m => new ToolRemoved(m.Name))
-            .Map<ToolWithdrawn, ToolWithdrawnEntry>("tool-withdrawn:1", e => new ToolWithdrawnEntry { Name = e.Name }, m => new ToolWithdrawn(m.Name))
+        new JournalFormat(Mapper)
+            .Map<ToolAdded, ToolEntry>("tool-added:1")
+            .Map<ToolRemoved, ToolRemovedEntry>("tool-removed:1")
+            .Map<ToolWithdrawn, ToolWithdrawnEntry>("tool-withdrawn:1")
             .Map<McpServerAdded, McpServerEntry>("mcp-server-added:1", ToEntry, FromEntry)
-            .Map<McpServerRemoved, McpServerRemovedEntry>(
-                "mcp-server-removed:1",
-                e => new McpServerRemovedEntry { Key = e.Key },
-                m => new McpServerRemoved(m.Key)
-            )
-            .Map<CapabilityDescribed, DescribedEntry>("capability-described:1", e => ToEntry(e.Capability), m => new CapabilityDescribed(FromEntry(m)))
-            .Map<CapabilityWithdrawn, WithdrawnEntry>("capability-withdrawn:1", e => new WithdrawnEntry { Path = e.Path }, m => new CapabilityWithdrawn(m.Path))
+            .Map<McpServerRemoved, McpServerRemovedEntry>("mcp-server-removed:1")
+            .Map<CapabilityDescribed, DescribedEntry>("capability-described:1")
+            .Map<CapabilityWithdrawn, WithdrawnEntry>("capability-withdrawn:1")
             .Map<ModelAdded, SoldModelEntry>("model-added:1", e => ToEntry(e.Model), FromEntry)
-            .Map<ModelRemoved, ModelRemovedEntry>("model-removed:1", e => new ModelRemovedEntry { Name = e.Name }, m => new ModelRemoved(m.Name))
+            .Map<ModelRemoved, ModelRemovedEntry>("model-removed:1")
             .Map<ToolRegistryState, RegistrySnapshot>("tool-registry:1", ToSnapshot, FromSnapshot);
 
     private static string ToEntry(Audience audience) => audience.IsPublic ? Published : audience.Value;
@@ -49,7 +54,7 @@ internal static class ToolsJournal
         {
             Tools = { state.Tools.Values.Select(ToEntry) },
             Servers = { state.Servers.Values.Select(ToEntry) },
-            Described = { state.Described.Values.Select(ToEntry) },
+            Described = { state.Described.Values.Select(described => Mapper.Write(described, new DescribedEntry())) },
             Withdrawn = { state.Withdrawn.Values.Select(ToEntry) },
             Unwanted = { state.Excluded },
             Models = { state.Models.Values.Select(ToEntry) },
@@ -61,135 +66,31 @@ internal static class ToolsJournal
         [
             .. snapshot.Servers.Select(FromEntry),
             .. snapshot.Models.Select(FromEntry),
-            .. snapshot.Tools.Select(t => new ToolAdded(FromEntry(t))),
-            .. snapshot.Described.Select(d => new CapabilityDescribed(FromEntry(d))),
+            .. snapshot.Tools.Select(Mapper.Read<ToolAdded>),
+            .. snapshot.Described.Select(Mapper.Read<CapabilityDescribed>),
         ];
         var state = events.Aggregate(ToolRegistryState.Empty, (state, evt) => state.Apply(evt));
         return state with
         {
-            Withdrawn = state.Withdrawn.AddRange(snapshot.Withdrawn.Select(FromEntry).Select(t => KeyValuePair.Create(t.Definition.Name, t))),
+            Withdrawn = state.Withdrawn.AddRange(snapshot.Withdrawn.Select(Mapper.Read<RegisteredTool>).Select(t => KeyValuePair.Create(t.Definition.Name, t))),
             Excluded = state.Excluded.AddRange(snapshot.Unwanted),
         };
     }
 
-    private static ToolEntry ToEntry(RegisteredTool tool) =>
-        new()
-        {
-            Name = tool.Definition.Name,
-            Description = tool.Definition.Description,
-            Capabilities = { tool.Definition.Capabilities },
-            InputSchema = tool.Definition.InputSchema,
-            PriceMicro = tool.Definition.Price.MicroUnits,
-            Currency = tool.Definition.Price.Currency.Code,
-            PerTokens = (uint)tool.Definition.PerTokens,
-            ProviderType = tool.Provider.Type,
-            ProviderConfiguration = tool.Provider.Configuration,
-            AgentCard = tool.Definition.Card?.Json ?? "",
-            Audience = ToEntry(tool.Definition.Audience),
-            Hints = tool.Definition.Hints?.ToWire(),
-        };
+    private static ToolEntry ToEntry(RegisteredTool tool) => Mapper.Write(tool, new ToolEntry());
 
-    private static RegisteredTool FromEntry(ToolEntry entry) =>
-        new(
-            new ToolDefinition(
-                entry.Name,
-                entry.Description,
-                [.. entry.Capabilities],
-                entry.InputSchema,
-                new Amount(entry.PriceMicro, Currency.Parse(entry.Currency)),
-                (int)entry.PerTokens
-            )
-            {
-                Card = entry.AgentCard.Length > 0 ? AnnouncedCard.FromJson(entry.AgentCard) : null,
-                Audience = ReadAudience(entry.Audience),
-                Hints = entry.Hints?.ToHints(),
-            },
-            new ToolProvider(entry.ProviderType, entry.ProviderConfiguration)
-        );
-
-    private static SoldModelEntry ToEntry(SoldModel model)
-    {
-        var entry = new SoldModelEntry
-        {
-            Offer = model.Offer.ToWire(),
-            Audience = ToEntry(model.Offer.Audience),
-            BackendUrl = model.Backend.Url.AbsoluteUri,
-            BackendKind = (uint)model.Backend.Kind,
-            Concurrency = (uint)model.Concurrency,
-        };
-        if (model.Backend.ApiKey is { } key)
-        {
-            entry.BackendKey = key;
-        }
-
-        return entry;
-    }
+    private static SoldModelEntry ToEntry(SoldModel model) =>
+        Mapper.Write(model, new SoldModelEntry { Offer = model.Offer.ToWire(), Audience = ToEntry(model.Offer.Audience) });
 
     private static ModelAdded FromEntry(SoldModelEntry entry) =>
-        new(
-            new SoldModel(
-                ModelOffer.FromWire(entry.Offer, ReadAudience(entry.Audience))!,
-                new BackendAddress(new Uri(entry.BackendUrl), (BackendKind)entry.BackendKind, entry.HasBackendKey ? entry.BackendKey : null),
-                (int)entry.Concurrency
-            )
-        );
-
-    private static DescribedEntry ToEntry(DescribedCapability described) =>
-        new()
-        {
-            Type = described.Type,
-            Name = described.Name,
-            Description = described.Description,
-            Tags = { described.Tags },
-            Audience = ToEntry(described.Audience),
-        };
-
-    private static DescribedCapability FromEntry(DescribedEntry entry) =>
-        new(entry.Type, entry.Name, entry.Description, [.. entry.Tags]) { Audience = ReadAudience(entry.Audience) };
+        new(Mapper.Read<SoldModel>(entry) with { Offer = ModelOffer.FromWire(entry.Offer, ReadAudience(entry.Audience))! });
 
     private static McpServerEntry ToEntry(McpServerAdded server) =>
-        new()
-        {
-            Url = server.Spec.Url,
-            Args = { server.Spec.Args },
-            Env = { server.Spec.Env.ToDictionary() },
-            Prefix = server.Prefix,
-            IsPublic = server.Spec.IsPublic,
-            Name = server.Spec.Name ?? "",
-            WorkingDirectory = server.Spec.WorkingDirectory ?? "",
-            Sandbox = server.Spec.Sandbox.ToEntry(),
-            Headers = { server.Spec.Headers.ToDictionary() },
-            All = server.AllToolsOffer is not { } all
-                ? null
-                : new McpOfferEntry
-                {
-                    PriceMicro = all.Price.MicroUnits,
-                    Currency = all.Price.Currency.Code,
-                    Capabilities = { all.Capabilities },
-                    IsStateless = all.IsStateless,
-                    Audience = ToEntry(all.Audience),
-                },
-        };
+        Mapper.Write(server, new McpServerEntry { Env = { server.Spec.Env.ToDictionary() }, Headers = { server.Spec.Headers.ToDictionary() } });
 
-    private static McpServerAdded FromEntry(McpServerEntry entry) =>
-        new(
-            new McpServerSpec(entry.Url, [.. entry.Args], entry.Env.ToImmutableDictionary())
-            {
-                Headers = entry.Headers.ToImmutableDictionary(),
-                Sandbox = entry.Sandbox.ToSettings(),
-                IsPublic = entry.IsPublic,
-                Name = entry.Name.Length > 0 ? entry.Name : null,
-                WorkingDirectory = entry.WorkingDirectory.Length > 0 ? entry.WorkingDirectory : null,
-            },
-            entry.Prefix
-        )
-        {
-            AllToolsOffer = entry.All is not { } all
-                ? null
-                : new McpOffer(new Amount(all.PriceMicro, Currency.Parse(all.Currency)), [.. all.Capabilities])
-                {
-                    IsStateless = all.IsStateless,
-                    Audience = ReadAudience(all.Audience),
-                },
-        };
+    private static McpServerAdded FromEntry(McpServerEntry entry)
+    {
+        var server = Mapper.Read<McpServerAdded>(entry);
+        return server with { Spec = server.Spec with { Env = entry.Env.ToImmutableDictionary(), Headers = entry.Headers.ToImmutableDictionary() } };
+    }
 }
