@@ -79,7 +79,6 @@ public static class ClusterMemberExtensions
             .GetRequiredService<ActorSystem>()
             .JoinGatewayAsync(
                 member.GetRequiredService<ActorRegistry>(),
-                typeof(ActorKeys.Connections),
                 typeof(ActorKeys.Gossip),
                 typeof(ActorKeys.Channels),
                 typeof(ActorKeys.Quotas),

@@ -84,7 +84,4 @@ public static class ActorKeys
 
     /// <summary>The actor that handles gossip topics (<c>GossipCommands</c>).</summary>
     public sealed class Gossip;
-
-    /// <summary>Connections to peers (<c>ConnectionCommands</c>).</summary>
-    public sealed class Connections;
 }

@@ -1,34 +1,36 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Transport;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Transport;
 
 /// <summary>
-/// Lets other actors publish and subscribe to gossip topics. This actor is supervised by <see cref="GossipGuardian"/>. Delivery is best effort. While a
+/// Lets other actors publish and subscribe to gossip topics. Subscriptions survive a restart of this actor. Delivery is best effort. While a
 /// subscriber's mailbox holds at least <see cref="TransportLimits.MaxQueuedMessages"/> messages, new messages for that subscriber are dropped and counted.
 /// </summary>
-internal sealed partial class GossipActor : HandlerActor, IWithTimers
+internal sealed partial class GossipActor : HandlerActor
 {
+    private const int MaxTopicLength = 256;
     private static readonly TimeSpan DropReportInterval = TimeSpan.FromSeconds(10);
 
     private readonly IPubSub _pubSub;
-    private readonly Dictionary<string, Subscription> _topics = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Subscription> _topics;
     private readonly ILogger _logger;
-    private long _dropped;
-    private long _droppedReported;
+    private readonly LogRateLimiter _dropReports = new(Context.System.GetClock(), burst: 1, DropReportInterval);
 
-    public GossipActor(IPubSub pubSub, ILoggerFactory loggers)
+    private GossipActor(IPubSub pubSub, Dictionary<string, Subscription> topics, ILoggerFactory loggers)
     {
-        _pubSub = pubSub;
+        (_pubSub, _topics) = (pubSub, topics);
         _logger = loggers.CreateLogger<GossipActor>();
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
-        Receive<GossipCommands.Publish>(Publish);
-        Receive<GossipCommands.Subscribe>(Subscribe);
+        Receive<GossipCommands.Publish>(m => IfValid(m.Topic, () => Publish(m)));
+        Receive<GossipCommands.Subscribe>(m => IfValid(m.Topic, () => Subscribe(m)));
         Receive<GossipCommands.Unsubscribe>(m => Leave(m.Topic, Sender));
         Receive<Terminated>(m =>
         {
@@ -37,18 +39,16 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
                 Leave(topic, m.ActorRef);
             }
         });
-        Receive<ReportDrops>(_ => ReportDropped());
     }
 
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    protected override void PreStart() => Timers.StartPeriodicTimer(nameof(ReportDrops), ReportDrops.Instance, DropReportInterval);
-
-    protected override void PostRestart(Exception reason)
+    public static Props CreateProps(IPubSub pubSub, ILoggerFactory loggers)
     {
-        base.PostRestart(reason);
-        Context.Parent.Tell(Guardian.Restarted.Instance);
+        var topics = new Dictionary<string, Subscription>(StringComparer.Ordinal);
+        return ActorProps.Create(() => new GossipActor(pubSub, topics, loggers));
     }
+
+    // The base method calls PostStop, which would end the subscriptions.
+    protected override void PreRestart(Exception reason, object message) { }
 
     protected override void PostStop()
     {
@@ -56,8 +56,6 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         {
             topic.Handle?.Dispose();
         }
-
-        ReportDropped();
     }
 
     private void Publish(GossipCommands.Publish command)
@@ -128,13 +126,13 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
         var received = new GossipReceived(message.Topic, message.Author.ToString(), message.Data.ToArray()) { Record = message.ValidatorData };
         foreach (var subscriber in subscribers)
         {
-            if (IsMailboxFull(subscriber))
-            {
-                Interlocked.Increment(ref _dropped);
-            }
-            else
+            if (!IsMailboxFull(subscriber))
             {
                 subscriber.Tell(subscriber is ActorRefWithCell ? received : received with { Record = null }, self);
+            }
+            else if (_dropReports.TryTake(out var suppressed))
+            {
+                LogDropped(suppressed);
             }
         }
     }
@@ -146,27 +144,20 @@ internal sealed partial class GossipActor : HandlerActor, IWithTimers
     private static bool IsMailboxFull(IActorRef subscriber) =>
         subscriber is ActorRefWithCell { Underlying.NumberOfMessages: >= TransportLimits.MaxQueuedMessages };
 
-    private void ReportDropped()
+    private void IfValid(string topic, Action handle)
     {
-        var dropped = Interlocked.Read(ref _dropped);
-        if (dropped > _droppedReported)
+        if (topic.Length is > 0 and <= MaxTopicLength)
         {
-            LogDropped(dropped - _droppedReported, dropped);
-            _droppedReported = dropped;
+            handle();
+        }
+        else
+        {
+            Sender.Tell(new Refusal(ErrorCodes.InvalidParams, $"Invalid topic: expected 1 to {MaxTopicLength} characters."));
         }
     }
 
-    [LoggerMessage(
-        EventId = 2103,
-        Level = LogLevel.Warning,
-        Message = "Dropped {Count} gossip messages because local subscribers are too slow ({Total} since startup)."
-    )]
-    private partial void LogDropped(long count, long total);
-
-    private sealed record ReportDrops
-    {
-        public static readonly ReportDrops Instance = new();
-    }
+    [LoggerMessage(EventId = 2103, Level = LogLevel.Warning, Message = "Dropped a gossip message because a local subscriber is too slow{Suppressed}.")]
+    private partial void LogDropped(string suppressed);
 
     private sealed class Subscription
     {

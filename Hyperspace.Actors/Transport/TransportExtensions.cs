@@ -103,10 +103,7 @@ public static class TransportExtensions
         return services;
     }
 
-    /// <summary>
-    /// Registers the network actors <see cref="ActorKeys.Connections"/> and <see cref="ActorKeys.Gossip"/>. Each has its own supervisor, so a failure in one
-    /// does not affect the other. Call this method before registering any actors that use them.
-    /// </summary>
+    /// <summary>Registers <see cref="ActorKeys.Gossip"/>. Call this method before registering any actors that use it.</summary>
     public static AkkaConfigurationBuilder WithTransport(this AkkaConfigurationBuilder builder) =>
         builder.WithActors(
             (system, registry, resolver) =>
@@ -114,8 +111,7 @@ public static class TransportExtensions
                 var loggers = resolver.GetService<ILoggerFactory>();
                 var (network, pubSub) = (resolver.GetService<ISwitch>(), resolver.GetService<IPubSub>());
                 PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count + network.LimitedPeers.Count);
-                registry.Register<ActorKeys.Connections>(system.ActorOf(ActorProps.Create(() => new ConnectionGuardian(network, loggers)), "connections"));
-                registry.Register<ActorKeys.Gossip>(system.ActorOf(ActorProps.Create(() => new GossipGuardian(pubSub, loggers)), "gossip"));
+                registry.Register<ActorKeys.Gossip>(system.ActorOf(GossipActor.CreateProps(pubSub, loggers), "gossip"));
                 if (PeerCluster.For(system) is { } cluster)
                 {
                     GatewayRpcProxy.Serve(cluster, resolver.GetService<IRpc>());

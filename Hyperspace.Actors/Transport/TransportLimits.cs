@@ -3,12 +3,6 @@ namespace Hyperspace.Actors.Transport;
 /// <summary>The concurrency and queue limits for network requests from actors.</summary>
 internal static class TransportLimits
 {
-    /// <summary>The maximum number of concurrent dials. Each dial holds a socket for up to 15 seconds.</summary>
-    public const int MaxConcurrentDials = 32;
-
-    /// <summary>The maximum number of queued dials. Further dials fail with RATE_LIMITED.</summary>
-    public const int MaxQueuedDials = 128;
-
     /// <summary>The maximum number of gossip messages queued for one subscriber. Further messages are dropped, because gossip is best effort.</summary>
     public const int MaxQueuedMessages = 8192;
 

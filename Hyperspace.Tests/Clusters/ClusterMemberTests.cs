@@ -73,10 +73,6 @@ public class ClusterMemberTests(PostgresServer server)
         var actors = member.Services.GetRequiredService<IReadOnlyActorRegistry>();
         var other = await cluster.StartOtherAsync();
         var (id, topic) = (other.Process.PeerId, "test/members");
-        await Eventually.PollAsync(
-            () => actors.Get<ActorKeys.Connections>().Ask<Connections>(new ConnectionCommands.List(), EngineFixture.Timeout),
-            connected => connected.Peers.Any(peer => peer.PeerId == id)
-        );
 
         var heard = new ConcurrentQueue<GossipReceived>();
         var listener = member.System.ActorOf(ActorProps.Create(() => new Collector<GossipReceived>(heard)));

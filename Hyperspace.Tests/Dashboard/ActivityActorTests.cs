@@ -6,30 +6,31 @@ using Hyperspace.Contracts.Transport;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Libp2p;
-using ConnectedPeer = Hyperspace.Contracts.Transport.ConnectedPeer;
+using Hyperspace.Tests.Libp2p;
 
 namespace Hyperspace.Tests.Dashboard;
 
 public class ActivityActorTests : LongTimeoutTestKit
 {
-    private static readonly PeerId Self = PeerId.Parse("12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp");
+    private readonly InMemoryNetwork _network = new();
+    private readonly InMemorySwitch _local;
     private readonly IActorRef _activity;
 
     public ActivityActorTests()
     {
-        _activity = Sys.ActorOf(Props.Create(() => new ActivityActor(TestActor, Self, TimeProvider.System)));
-        ExpectMsg<ConnectionCommands.Subscribe>();
+        _local = _network.Add(1);
+        _activity = Sys.ActorOf(Props.Create(() => new ActivityActor(_local, TimeProvider.System)));
     }
 
     [Fact]
-    public void Watching_client_receives_sale_and_connection_events()
+    public async Task Watching_client_receives_sale_and_connection_events()
     {
         var client = new Client(TestActor);
         _activity.Tell(new ActivityActor.Watch(client), TestActor);
         Assert.Empty(ExpectMsg<PeerEvents>().Events);
-        _activity.Tell(new PeerUp(new ConnectedPeer("p", [], [], "")));
-        _activity.Tell(new CallServed("search", new("p"), Amount.MicroUsdc(1500), true, TimeSpan.FromMilliseconds(2), null));
+        await _local.DialAsync(_network.Add(2).ListenAddresses[0]);
         List<PeerEvent> received = [.. ExpectMsg<PeerEvents>().Events];
+        _activity.Tell(new CallServed("search", new("p"), Amount.MicroUsdc(1500), true, TimeSpan.FromMilliseconds(2), null));
         while (received.Count < 2)
         {
             received.AddRange(ExpectMsg<PeerEvents>().Events);

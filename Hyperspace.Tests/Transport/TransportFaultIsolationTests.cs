@@ -11,15 +11,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
 
-/// <summary>Tests that the crash of any transport actor does not affect open streams, calls, subscriptions or the other actors.</summary>
+/// <summary>Tests that the crash of the gossip actor does not affect open streams, calls, subscriptions or the other actors.</summary>
 public class TransportFaultIsolationTests : LongTimeoutTestKit
 {
     private static readonly TimeSpan Timeout = HangGuard.Timeout;
 
-    [Theory]
-    [InlineData("connections")]
-    [InlineData("gossip")]
-    public async Task Streams_calls_and_subscriptions_survive_the_crash_of_any_transport_actor(string victim)
+    [Fact]
+    public async Task Streams_calls_and_subscriptions_survive_the_crash_of_the_gossip_actor()
     {
         await using var local = await TestSwitch.StartAsync();
         await using var remote = await TestSwitch.StartAsync();
@@ -29,22 +27,18 @@ public class TransportFaultIsolationTests : LongTimeoutTestKit
         await using var rpcThere = new RpcService(remote.Switch);
         var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         rpcThere.Handle("slow", (_, stop) => RespondAfterAsync(release.Task, stop));
-        var (connections, gossip) = (
-            Sys.ActorOf(Props.Create(() => new ConnectionGuardian(local.Switch, NullLoggerFactory.Instance)), "connections"),
-            Sys.ActorOf(Props.Create(() => new GossipGuardian(pubSub, NullLoggerFactory.Instance)), "gossip")
-        );
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance), "gossip");
         gossip.Tell(new GossipCommands.Subscribe("topic"));
         await ExpectMsgAsync<GossipSubscribed>(Timeout);
-        Assert.IsType<Dialed>(await connections.Ask<object>(new ConnectionCommands.Dial(remote.Address.ToString()), Timeout));
+        await local.Switch.DialAsync(remote.Address);
         await using var stream = await local.Switch.OpenStreamAsync(remote.PeerId, [TestSwitch.Echo]);
         await EchoAsync(stream, [1]);
         var call = rpc.CallUnaryAsync(remote.PeerId, "slow", new byte[] { 5 }, Timeout);
         await Eventually.TrueAsync(() => pubSubThere.GetSubscribers("topic").Count == 1);
 
-        var killed = await Sys.ActorSelection($"/user/{victim}/*").ResolveOne(Timeout);
         Sys.EventStream.Subscribe(TestActor, typeof(Error));
-        killed.Tell(Kill.Instance);
-        await FishForMessageAsync<Error>(m => m.Cause is ActorKilledException, Timeout);
+        gossip.Tell(new GossipCommands.Subscribe(null!));
+        await FishForMessageAsync<Error>(m => m.Cause is NullReferenceException, Timeout);
 
         await EchoAsync(stream, [2, 3]);
         release.SetResult();
@@ -54,7 +48,6 @@ public class TransportFaultIsolationTests : LongTimeoutTestKit
             await pubSubThere.PublishAsync("topic", new byte[] { 4 });
             return await FishForGossipAsync();
         });
-        await WaitForResponseAsync<Connections>(connections, new ConnectionCommands.List(), m => m.Peers.Count == 1);
         await WaitForResponseAsync<GossipPublished>(gossip, new GossipCommands.Publish("topic", [6]), _ => true);
         Assert.DoesNotContain($"disconnected {remote.PeerId}", local.Events);
     }

@@ -45,7 +45,6 @@ internal static class HealthChecks
             ["vnodes"] = typeof(ActorKeys.MemoryHolder),
             ["tasks"] = typeof(ActorKeys.Tasks),
             ["workers"] = typeof(ActorKeys.Workers),
-            ["connections"] = typeof(ActorKeys.Connections),
             ["gossip"] = typeof(ActorKeys.Gossip),
         };
 

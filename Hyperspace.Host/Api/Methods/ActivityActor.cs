@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts.Activity;
-using Hyperspace.Contracts.Transport;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 using Dto = Hyperspace.Client.Api;
@@ -20,19 +19,15 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
 
     private readonly Queue<Dto.PeerEvent> _events = new(DashboardLimits.MaxEvents);
     private readonly Dictionary<INotificationSink, (long Events, long Calls)> _watchers = [];
-    private readonly HashSet<string> _peers = new(StringComparer.Ordinal);
+    private readonly IDisposable _observation;
     private readonly TimeProvider _time;
     private readonly string _self;
     private long _total;
     private long _calls;
 
-    /// <summary>Creates the actor.</summary>
-    /// <param name="connections">The actor that reports peer connections and disconnections.</param>
-    /// <param name="self">This peer's id.</param>
-    /// <param name="time">The clock.</param>
-    public ActivityActor(IActorRef connections, PeerId self, TimeProvider time)
+    public ActivityActor(ISwitch network, TimeProvider time)
     {
-        (_self, _time) = (self.ToString(), time);
+        (_self, _time) = (network.LocalPeer.ToString(), time);
         Receive<CallServed>(served =>
             Add("sale", served.Tool, served.Caller?.Value, e =>
                 e with
@@ -58,22 +53,7 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
                 }
             )
         );
-        Receive<ConnectionsSubscribed>(all =>
-        {
-            // Catch up on changes that were missed while the connections actor restarted.
-            foreach (var gone in _peers.Except(all.Peers.Select(p => p.PeerId)).ToList())
-            {
-                OnPeerDown(gone);
-            }
-
-            foreach (var peer in all.Peers)
-            {
-                OnPeerUp(peer.PeerId);
-            }
-        });
-        Receive<PeerUp>(up => OnPeerUp(up.Peer.PeerId));
-        Receive<PeerDown>(down => OnPeerDown(down.PeerId));
-        Receive<PeerChanged>(_ => { });
+        Receive<ConnectionChanged>(change => Add(change.Kind, "", change.Peer.ToString()));
         Receive<Watch>(watch =>
         {
             if (watch.Client is { } client)
@@ -85,10 +65,12 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
         });
         Receive<Unwatch>(unwatch => _watchers.Remove(unwatch.Client));
         Receive<NotifyTick>(_ => NotifyWatchers());
-        connections.Tell(new ConnectionCommands.Subscribe());
+        _observation = network.Observe(new Observer(Self));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PostStop() => _observation.Dispose();
 
     protected override void PreStart()
     {
@@ -101,22 +83,6 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
         name.IndexOf('/', StringComparison.Ordinal) is var end and > 0 && PeerId.TryParse(name[..end], out var peer) && peer.ToString() is var id && id != _self
             ? id
             : null;
-
-    private void OnPeerUp(string peerId)
-    {
-        if (_peers.Add(peerId))
-        {
-            Add("connected", "", peerId);
-        }
-    }
-
-    private void OnPeerDown(string peerId)
-    {
-        if (_peers.Remove(peerId))
-        {
-            Add("disconnected", "", peerId);
-        }
-    }
 
     private void Add(string kind, string name, string? peerId, Func<Dto.PeerEvent, Dto.PeerEvent>? with = null)
     {
@@ -163,6 +129,15 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
 
     /// <summary>Unsubscribes a client from events.</summary>
     public sealed record Unwatch(INotificationSink Client);
+
+    private sealed record ConnectionChanged(string Kind, PeerId Peer);
+
+    private sealed class Observer(IActorRef actor) : ISwitchObserver
+    {
+        public void PeerIdentified(PeerRecord peer) => actor.Tell(new ConnectionChanged("connected", peer.Peer));
+
+        public void PeerDisconnected(PeerId peer) => actor.Tell(new ConnectionChanged("disconnected", peer));
+    }
 
     private sealed record NotifyTick
     {

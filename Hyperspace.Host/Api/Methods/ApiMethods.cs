@@ -26,12 +26,7 @@ internal static class ApiMethods
         List<ApiMethod> methods =
         [
             .. services.GetRequiredService<NodeMethods>().All(),
-            .. new ActivityMethods(
-                actors,
-                services.GetRequiredService<ActorSystem>(),
-                services.GetRequiredService<PeerIdentity>().PeerId,
-                services.GetRequiredService<TimeProvider>()
-            ).All(),
+            .. ActivatorUtilities.CreateInstance<ActivityMethods>(services).All(),
             .. new CircleMethods(actors, services.GetRequiredService<IPeerDirectory>(), services.GetRequiredService<ISwitch>()).All(),
             .. new SharedMethods(services.GetRequiredService<SharedLog>(), services.GetRequiredService<IPeerDirectory>()).All(),
             .. ActivatorUtilities.CreateInstance<TokenMethods>(services).All(),

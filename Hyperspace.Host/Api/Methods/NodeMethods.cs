@@ -5,11 +5,13 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Contracts.Transport;
+using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
+using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Ping;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Switch;
@@ -38,6 +40,7 @@ internal sealed class NodeMethods(
     TimeProvider time
 )
 {
+    private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly NeighborMonitor _neighbours = new(network, monitor, ping, actors, time);
@@ -55,13 +58,27 @@ internal sealed class NodeMethods(
             ),
             ApiMethod.Create((Dto.NodeNames _, CancellationToken _) => Task.FromResult(GetNames())),
             ApiMethod.Create((Dto.NodeNeighbours _, CancellationToken ct) => _neighbours.ListAsync(ct)),
-            ApiMethod.Create(
-                async (Dto.NodeConnect request, CancellationToken ct) =>
-                    new Dto.DialledPeer(
-                        (await actors.AskAsync<ActorKeys.Connections, Dialed>(new ConnectionCommands.Dial(request.Multiaddr), cancellationToken: ct)).PeerId
-                    )
-            ),
+            ApiMethod.Create<Dto.NodeConnect, Dto.DialledPeer>(ConnectAsync),
         ];
+
+    private async Task<Dto.DialledPeer> ConnectAsync(Dto.NodeConnect request, CancellationToken cancellationToken)
+    {
+        if (!Multiaddr.TryParse(request.Multiaddr, out var address))
+        {
+            throw JsonRpcException.BadParams("Invalid multiaddr: expected a value such as /ip4/127.0.0.1/tcp/4001.");
+        }
+
+        using var timeout = new TimedCancellation(DialTimeout, time, cancellationToken);
+        try
+        {
+            return new((await network.DialAsync(address, timeout.Token)).ToString());
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException or ArgumentException)
+        {
+            var code = e is ArgumentException ? ErrorCodes.InvalidParams : ErrorCodes.PeerUnreachable;
+            throw JsonRpcException.FromRefusal(new Refusal(code, $"Failed to dial {address}: {e.Message}"));
+        }
+    }
 
     private Dto.StoppingPeer Stop()
     {

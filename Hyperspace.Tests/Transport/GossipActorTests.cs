@@ -8,27 +8,26 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Hyperspace.Tests.Transport;
 
-public class GossipGuardianTests : LongTimeoutTestKit
+public class GossipActorTests : LongTimeoutTestKit
 {
     [Fact]
-    public async Task Stopped_gossip_actor_is_recreated_with_its_subscriptions()
+    public async Task Restarted_gossip_actor_keeps_its_subscriptions()
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());
-        var guardian = Sys.ActorOf(Props.Create(() => new GossipGuardian(pubSub, NullLoggerFactory.Instance)), "gossip");
-        guardian.Tell(new GossipCommands.Subscribe("kept"));
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance), "gossip");
+        gossip.Tell(new GossipCommands.Subscribe("kept"));
         await ExpectMsgAsync<GossipSubscribed>(m => Assert.Equal("kept", m.Topic));
-        guardian.Tell(new GossipCommands.Subscribe("left"));
+        gossip.Tell(new GossipCommands.Subscribe("left"));
         await ExpectMsgAsync<GossipSubscribed>();
-        guardian.Tell(new GossipCommands.Unsubscribe("left"));
-        guardian.Tell(new GossipCommands.Publish("kept", [1]));
+        gossip.Tell(new GossipCommands.Unsubscribe("left"));
+        gossip.Tell(new GossipCommands.Publish("kept", [1]));
         await ExpectMsgAsync<GossipPublished>();
 
-        Sys.ActorSelection("/user/gossip/*").Tell(Kill.Instance);
-        await ExpectMsgAsync<GossipSubscribed>(m => Assert.Equal("kept", m.Topic), HangGuard.Timeout);
-        Assert.Equal(["kept"], pubSub.Topics);
-        guardian.Tell(new GossipCommands.Publish("kept", [2]));
+        gossip.Tell(new GossipCommands.Subscribe(null!));
+        gossip.Tell(new GossipCommands.Publish("kept", [2]));
         await ExpectMsgAsync<GossipPublished>();
+        Assert.Equal(["kept"], pubSub.Topics);
     }
 
     [Fact]
@@ -36,9 +35,9 @@ public class GossipGuardianTests : LongTimeoutTestKit
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());
-        var guardian = Sys.ActorOf(Props.Create(() => new GossipGuardian(pubSub, NullLoggerFactory.Instance)), "gossip");
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance), "gossip");
         var subscriber = CreateTestProbe();
-        guardian.Tell(new GossipCommands.Subscribe("topic"), subscriber);
+        gossip.Tell(new GossipCommands.Subscribe("topic"), subscriber);
         await subscriber.ExpectMsgAsync<GossipSubscribed>();
         Sys.Stop(subscriber);
         await AwaitConditionAsync(() => Task.FromResult(pubSub.Topics.Count == 0), HangGuard.Timeout);
@@ -51,8 +50,8 @@ public class GossipGuardianTests : LongTimeoutTestKit
     {
         await using var peer = await TestSwitch.StartAsync();
         await using var pubSub = new GossipSubService(peer.Switch, peer.Keys, new GossipSubOptions());
-        var guardian = Sys.ActorOf(Props.Create(() => new GossipGuardian(pubSub, NullLoggerFactory.Instance)));
-        guardian.Tell(new GossipCommands.Subscribe(new string('t', length)));
+        var gossip = Sys.ActorOf(GossipActor.CreateProps(pubSub, NullLoggerFactory.Instance));
+        gossip.Tell(new GossipCommands.Subscribe(new string('t', length)));
         await ExpectMsgAsync<Refusal>(m => Assert.Equal(ErrorCodes.InvalidParams, m.Code));
     }
 }
