@@ -10,8 +10,7 @@ namespace Hyperspace.Libp2p;
 public sealed class LogRateLimiter(TimeProvider time, int burst, TimeSpan interval)
 {
     private readonly Lock _gate = new();
-    private double _tokens = burst;
-    private long _lastRefill = time.GetTimestamp();
+    private readonly TokenBucket _lines = new(burst, burst * interval);
     private long _suppressed;
 
     /// <summary>Returns whether the line may be logged now.</summary>
@@ -20,17 +19,13 @@ public sealed class LogRateLimiter(TimeProvider time, int burst, TimeSpan interv
     {
         lock (_gate)
         {
-            var now = time.GetTimestamp();
-            _tokens = Math.Min(burst, _tokens + (time.GetElapsedTime(_lastRefill, now) / interval));
-            _lastRefill = now;
-            if (_tokens < 1)
+            if (!_lines.TryTake(time.GetUtcNow()))
             {
                 _suppressed++;
                 suffix = "";
                 return false;
             }
 
-            _tokens--;
             suffix = _suppressed == 0 ? "" : $" ({_suppressed} similar messages suppressed)";
             _suppressed = 0;
             return true;

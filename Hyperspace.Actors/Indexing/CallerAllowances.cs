@@ -1,3 +1,5 @@
+using Hyperspace.Libp2p;
+
 namespace Hyperspace.Actors.Indexing;
 
 /// <summary>
@@ -6,21 +8,21 @@ namespace Hyperspace.Actors.Indexing;
 /// </summary>
 internal sealed class CallerAllowances
 {
-    private readonly Dictionary<object, DateTimeOffset> _refilledAt = [];
+    private readonly Dictionary<object, TokenBucket> _buckets = [];
 
     /// <summary>Returns whether an address block has allowance left.</summary>
-    public bool Admits(object source, DateTimeOffset now) => _refilledAt.GetValueOrDefault(source) < now.AddDays(1);
+    public bool Admits(object source, DateTimeOffset now) => (_buckets.GetValueOrDefault(source)?.GetUsage(now) ?? 0) < 1;
 
     /// <summary>Charges a request's bytes and processing time to an address block. If the table is full, the block with the lowest usage is evicted.</summary>
     public void Charge(object source, int bytes, TimeSpan elapsed, DateTimeOffset now)
     {
-        if (!_refilledAt.TryGetValue(source, out var refilledAt) && _refilledAt.Count >= IndexLimits.MaxTrackedCallers)
+        if (!_buckets.TryGetValue(source, out var bucket) && _buckets.Count >= IndexLimits.MaxTrackedCallers)
         {
-            _refilledAt.Remove(_refilledAt.MinBy(other => other.Value).Key);
+            _buckets.Remove(_buckets.MinBy(other => other.Value.GetUsage(now)).Key);
         }
 
         // The time is bounded, because it can include a suspension of this machine.
         var cost = bytes + (long)(Math.Min(elapsed.TotalSeconds, 10) * IndexLimits.CallerBytesPerSecondOfWork);
-        _refilledAt[source] = (refilledAt > now ? refilledAt : now).AddTicks(cost * (TimeSpan.TicksPerDay / IndexLimits.CallerBytesPerDay));
+        (bucket ?? (_buckets[source] = new(IndexLimits.CallerBytesPerDay, TimeSpan.FromDays(1)))).Spend(cost, now);
     }
 }

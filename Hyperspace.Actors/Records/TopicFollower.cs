@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.PubSub;
 
 namespace Hyperspace.Actors.Records;
@@ -12,7 +13,7 @@ internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Acti
     private readonly FollowRules _rules = kind.Follows!;
     private readonly Dictionary<string, Topic> _topics = [];
     private readonly ExchangeBudget _budget = new(kind.Follows!.BytesPerDay * network.Options.TrafficBudgetFactor);
-    private readonly AuthorRateLimiter _authors = new(network.Options.MaxRecordsPerAuthorPerMinute, TimeSpan.FromMinutes(1), ExchangeLimits.MaxGossipAuthors);
+    private readonly KeyedRateLimiter<string> _authors = new(network.Options.MaxRecordsPerAuthorPerMinute, ExchangeLimits.MaxGossipAuthors);
 
     /// <summary>Returns whether a subject has been followed.</summary>
     public bool Contains(string subject)
@@ -78,7 +79,7 @@ internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Acti
                 topic.Leave();
             }
 
-            if (message.ValidatorData is SignedEnvelope record && _authors.TryAcquire($"{record.Author} {message.Topic}", network.Now))
+            if (message.ValidatorData is SignedEnvelope record && _authors.TryTake($"{record.Author} {message.Topic}", network.Now))
             {
                 deliver(record);
             }

@@ -5,8 +5,7 @@ namespace Hyperspace.Actors.Replication;
 /// <summary>A token bucket of bytes or requests that starts full and refills in one day. This type is not thread-safe.</summary>
 internal sealed class ExchangeBudget(double perDay)
 {
-    private double _spent;
-    private DateTimeOffset _spentAt;
+    private readonly TokenBucket _bucket = new(perDay, TimeSpan.FromDays(1));
 
     /// <summary>Returns the estimated overhead of one index read or publication, in bytes. The records themselves are not included.</summary>
     public static int GetRequestBytes(ISwitch network) =>
@@ -20,13 +19,11 @@ internal sealed class ExchangeBudget(double perDay)
     /// Returns whether the budget allows a request. Repeated requests can use only half of the budget, because the other half is reserved for first
     /// requests.
     /// </summary>
-    public bool Allows(bool isRepeat, DateTimeOffset now) => GetSpent(now) < (isRepeat ? perDay / 2 : perDay);
+    public bool Allows(bool isRepeat, DateTimeOffset now) => _bucket.GetUsage(now) < (isRepeat ? 0.5 : 1);
 
     /// <summary>Returns whether the remaining budget covers an amount.</summary>
-    public bool Covers(long amount, DateTimeOffset now) => GetSpent(now) + amount <= perDay;
+    public bool Covers(long amount, DateTimeOffset now) => _bucket.Covers(amount, now);
 
     /// <summary>Charges an amount, even beyond the budget. A negative value is a refund.</summary>
-    public void Spend(long amount, DateTimeOffset now) => (_spent, _spentAt) = (Math.Max(0, GetSpent(now) + amount), now);
-
-    private double GetSpent(DateTimeOffset now) => Math.Max(0, _spent - (Math.Max(0, (now - _spentAt).TotalDays) * perDay));
+    public void Spend(long amount, DateTimeOffset now) => _bucket.Spend(amount, now);
 }

@@ -11,6 +11,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.Reputation;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Reputation;
 
@@ -37,7 +38,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
     private readonly CurrentTrust _currentTrust;
     private readonly PublicExchange _exchange;
     private readonly OutcomeLog _outcomes;
-    private readonly AuthorRateLimiter _autoRatingLimiter = new(perWindow: 1, RatingWindow, MaxRatedPeers);
+    private readonly KeyedRateLimiter<string> _autoRatingLimiter = new(1, MaxRatedPeers, RatingWindow);
     private readonly Dictionary<string, ReputationCommands.Replayed> _pendingReplays = new(StringComparer.Ordinal);
     private readonly List<ReputationCommands.CallCompleted> _pendingCalls = [];
     private readonly ShareMode _share;
@@ -215,7 +216,7 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         ScheduleTrustUpdate();
         _exchange.Follow(Ratings.Kind, call.PeerId);
         _currentTrust.PrefetchRatings([call.PeerId]);
-        if (call.Receipt is { } receipt && (_share != ShareMode.None || !receipt.Audience.IsPublic) && _autoRatingLimiter.TryAcquire(call.PeerId, call.At))
+        if (call.Receipt is { } receipt && (_share != ShareMode.None || !receipt.Audience.IsPublic) && _autoRatingLimiter.TryTake(call.PeerId, call.At))
         {
             _ = TryPublishAsync(receipt, call.Ok ? 1 : -1, _clock.Next(), RatingScope.Automatic);
         }

@@ -16,7 +16,7 @@ internal sealed class RelayBudget(long bytesPerDay)
     private static readonly TimeSpan Burst = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<IPAddress, Account> _accounts = [];
-    private readonly Account _total = new();
+    private readonly Account _total = new(RelayServiceLimits.BytesPerSecond);
     private DateTime _day;
 
     private long Share => bytesPerDay / RelayServiceLimits.BudgetShares;
@@ -41,12 +41,12 @@ internal sealed class RelayBudget(long bytesPerDay)
         _accounts[GetSite(source)] = account;
         account.Spent += bytes;
         _total.Spent += bytes;
-        var (own, shared) = (account.Pace(bytes, RelayServiceLimits.BytesPerSecondPerIp, now), Pace(bytes, now));
+        var (own, shared) = (account.Pace(bytes, now), Pace(bytes, now));
         return own > shared ? own : shared;
     }
 
     /// <summary>Returns how long to wait before forwarding bytes that count toward the total rate but are not charged.</summary>
-    public TimeSpan Pace(int bytes, DateTimeOffset now) => _total.Pace(bytes, RelayServiceLimits.BytesPerSecond, now);
+    public TimeSpan Pace(int bytes, DateTimeOffset now) => _total.Pace(bytes, now);
 
     private Account? Find(IPAddress source, DateTimeOffset now)
     {
@@ -57,7 +57,7 @@ internal sealed class RelayBudget(long bytesPerDay)
             _total.Spent = 0;
         }
 
-        return _accounts.GetValueOrDefault(GetSite(source)) ?? (_accounts.Count < MaxAccounts ? new Account() : null);
+        return _accounts.GetValueOrDefault(GetSite(source)) ?? (_accounts.Count < MaxAccounts ? new Account(RelayServiceLimits.BytesPerSecondPerIp) : null);
     }
 
     // One subscriber often has a whole IPv6 /48.
@@ -73,19 +73,16 @@ internal sealed class RelayBudget(long bytesPerDay)
         return new IPAddress(bytes);
     }
 
-    private sealed class Account
+    private sealed class Account(int bytesPerSecond)
     {
-        private DateTimeOffset _lastAt;
-        private TimeSpan _backlog;
+        private readonly TokenBucket _rate = new(bytesPerSecond * Burst.TotalSeconds, Burst);
 
         public long Spent { get; set; }
 
-        public TimeSpan Pace(int bytes, int bytesPerSecond, DateTimeOffset now)
+        public TimeSpan Pace(int bytes, DateTimeOffset now)
         {
-            var drained = now > _lastAt ? now - _lastAt : TimeSpan.Zero;
-            _lastAt = now;
-            _backlog = (drained < _backlog ? _backlog - drained : TimeSpan.Zero) + TimeSpan.FromSeconds((double)bytes / bytesPerSecond);
-            return _backlog > Burst ? _backlog - Burst : TimeSpan.Zero;
+            _rate.Spend(bytes, now);
+            return Math.Max(0, _rate.GetUsage(now) - 1) * Burst;
         }
     }
 }

@@ -161,21 +161,6 @@ public sealed class ErasureTests : VirtualTimeTest
     }
 
     [Fact]
-    public void Largest_file_is_rebuilt_only_once_an_hour_after_a_burst()
-    {
-        var time = new FakeTimeProvider();
-        var budget = new RebuildBudget(time);
-        time.Advance(TimeSpan.FromDays(1));
-        var rebuilds = new List<int>();
-        for (var quarter = 0; quarter < 9; quarter++, time.Advance(TimeSpan.FromMinutes(15)))
-        {
-            rebuilds.AddRange(budget.TrySpend(SqliteEraser.MaxRebuiltBytes) ? [quarter] : []);
-        }
-
-        Assert.Equal([0, 1, 4, 8], rebuilds);
-    }
-
-    [Fact]
     public async Task Replica_cannot_prolong_a_restore_with_junk_or_repeated_records()
     {
         var peers = await Network.StartCircleAsync(2);

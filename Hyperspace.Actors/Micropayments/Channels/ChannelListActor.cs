@@ -9,6 +9,7 @@ using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
@@ -25,7 +26,7 @@ internal sealed partial class ChannelListActor : JournaledActor
     private readonly DailyQuotas _quotas;
 
     // Not persisted: a restart resets each payer's refund quota.
-    private readonly AuthorRateLimiter _refunds = new(ChannelLimits.RefundsPerWindow, ChannelLimits.RefundWindow, ChannelLimits.MaxChannels);
+    private readonly KeyedRateLimiter<string> _refunds = new(ChannelLimits.RefundsPerWindow, ChannelLimits.MaxChannels, ChannelLimits.RefundWindow);
     private readonly HashSet<ChannelListCommands.AdmitRefund> _admittedRefunds = [];
     private ChannelListState _state = new();
 
@@ -75,7 +76,7 @@ internal sealed partial class ChannelListActor : JournaledActor
             _admittedRefunds.Clear();
         }
 
-        return _admittedRefunds.Contains(refund) || (_refunds.TryAcquire(refund.PayerId, now) && (refund.CallId is null || _admittedRefunds.Add(refund)));
+        return _admittedRefunds.Contains(refund) || (_refunds.TryTake(refund.PayerId, now) && (refund.CallId is null || _admittedRefunds.Add(refund)));
     }
 
     private void CommitAndReply((object? Event, Refusal? Refusal) decision, string channel)

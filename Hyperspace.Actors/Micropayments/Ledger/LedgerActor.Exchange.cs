@@ -17,7 +17,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 internal sealed partial class LedgerActor
 {
     private readonly SettlementOutbox _outbox = new();
-    private readonly AuthorRateLimiter _missingFetches = new(perWindow: 1, TimeSpan.FromMinutes(1), SettlementLimits.MaxFetchedPerMinute);
+    private readonly KeyedRateLimiter<string> _missingFetches = new(1, SettlementLimits.MaxFetchedPerMinute);
     private readonly Dictionary<string, ReceivedSettlement> _fromCircles = [];
     private RecordFeed? _circleSettlements;
     private IDisposable? _publicSettlements;
@@ -116,7 +116,7 @@ internal sealed partial class LedgerActor
             .SelectMany(record =>
                 record.Content.Lines.Select(line => line.Counterparty).Where(peer => !ledger.Settlements.Contains(peer, (long)record.Content.RoundMs))
             )
-            .Where(author => _missingFetches.TryAcquire(author, _services.Time.GetUtcNow()))
+            .Where(author => _missingFetches.TryTake(author, _services.Time.GetUtcNow()))
             .Take(SettlementLimits.MaxFetchedPerMinute);
 
     private void OnStoreSettlements(StoreSettlements command)

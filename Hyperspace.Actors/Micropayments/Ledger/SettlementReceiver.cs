@@ -5,6 +5,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Replication;
 using Hyperspace.Contracts;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Ledger;
@@ -12,7 +13,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// <summary>Serves <see cref="RpcMethods.SettlementPut"/>. This type is thread-safe.</summary>
 internal sealed class SettlementReceiver(LedgerServices services, IActorRef ledger)
 {
-    private readonly AuthorRateLimiter _strangers = new(SettlementLimits.MaxReceivedPerMinute, TimeSpan.FromMinutes(1), SettlementLimits.MaxSendersPerMinute);
+    private readonly KeyedRateLimiter<string> _strangers = new(SettlementLimits.MaxReceivedPerMinute, SettlementLimits.MaxSendersPerMinute);
     private readonly Lock _gate = new();
 
     /// <summary>Validates the caller's settlement, and responds after the ledger has stored it.</summary>
@@ -21,7 +22,7 @@ internal sealed class SettlementReceiver(LedgerServices services, IActorRef ledg
         var (caller, self, now) = (call.Caller.ToString(), services.Identity.PeerId.ToString(), services.Time.GetUtcNow());
         lock (_gate)
         {
-            if (services.Directory?.IsTrusted(caller) != true && !_strangers.TryAcquire(caller, now))
+            if (services.Directory?.IsTrusted(caller) != true && !_strangers.TryTake(caller, now))
             {
                 throw new RpcException(RpcStatus.ResourceExhausted, "Too many settlements in the last minute. Try again later.");
             }

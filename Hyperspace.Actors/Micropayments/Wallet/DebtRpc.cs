@@ -12,6 +12,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Rpc;
 
 namespace Hyperspace.Actors.Micropayments.Wallet;
@@ -23,7 +24,7 @@ namespace Hyperspace.Actors.Micropayments.Wallet;
 internal sealed class DebtRpc(IChains chains, IEvmNodes nodes, PeerIdentity identity, IPeerDirectory directory, CreditAccounts accounts, TimeProvider time)
 {
     private readonly Lock _gate = new();
-    private readonly AuthorRateLimiter _notices = new(WalletLimits.MaxNoticesPerMinute, TimeSpan.FromMinutes(1), ChannelLimits.MaxChannels);
+    private readonly KeyedRateLimiter<string> _notices = new(WalletLimits.MaxNoticesPerMinute, ChannelLimits.MaxChannels);
 
     /// <summary>Registers the handlers.</summary>
     public void Register(IRpc rpc)
@@ -102,7 +103,7 @@ internal sealed class DebtRpc(IChains chains, IEvmNodes nodes, PeerIdentity iden
     {
         lock (_gate)
         {
-            if (!_notices.TryAcquire(debtor, time.GetUtcNow()))
+            if (!_notices.TryTake(debtor, time.GetUtcNow()))
             {
                 throw new RpcException(
                     RpcStatus.ResourceExhausted,

@@ -26,7 +26,9 @@ internal sealed class SqliteEraser : IDisposable
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
     private readonly Lock _running = new();
-    private readonly RebuildBudget _budget = new(RealTime.Clock);
+
+    // Other peers control how often a replica deletes notes, so without a limit they could wear out its disk.
+    private readonly TokenBucket _budget = new(2 * MaxRebuiltBytes, TimeSpan.FromHours(2));
     private TimeSpan _delay = MinDelay;
     private bool _isScheduled;
     private bool _needsRebuild;
@@ -115,7 +117,7 @@ internal sealed class SqliteEraser : IDisposable
             using var size = file.Command("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
             var bytes = (long)size.ExecuteScalar()!;
             var isLarge = bytes > MaxRebuiltBytes;
-            if (needsRebuild && (isLast || (!isLarge && _budget.TrySpend(bytes))))
+            if (needsRebuild && (isLast || (!isLarge && _budget.TryTake(RealTime.Clock.GetUtcNow(), bytes))))
             {
                 // A deletion after the rebuild sets the mark to 1 again, which must stay.
                 file.Execute($"PRAGMA temp_store={(isLarge ? "FILE" : "MEMORY")}; PRAGMA application_id = 2; VACUUM; BEGIN IMMEDIATE");

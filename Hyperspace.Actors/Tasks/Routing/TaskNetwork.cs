@@ -41,7 +41,7 @@ internal sealed class TaskNetwork(
     private readonly ConcurrentDictionary<string, Channel<DiscoveredTool>> _offers = new(StringComparer.Ordinal);
 
     // Limits offers per task type.
-    private readonly AuthorRateLimiter _sentOffers = new(TaskLimits.MaxOffersSent, TaskLimits.OfferWindow, MaxOffers);
+    private readonly KeyedRateLimiter<string> _sentOffers = new(TaskLimits.MaxOffersSent, MaxOffers, TaskLimits.OfferWindow);
     private readonly Lock _sentOffersLock = new();
 
     /// <summary>The detector of lost workers.</summary>
@@ -159,7 +159,7 @@ internal sealed class TaskNetwork(
     {
         lock (_sentOffersLock)
         {
-            return _sentOffers.TryAcquire(taskType, time.GetUtcNow());
+            return _sentOffers.TryTake(taskType, time.GetUtcNow());
         }
     }
 

@@ -176,24 +176,6 @@ public class TrajectoryStateTests
         Assert.NotEqual(Runs.Stored(1, 1, "yamux").Goal, Runs.Stored(1, 1, "noise").Goal);
     }
 
-    [Fact]
-    public void Rate_limiter_counts_each_author_per_window()
-    {
-        var rate = new AuthorRateLimiter(2, TimeSpan.FromMinutes(1), maxAuthors: 2);
-        Assert.Equal([true, true, false], Enumerable.Range(0, 3).Select(_ => rate.TryAcquire("a", Runs.Now)).ToArray());
-        Assert.True(rate.TryAcquire("b", Runs.Now));
-        Assert.False(rate.TryAcquire("c", Runs.Now));
-        Assert.True(rate.TryAcquire("a", Runs.Now.AddMinutes(1)));
-    }
-
-    [Fact]
-    public void Clock_moving_backward_starts_a_new_rate_window()
-    {
-        var rate = new AuthorRateLimiter(1, TimeSpan.FromMinutes(1), maxAuthors: 2);
-        Assert.Equal([true, false], Enumerable.Range(0, 2).Select(_ => rate.TryAcquire("a", Runs.Now)).ToArray());
-        Assert.Equal([true, false], Enumerable.Range(0, 2).Select(_ => rate.TryAcquire("a", Runs.Now.AddHours(-1))).ToArray());
-    }
-
     private static TrajectoryState Of(IEnumerable<StoredTrajectory> runs) =>
         runs.Aggregate(TrajectoryState.Empty("nobody", Small, author => author == Runs.Author(3).PeerId.ToString()), (state, run) => state.Add(run));
 
