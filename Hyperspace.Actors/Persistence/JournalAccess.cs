@@ -32,8 +32,8 @@ public static class JournalAccess
     public static Task WarmUpAsync(DatabaseUrl url, CancellationToken cancellationToken) => PostgresJournals.WarmUpAsync(url, cancellationToken);
 
     /// <summary>Opens a peer's journal for reading concurrently with its writer.</summary>
-    internal static IJournalReader OpenReader(PeerOptions options, string journal) =>
-        options.Database is { } database ? PostgresJournals.Read(database, journal) : new JournalReader(GetFilePath(options, journal));
+    internal static JournalReader OpenReader(PeerOptions options, string journal) =>
+        options.Database is { } database ? PostgresJournals.Read(database, journal) : new SqliteJournalReader(GetFilePath(options, journal));
 
     /// <summary>Opens a running peer's journal for retention.</summary>
     internal static JournalTables OpenTables(ActorSystem system, PeerOptions options, string journal) =>

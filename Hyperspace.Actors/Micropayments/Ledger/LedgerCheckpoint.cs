@@ -26,7 +26,7 @@ internal sealed record LedgerCheckpoint(long Ordering, IReadOnlyDictionary<strin
     ];
 
     /// <summary>Reads a journal's checkpoint, or returns null if the journal has never been compacted.</summary>
-    public static LedgerCheckpoint? Read(IJournalReader journal) =>
+    public static LedgerCheckpoint? Read(JournalReader journal) =>
         journal.ReadSnapshot(PersistenceId) is var (manifest, bytes) ? (LedgerCheckpoint)LedgerJournal.Format.FromBytes(manifest, bytes) : null;
 
     /// <summary>Creates a checkpoint from a ledger that has been compacted up to its position.</summary>

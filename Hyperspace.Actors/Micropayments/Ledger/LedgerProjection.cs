@@ -15,7 +15,7 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// Applies the events of the payments journal to the ledger file. Each transaction writes a batch of events together with the new journal position. The result
 /// is therefore the same regardless of the batch size or of interruptions. This type is not thread-safe.
 /// </summary>
-internal sealed class LedgerProjection(IJournalReader journal, LedgerFile file)
+internal sealed class LedgerProjection(JournalReader journal, LedgerFile file)
 {
     /// <summary>The maximum number of events per transaction.</summary>
     public const int PageSize = 1000;

@@ -10,10 +10,10 @@ namespace Hyperspace.Actors.Micropayments.Ledger;
 /// <summary>An open ledger file together with the journal that the ledger is built from. This type is not thread-safe.</summary>
 internal sealed class LedgerStore : IDisposable
 {
-    private readonly IJournalReader _journal;
+    private readonly JournalReader _journal;
     private StoreOutboxWriter? _shared;
 
-    private LedgerStore(IJournalReader journal, LedgerFile file, string self)
+    private LedgerStore(JournalReader journal, LedgerFile file, string self)
     {
         (_journal, Tables) = (journal, file);
         Projection = new LedgerProjection(journal, file);

@@ -85,7 +85,7 @@ internal static class PostgresJournals
     }
 
     /// <summary>Creates a reader for a journal.</summary>
-    public static IJournalReader Read(DatabaseOptions database, string journal) =>
+    public static JournalReader Read(DatabaseOptions database, string journal) =>
         new PostgresJournalReader(PostgresConnection.BuildConnectionString(database.Url), journal);
 
     /// <summary>Returns the size of each table with its indexes in bytes, or nothing if the database is unreachable.</summary>

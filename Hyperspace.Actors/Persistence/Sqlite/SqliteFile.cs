@@ -119,13 +119,6 @@ internal static class SqliteFile
         }
     }
 
-    /// <summary>Returns the size of the file's free pages, in bytes.</summary>
-    public static long GetFreeBytes(this SqliteConnection connection)
-    {
-        using var command = connection.Command(FreeBytesQuery);
-        return (long)command.ExecuteScalar()!;
-    }
-
     /// <summary>Creates a command with the given parameters.</summary>
     public static SqliteCommand Command(this SqliteConnection connection, string sql, params ReadOnlySpan<(string Name, object Value)> parameters)
     {

@@ -46,6 +46,6 @@ internal sealed class SqliteJournalTables(ActorSystem system, string journal) : 
             }
         });
 
-    private static string NumberFromZero(string sql, object[] parameters) =>
+    public static string NumberFromZero(string sql, object[] parameters) =>
         Enumerable.Range(0, parameters.Length).Aggregate(sql, (text, i) => text.Replace($"${i + 1}", $"${i}", StringComparison.Ordinal));
 }

@@ -94,7 +94,7 @@ public sealed class LedgerActorTests : IAsyncLifetime
 
         await _engine.RestartAsync();
         await TakeAsync(ChannelLimits.SnapshotEvery + 21);
-        using var journal = JournalReader.OpenPayments(_engine.Options.DataDirectory);
+        using var journal = new SqliteJournalReader(Path.Combine(_engine.Options.DataDirectory, SqliteJournals.PaymentsFile));
         var rows = journal.Read(0, 10_000).Where(row => row.PersistenceId == "payee-channel-" + ChannelPair.ChannelId).ToList();
         Assert.Equal(Enumerable.Range(1, ChannelLimits.SnapshotEvery + 22).Select(i => (long)i), rows.Select(row => row.SequenceNr));
         Assert.Equal(rows.Select(row => row.Ordering).Order(), rows.Select(row => row.Ordering));

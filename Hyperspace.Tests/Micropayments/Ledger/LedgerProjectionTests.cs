@@ -23,7 +23,7 @@ public class LedgerProjectionTests
         journal.Add("ledger", new LedgerEvents.RoundClosed(5_000, 3, [new RoundLine("q", "USDC", 1, 2)]));
         var whole = Path.Combine(journal.Directory, "whole.db");
         using (var ledger = LedgerFile.Open(whole, out _))
-        using (var reader = JournalReader.OpenPayments(journal.Directory))
+        using (var reader = new SqliteJournalReader(Path.Combine(journal.Directory, SqliteJournals.PaymentsFile)))
         {
             CatchUp(new LedgerProjection(reader, ledger), LedgerProjection.PageSize);
         }
@@ -32,7 +32,7 @@ public class LedgerProjectionTests
         foreach (var size in pages.Append((byte)250))
         {
             using var ledger = LedgerFile.Open(cut, out _);
-            using var reader = JournalReader.OpenPayments(journal.Directory);
+            using var reader = new SqliteJournalReader(Path.Combine(journal.Directory, SqliteJournals.PaymentsFile));
             using (ledger.Connection.BeginTransaction())
             {
                 // Simulate a crash in the middle of a page. No part of the page is committed.
@@ -45,7 +45,7 @@ public class LedgerProjectionTests
         }
 
         using (var ledger = LedgerFile.Open(cut, out var replaced))
-        using (var reader = JournalReader.OpenPayments(journal.Directory))
+        using (var reader = new SqliteJournalReader(Path.Combine(journal.Directory, SqliteJournals.PaymentsFile)))
         {
             Assert.Null(replaced);
             CatchUp(new LedgerProjection(reader, ledger), 3);
