@@ -1,7 +1,7 @@
 namespace Hyperspace.Libp2p;
 
 /// <summary>
-/// A rate limiter with one token bucket per key. The burst size equals the limit per period. When the maximum number of keys is reached, buckets that have fully
+/// A rate limiter with one token bucket per key. The burst size equals the limit. When the maximum number of keys is reached, buckets that have fully
 /// refilled are evicted to make room. If no bucket can be evicted, requests for new keys are rejected. This type is not thread-safe.
 /// </summary>
 /// <param name="limit">The number of requests per key and period.</param>

@@ -28,7 +28,8 @@ public class ActivityActorTests : LongTimeoutTestKit
         var client = new Client(TestActor);
         _activity.Tell(new ActivityActor.Watch(client), TestActor);
         Assert.Empty(ExpectMsg<PeerEvents>().Events);
-        await _local.DialAsync(_network.Add(2).ListenAddresses[0]);
+        var other = _network.Add(2);
+        await _local.DialAsync(other.ListenAddresses[0].WithPeer(other.LocalPeer));
         List<PeerEvent> received = [.. ExpectMsg<PeerEvents>().Events];
         _activity.Tell(new CallServed("search", new("p"), Amount.MicroUsdc(1500), true, TimeSpan.FromMilliseconds(2), null));
         while (received.Count < 2)
