@@ -23,8 +23,8 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
                       <th>Started</th>
                       <th>Status</th>
                       <th class="number">Steps</th>
-                      <th class="number">Spent</th>
-                      <th>Budget used</th>
+                      <th class="number spending">Spent</th>
+                      <th class="spending">Budget used</th>
                     </tr>
                   </thead>
                   <tbody>
@@ -40,10 +40,10 @@ export function Sessions({ rest: [selected] }: { rest: string[] }) {
                           <Status of={s.status} />
                         </td>
                         <td class="number" data-name="Steps">{number(s.steps)}</td>
-                        <td class="number" data-name="Spent">
+                        <td class="number spending" data-name="Spent" data-used={s.budget.spent + s.budget.reserved > 0}>
                           <Money of={s.budget.spent} currency={s.budget.currency} />
                         </td>
-                        <td>
+                        <td class="spending">
                           <Bar value={s.budget.spent + s.budget.reserved} max={s.budget.max} label={`${s.budget.spent} of ${s.budget.max} ${s.budget.currency}`} />
                         </td>
                       </tr>
@@ -71,7 +71,7 @@ function Trace({ id }: { id: string }) {
 function Steps({ session: { id, budget, trace } }: { session: Session }) {
   return (
     <>
-      <dl class="figures small">
+      <dl class="figures small spending" data-used={budget.spent + budget.reserved > 0}>
         <div>
           <dt>Spent</dt>
           <dd>

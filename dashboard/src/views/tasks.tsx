@@ -52,7 +52,7 @@ export function Tasks({ rest: [selected] }: { rest: string[] }) {
                         <th>Status</th>
                         <th>Started</th>
                         <th class="number">Duration</th>
-                        <th class="number">Spent</th>
+                        <th class="number spending">Spent</th>
                       </tr>
                     </thead>
                     <tbody>
@@ -98,7 +98,7 @@ function Row({ listed, isSelected }: { listed: ListedTask; isSelected: boolean }
         <When at={listed.startedAt} />
       </td>
       <td class="number" data-name="Duration">{lengthOf(spanOf(listed.startedAt, listed.endedAt))}</td>
-      <td class="number" data-name="Spent">{task ? amount(task.spent) : '–'}</td>
+      <td class="number spending" data-name="Spent" data-used={!!task?.spent}>{task ? amount(task.spent) : '–'}</td>
     </tr>
   )
 }
@@ -123,11 +123,11 @@ function Task({ id }: { id: string }) {
               <Question key={question.stepId} taskId={id} question={question} onDone={task.refresh} />
             ))}
             <dl class="figures small outcome">
-              <div>
+              <div class="spending" data-used={t.spent > 0}>
                 <dt>Spent</dt>
                 <dd>{amount(t.spent)}</dd>
               </div>
-              <div>
+              <div class="spending">
                 <dt>Budget</dt>
                 <dd>{amount(t.budget)}</dd>
               </div>
