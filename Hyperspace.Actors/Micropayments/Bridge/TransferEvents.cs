@@ -30,10 +30,16 @@ internal static class TransferEvents
 /// <summary>Serializes channel transfer events for the payments journal (<c>bridge_journal.proto</c>).</summary>
 internal static class TransferJournal
 {
+    private static readonly RecordMapper Mapper = new();
+
     /// <summary>The journal format for all transfer events.</summary>
     public static JournalFormat Format { get; } =
         new JournalFormat()
-            .Map<TransferEvents.Begun, TransferBegunV1>("transfer-begun:1")
+            .Map<TransferEvents.Begun, TransferBegunV1>(
+                "transfer-begun:1",
+                e => Mapper.Write(e, new TransferBegunV1 { PayeePeerId = e.ChannelKey.PayeePeerId, Currency = e.ChannelKey.Currency.Code }),
+                Mapper.Read<TransferEvents.Begun>
+            )
             .Map<TransferEvents.Closed, TransferClosedV1>("transfer-closed:1")
             .Map<TransferEvents.Opened, TransferOpenedV1>("transfer-opened:1")
             .Map<TransferEvents.Failed, TransferFailedV1>("transfer-failed:1");

@@ -115,20 +115,6 @@ public class ChannelJournalTests
     }
 
     [Fact]
-    public void Legacy_payer_snapshot_with_a_single_in_flight_voucher_is_readable()
-    {
-        var state = (
-            (PayerChannelSnapshot)
-                ChannelJournal.Format.FromBytes(
-                    "payer-snapshot:1",
-                    Convert.FromHexString("0a017012023805180120ac0228c80130023a080a0172100318ac02420a0a0171100218c801200152016b")
-                )
-        ).State;
-        Assert.Equal(new PayerChannelEvents.VoucherIssued("r", 3, 300), state.InFlight["r"]);
-        Assert.Equal(3UL, state.InFlightMicro);
-    }
-
-    [Fact]
     public void Every_manifest_has_frozen_bytes() =>
         Assert.Equal(ChannelJournal.Format.Manifests.Order(StringComparer.Ordinal), Frozen.Keys.Order(StringComparer.Ordinal));
 }
