@@ -63,9 +63,10 @@ public sealed class LocalConnectionTests(TypeScriptSdk sdk) : IClassFixture<Type
                 },
                 "ping",
                 null,
+                _ => Task.CompletedTask,
                 CancellationToken.None
             );
-            Assert.Equal(succeeds ? null : "No peer.", (await Record.ExceptionAsync(() => ping.ToListAsync().AsTask()))?.Message);
+            Assert.Equal(succeeds ? null : "No peer.", (await Record.ExceptionAsync(() => ping))?.Message);
 
             Assert.Equal(succeeds, received.IsEmpty);
             Assert.All(received, request => Assert.StartsWith(ListenerProof.Path, request, StringComparison.Ordinal));

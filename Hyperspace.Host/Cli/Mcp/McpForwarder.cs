@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.ServerSentEvents;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
@@ -66,68 +65,37 @@ internal sealed class McpForwarder(
     /// <exception cref="PeerUnreachableException">The peer did not start.</exception>
     public Task StartAsync(CancellationToken cancellationToken) => FindOrStartPeerAsync(null, cancellationToken);
 
-    /// <summary>Finds or starts the peer before the first message needs it.</summary>
-    public async Task WarmUpAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            await FindOrStartPeerAsync(null, cancellationToken);
-        }
-        catch (Exception e) when (e is PeerUnreachableException or OperationCanceledException)
-        {
-            // The first message that needs the peer retries and reports the error.
-        }
-    }
+    /// <summary>Finds or starts the peer in advance. After a failure, the first message that needs the peer retries and reports the error.</summary>
+    public async Task WarmUpAsync(CancellationToken cancellationToken) =>
+        await StartAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <summary>Sends a message and returns the peer's notifications, followed by the response.</summary>
+    /// <summary>Sends a message, and passes the peer's notifications and then its response to <paramref name="receive"/>.</summary>
     /// <exception cref="PeerUnreachableException">No peer is reachable, or the connection was lost and the message is not safe to retry.</exception>
-    public async IAsyncEnumerable<string> SendAsync(
-        JsonObject message,
-        string method,
-        string? revision,
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
+    public async Task SendAsync(JsonObject message, string method, string? revision, Func<string, Task> receive, CancellationToken cancellationToken)
     {
         var callId = Guid.CreateVersion7().ToString("N");
         PeerLocation? failed = null;
         for (var attempt = 1; ; attempt++)
         {
             var peer = await FindOrStartPeerAsync(failed, cancellationToken);
-            await using var responses = SendOnceAsync(peer, message, method, revision, callId, cancellationToken).GetAsyncEnumerator(cancellationToken);
-            Exception? failure = null;
-            while (true)
+            try
             {
-                try
+                await SendOnceAsync(peer, message, GetHeaders(message, method, revision, callId), receive, cancellationToken);
+                return;
+            }
+            catch (Exception failure) when (failure is HttpRequestException or IOException)
+            {
+                // The peer may have been replaced or stopped. The next attempt looks it up again and starts one if necessary.
+                var mayHaveArrived = failure is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
+                if (attempt == MaxAttempts || (mayHaveArrived && !IsIdempotent(message, method)))
                 {
-                    if (!await responses.MoveNextAsync())
-                    {
-                        break;
-                    }
-                }
-                catch (Exception e) when (e is HttpRequestException or IOException)
-                {
-                    failure = e;
-                    break;
+                    throw new PeerUnreachableException(
+                        $"The connection to the peer at {peer.Url} was lost ({failure.Message}). Check the peer with the status tool before you retry."
+                    );
                 }
 
-                yield return responses.Current;
+                failed = peer;
             }
-
-            if (failure is null)
-            {
-                yield break;
-            }
-
-            // The peer may have been replaced or stopped. The next attempt looks it up again and starts one if necessary.
-            var mayHaveArrived = failure is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
-            if (attempt == MaxAttempts || (mayHaveArrived && !IsIdempotent(message, method)))
-            {
-                throw new PeerUnreachableException(
-                    $"The connection to the peer at {peer.Url} was lost ({failure.Message}). Check the peer with the status tool before you retry."
-                );
-            }
-
-            failed = peer;
         }
     }
 
@@ -137,13 +105,12 @@ internal sealed class McpForwarder(
     /// <summary>Sends a message to a peer without retrying.</summary>
     /// <exception cref="HttpRequestException">The request failed. A connection error means that the message was not delivered.</exception>
     /// <exception cref="IOException">The response was interrupted.</exception>
-    private async IAsyncEnumerable<string> SendOnceAsync(
+    private async Task SendOnceAsync(
         PeerLocation peer,
         JsonObject message,
-        string method,
-        string? revision,
-        string callId,
-        [EnumeratorCancellation] CancellationToken cancellationToken
+        IEnumerable<(string, string)> headers,
+        Func<string, Task> receive,
+        CancellationToken cancellationToken
     )
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(peer.Url, "mcp"))
@@ -152,7 +119,7 @@ internal sealed class McpForwarder(
         };
         request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", peer.Token);
         request.Headers.Accept.ParseAdd("application/json, text/event-stream");
-        foreach (var (name, value) in GetHeaders(message, method, revision, callId))
+        foreach (var (name, value) in headers)
         {
             request.Headers.TryAddWithoutValidation(name, value);
         }
@@ -168,17 +135,17 @@ internal sealed class McpForwarder(
             var body = await response.Content.ReadAsStringAsync(cancellationToken);
             if (body.Length > 0)
             {
-                yield return body.ReplaceLineEndings("");
+                await receive(body.ReplaceLineEndings(""));
             }
 
-            yield break;
+            return;
         }
 
         await foreach (var item in SseParser.Create(await response.Content.ReadAsStreamAsync(cancellationToken)).EnumerateAsync(cancellationToken))
         {
             if (item.Data.Length > 0)
             {
-                yield return item.Data;
+                await receive(item.Data);
             }
         }
     }

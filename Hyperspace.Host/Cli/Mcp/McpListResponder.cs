@@ -139,9 +139,9 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         try
         {
-            return await peer.SendAsync(request, method, revision, timeout.Token).LastOrDefaultAsync(timeout.Token) is { } last
-                ? StrictJson.ParseNode(last) as JsonObject
-                : null;
+            string? last = null;
+            await peer.SendAsync(request, method, revision, line => Task.FromResult(last = line), timeout.Token);
+            return last is null ? null : StrictJson.ParseNode(last) as JsonObject;
         }
         catch (Exception e)
             when (e is PeerUnreachableException or JsonException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))

@@ -135,10 +135,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
             }
 
             await _cancellations.WaitAsync(cancel.Token);
-            await foreach (var response in peer.SendAsync(message, method, _revision, cancel.Token))
-            {
-                await WriteAsync(response);
-            }
+            await peer.SendAsync(message, method, _revision, WriteAsync, cancel.Token);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
         {
@@ -171,7 +168,7 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
         {
             if (peer.HasFoundPeer)
             {
-                await peer.SendAsync(message, method, revision: null, stopping).CountAsync(stopping);
+                await peer.SendAsync(message, method, revision: null, _ => Task.CompletedTask, stopping);
             }
         }
         catch (Exception e) when (e is PeerUnreachableException or OperationCanceledException)
