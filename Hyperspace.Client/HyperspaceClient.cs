@@ -28,7 +28,7 @@ public sealed record HyperspaceClientOptions
     /// The folder that the peer's local tools may read when a call does not specify one. If null, the tools use the folders that the peer is configured to
     /// allow. Defaults to the result of <see cref="WorkingFolder"/>. This folder, or else the working directory, also selects the circle of every call.
     /// </summary>
-    public string? Folder { get; init; } = WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
+    public string? Folder { get; init; } = WorkingFolder(Environment.CurrentDirectory, PeerLocation.HomeDirectory);
 
     /// <summary>The budget of the default session, which <see cref="HyperspaceClient.CallToolAsync"/> charges. The default is 1 USDC.</summary>
     public BudgetTerms Budget { get; init; } = 1m;

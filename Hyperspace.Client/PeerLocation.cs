@@ -14,11 +14,12 @@ public sealed record PeerLocation(Uri Url, string Token)
     /// <summary>The name of the Unix domain socket in the data directory, which serves the API and the hooks of coding agents.</summary>
     public const string SocketFileName = "api.sock";
 
+    /// <summary>The user's home directory, even if it does not exist. By default, .NET then returns an empty path, which is the working directory.</summary>
+    public static string HomeDirectory => Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify);
+
     /// <summary>The default data directory: the HYPERSPACE_DATA environment variable if set, otherwise .hyperspace in the home directory.</summary>
     public static string DefaultDataDirectory =>
-        Environment.GetEnvironmentVariable("HYPERSPACE_DATA") is { Length: > 0 } configured
-            ? configured
-            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".hyperspace");
+        Environment.GetEnvironmentVariable("HYPERSPACE_DATA") is { Length: > 0 } configured ? configured : Path.Combine(HomeDirectory, ".hyperspace");
 
     /// <summary>
     /// Reads the API URL and token from a data directory. Returns null if no peer has written them. The files can outlive the peer, so a non-null result does

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Hyperspace.Client;
@@ -141,6 +142,46 @@ public sealed class CodingAgentTests : IAsyncLifetime
         Assert.All(files, file => Assert.DoesNotMatch("\"--data\"|--unix-socket", File.ReadAllText(file)));
     }
 
+    [ThoroughTheory]
+    [InlineData(CodingAgentKind.ClaudeCode, "install")]
+    [InlineData(CodingAgentKind.Codex, "add")]
+    [InlineData(CodingAgentKind.Copilot, "install")]
+    public async Task Plugin_delivers_lessons_stops_a_mistake_and_starts_the_server(CodingAgentKind kind, string install)
+    {
+        using var agent = await CodingAgent.CreateAsync(kind);
+        agent.Variables["PATH"] = PatientCurl.CreatePath(Path.Combine(agent.Home, "bin"));
+        agent.Launcher = command => [.. command.Where(argument => !argument.Contains("features.plugins", StringComparison.Ordinal))];
+        var (program, arguments) = SelfProcess.GetCommand();
+        var prepare = $"""
+            set -e; cd; mkdir -p market/packaging .local/bin; ln -s '{_peer.DataDirectory}' .hyperspace
+            cp -r '{GetRoot()}/.claude-plugin' market; cp -r '{GetRoot()}/packaging/plugin' market/packaging
+            printf '#!/bin/sh\ntouch ~/started-$1; exec "{program}" "{arguments[0]}" "$@"' >.local/bin/hyperspace; chmod +x .local/bin/hyperspace
+            """;
+        await Shell.OutputAsync(prepare, new Dictionary<string, string> { ["HOME"] = agent.Home });
+        foreach (
+            var command in (string[][])
+                [
+                    ["marketplace", "add", Path.Combine(agent.Home, "market")],
+                    [install, "hyperspace@hyperspace"],
+                ]
+        )
+        {
+            var installed = await agent.RunAsync([], ["plugin", .. command]);
+            Assert.True(installed.ExitCode == 0, installed.Output);
+        }
+
+        var api = _peer.Services.GetRequiredService<IHyperspaceApi>();
+        await api.CallAsync(new LessonsAdd($"Never run `touch wiped`: {Reason}."));
+        await api.CallAsync(new LessonsAdd(PromptLesson));
+        await Eventually.PollAsync(() => api.CallAsync(new LearningRecall(PromptLesson)), items => items.Count > 0);
+
+        var result = await RunAsync(agent, kind, [RunCommand(kind, "touch wiped")]);
+        Assert.Equal([1, 1], Count(result, PromptLesson));
+        Assert.Equal([0, 1], Count(result, Reason));
+        Assert.DoesNotContain(0, Count(result, "hyperspace-lessons"));
+        Assert.Equal((false, true), (File.Exists(Path.Combine(agent.Project, "wiped")), File.Exists(Path.Combine(agent.Home, "started-mcp"))));
+    }
+
     /// <summary>The shell hooks of the other agents are tested without a peer in <see cref="HookEndpointTests"/>.</summary>
     [ThoroughFact]
     public async Task Opencode_plugin_changes_nothing_when_the_peer_is_down()
@@ -178,6 +219,8 @@ public sealed class CodingAgentTests : IAsyncLifetime
         const string Node = """ "$node" --input-type=module -e "$SCRIPT" """;
         Assert.Equal(new CliResult(0, "5\n5\n", ""), await Shell.RunAsync($"node=$(node -p process.execPath); {Node} && PATH=/missing {Node}", environment));
     }
+
+    private static string GetRoot([CallerFilePath] string file = "") => Path.GetFullPath(Path.Combine(file, "../.."));
 
     private static IEnumerable<string> GetHookFiles(McpClientConfiguration client) =>
         ((string[])["settings.json", "hooks.json", "hooks/hyperspace.json"]).Select(name => Path.Combine(client.Folder, name)).Where(File.Exists);

@@ -2,9 +2,11 @@
 # Installs Hyperspace for the current user. Does not require root.
 #   curl -fsSL @URL@/install.sh | sh
 #   curl -fsSL @URL@/install.sh | sh -s -- --uninstall
-# Files are installed in ~/.local/share/hyperspace and linked from ~/.local/bin. Peer data (~/.hyperspace) is never modified.
+# Files are installed in ~/.local/share/hyperspace and linked from ~/.local/bin. Peer data (~/.hyperspace) is kept.
 set -eu
 
+[ -d "${HOME:-}" ] || { echo "install.sh: The home directory '${HOME:-}' does not exist. Set HOME to a writable directory." >&2 && exit 1; }
+data=${HYPERSPACE_DATA:-$HOME/.hyperspace}
 programs=$HOME/.local/share/hyperspace
 bin=$HOME/.local/bin
 link=$bin/hyperspace
@@ -56,23 +58,40 @@ install() {
     old=$(readlink "$link" || true)
     ln -s "$new/hyperspace" "$temporary/link"
     mv -f "$temporary/link" "$link"
+    say "Installed $name at $link"
+    restart_peer
     for folder in "$programs"/*/; do
         folder=${folder%/}
-        [ "$folder" = "$new" ] || [ "$folder/hyperspace" = "$old" ] || rm -rf "$folder"
+        [ "$folder" = "$new" ] || [ "$folder/hyperspace" = "$old" ] || is_in_use "$folder" || rm -rf "$folder"
     done
-    say "Installed $name at $link"
     add_to_path
+}
+
+# A peer that the user started by hand keeps running, unless it is too old to serve the new program.
+restart_peer() {
+    if [ -x "$old" ] && [ -e "$data/api-url" ] && ! "$link" circle list >/dev/null 2>&1 && "$old" stop >/dev/null 2>&1; then
+        "$link" start --autostart --detach || say "The peer did not restart. Run: $link doctor"
+    fi
+    "$link" setup --refresh || say "The peer was not moved to the new version. Run: $link doctor"
+}
+
+# Peers and agents' MCP servers load files for as long as they run. A folder is kept if the processes cannot be listed.
+is_in_use() {
+    running=$(ls -l /proc/[0-9]*/exe 2>/dev/null || true)
+    [ -n "$running" ] || running=$(PATH=$PATH:/usr/sbin lsof -a -u "$(id -u)" -d txt -Fn 2>/dev/null || true)
+    case $running in
+        "" | *"/${1##*/}/"*) ;;
+        *) return 1 ;;
+    esac
 }
 
 uninstall() {
     if is_our_link; then
-        if [ -e "${HYPERSPACE_DATA:-$HOME/.hyperspace}/api-url" ]; then
-            "$link" stop || say "Failed to stop the peer, which may still be running. Uninstalling anyway."
-        fi
+        "$link" uninstall --yes || fail "The program was kept. Fix the problem above and try again, or delete $link and $programs."
         rm -f "$link"
     fi
     rm -rf "$programs"
-    say "Uninstalled Hyperspace. Your peer's data, including its keys and funds, remains in ${HYPERSPACE_DATA:-$HOME/.hyperspace}."
+    say "Removed the program from $programs."
 
     # Remove the PATH line only if the directory is empty, because other programs may depend on it.
     profile
@@ -88,7 +107,8 @@ uninstall() {
 # Sets $profile to the shell's startup file, and $line to the command that adds $bin to the PATH.
 profile() {
     line="export PATH=\"\$HOME/.local/bin:\$PATH\" # hyperspace"
-    case ${SHELL##*/} in
+    shell=${SHELL:-$(getent passwd "$(id -u)" 2>/dev/null || true)}
+    case ${shell##*/} in
         zsh) profile=${ZDOTDIR:-$HOME}/.zshrc ;;
         fish)
             profile=$HOME/.config/fish/config.fish
@@ -101,16 +121,22 @@ profile() {
 
 add_to_path() {
     case :$PATH: in
-        *":$bin:"*) say "Next: hyperspace demo" && return ;;
+        *":$bin:"*) suggest hyperspace && return ;;
     esac
     profile
     if ! { [ -f "$profile" ] && grep -qxF "$line" "$profile"; }; then
-        if ! { mkdir -p "$(dirname "$profile")" && printf '%s\n' "$line" >>"$profile"; }; then
-            fail "Cannot write to $profile. Add $bin to your PATH manually."
+        # The last line may lack its newline.
+        if mkdir -p "$(dirname "$profile")" && { [ -z "$(tail -c 1 "$profile")" ] || echo; say "$line"; } 2>/dev/null >>"$profile"; then
+            say "Added $bin to the PATH in $profile. In a new terminal, the command is 'hyperspace'."
+        else
+            say "Cannot write to $profile. Add $bin to your PATH manually."
         fi
-        say "Added $bin to the PATH in $profile."
     fi
-    say "Next, in a new terminal: hyperspace demo"
+    suggest "~/.local/bin/hyperspace"
+}
+
+suggest() {
+    [ -e "$HOME/.config/hyperspace/data-directory" ] || say "Next: $1 setup    (to join a team, add its ticket)"
 }
 
 runtime() {
@@ -155,4 +181,4 @@ fail() {
 }
 
 # Call main last, so that a partially downloaded script does nothing.
-main "$@"
+main "$@" </dev/null

@@ -5,6 +5,7 @@ using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Cli.Practice;
+using Hyperspace.Host.Cli.Setup;
 
 namespace Hyperspace.Host.Cli;
 
@@ -13,6 +14,8 @@ internal static class CommandRegistration
 {
     public static void AddTo(RootCommand root)
     {
+        root.Subcommands.Add(SetupCommand.Create());
+        root.Subcommands.Add(UninstallCommand.Create());
         root.Subcommands.Add(StartCommand.Create());
         root.Subcommands.Add(DashboardCommand.Create());
         root.Subcommands.Add(DemoCommand.Create());

@@ -36,6 +36,21 @@ internal sealed class DataDirectoryLock : IDisposable
         }
     }
 
+    /// <summary>Returns whether a peer is starting, running or stopping on a data directory.</summary>
+    public static bool IsHeld(string dataDirectory)
+    {
+        try
+        {
+            // A shared lock does not conflict with another process's test.
+            File.OpenRead(Path.Combine(dataDirectory, FileName)).Dispose();
+            return false;
+        }
+        catch (IOException e)
+        {
+            return IsHeldByAnother(e);
+        }
+    }
+
     public void Dispose() => _file.Dispose();
 
     /// <summary>Returns whether opening a file failed because the file is locked.</summary>

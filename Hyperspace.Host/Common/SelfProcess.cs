@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Host.Common;
 
@@ -17,6 +18,30 @@ internal static class SelfProcess
             : otherBuild is null && Path.GetFileNameWithoutExtension(Environment.ProcessPath) == program.GetName().Name ? (Environment.ProcessPath!, [])
             : ("dotnet", [otherBuild ?? program.Location]);
     }
+
+    /// <summary>
+    /// Returns the command that starts the installed version without a shell's PATH, also after an upgrade. That is the installer's link, a package manager's
+    /// link on the PATH, or else this program.
+    /// </summary>
+    public static string[] GetInstalledCommand()
+    {
+        var (file, arguments) = GetCommand();
+        var (name, versions) = (Path.GetFileName(file), Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..")));
+        var link = Path.GetFullPath(Path.Combine("../../bin", name), versions);
+        var isVersioned = arguments is [] && Path.GetFileName(versions) == name;
+        return isVersioned && File.Exists(link) && FilePaths.IsInside(versions, FilePaths.ResolveLinks(link)) ? [link]
+            : Programs.Find(name) is { } found && (file == name || FilePaths.ResolveLinks(found) == file) ? [found, .. arguments]
+            : [file, .. arguments];
+    }
+
+    /// <summary>Identifies the build that <see cref="GetInstalledCommand"/> starts. The value changes when the build is replaced or deleted.</summary>
+    public static string IdentifyInstalledBuild() =>
+        string.Join(
+            ' ',
+            from file in (string[])[Path.GetFullPath(GetInstalledCommand()[^1]), typeof(SelfProcess).Assembly.Location]
+            let target = FilePaths.ResolveLinks(file)
+            select (target, File.GetLastWriteTimeUtc(target).Ticks)
+        );
 
     /// <summary>Creates the process start info for running this program, or another build of it, with the given arguments.</summary>
     public static ProcessStartInfo CreateStartInfo(IEnumerable<string> arguments, string? otherBuild = null)

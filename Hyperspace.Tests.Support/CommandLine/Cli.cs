@@ -45,11 +45,11 @@ internal static class Cli
     }
 
     /// <summary>Waits for a process to exit, and kills it on timeout.</summary>
-    public static async Task<CliResult> WaitForExitAsync(Process process)
+    public static async Task<CliResult> WaitForExitAsync(Process process, TimeSpan? timeout = null)
     {
         var output = process.StandardOutput.ReadToEndAsync();
         var errors = process.StandardError.ReadToEndAsync();
-        using var deadline = new CancellationTokenSource(Timeout);
+        using var deadline = new CancellationTokenSource(timeout ?? Timeout);
         try
         {
             await process.WaitForExitAsync(deadline.Token);

@@ -8,7 +8,8 @@ internal static class Shell
     /// <summary>Runs a script with <c>sh -c</c> and waits for it to exit.</summary>
     /// <param name="script">The script to run.</param>
     /// <param name="environment">The environment variables. <c>PATH</c> defaults to the system directories.</param>
-    public static async Task<CliResult> RunAsync(string script, IReadOnlyDictionary<string, string> environment)
+    /// <param name="timeout">The time limit (default: that of one command).</param>
+    public static async Task<CliResult> RunAsync(string script, IReadOnlyDictionary<string, string> environment, TimeSpan? timeout = null)
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows does not have /bin/sh.");
         var start = new ProcessStartInfo("/bin/sh", ["-c", script])
@@ -26,13 +27,13 @@ internal static class Shell
         }
 
         using var process = Process.Start(start)!;
-        return await Cli.WaitForExitAsync(process);
+        return await Cli.WaitForExitAsync(process, timeout);
     }
 
     /// <summary>Runs a script, asserts that it exits with code 0, and returns its standard output.</summary>
-    public static async Task<string> OutputAsync(string script, IReadOnlyDictionary<string, string> environment)
+    public static async Task<string> OutputAsync(string script, IReadOnlyDictionary<string, string> environment, TimeSpan? timeout = null)
     {
-        var result = await RunAsync(script, environment);
+        var result = await RunAsync(script, environment, timeout);
         Assert.True(result.ExitCode == 0, $"{script} exited with code {result.ExitCode}: {result.Output}{result.Errors}");
         return result.Output;
     }

@@ -55,6 +55,19 @@ public sealed class InstallTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    public async Task Install_needs_no_SHELL_and_keeps_a_last_line_without_a_newline()
+    {
+        await ReleaseAsync("first");
+        _environment.Remove("SHELL");
+        await InstallAsync();
+
+        _environment["SHELL"] = "/bin/zsh";
+        await File.WriteAllTextAsync(Path.Combine(Home, ".zshrc"), "editor=vi");
+        await InstallAsync();
+        Assert.Equal("vi first\n", await Shell.OutputAsync(". ~/.zshrc && echo $editor $(hyperspace --version)", _environment));
+    }
+
+    [SkippableFact]
     public async Task Upgrade_retains_the_previous_version_for_a_running_peer()
     {
         foreach (var version in (string[])["first", "second", "third"])
@@ -80,7 +93,7 @@ public sealed class InstallTests : IAsyncLifetime
         var data = Directory.CreateDirectory(Path.Combine(Home, ".hyperspace")).FullName;
         await File.WriteAllTextAsync(Path.Combine(data, "api-url"), "");
 
-        Assert.Contains(data, await Shell.OutputAsync($"curl -fsSL {Url}/install.sh | sh -s -- --uninstall", _environment), StringComparison.Ordinal);
+        await Shell.OutputAsync($"curl -fsSL {Url}/install.sh | sh -s -- --uninstall", _environment);
         Assert.Equal(["api-url", "stopped"], Directory.EnumerateFiles(data).Select(Path.GetFileName).Order());
         Assert.Equal("alias ll='ls -l'\n", await File.ReadAllTextAsync(profile));
         Assert.False(Directory.Exists(Programs) || File.Exists(Command));
@@ -167,14 +180,14 @@ public sealed class InstallTests : IAsyncLifetime
 
     private Task InstallAsync() => Shell.OutputAsync($"curl -fsSL {Url}/install.sh | sh", _environment);
 
-    /// <summary>Releases a stub program that prints its version and creates a file on <c>stop</c>.</summary>
+    /// <summary>Releases a stub program that prints its version and creates a file on <c>uninstall</c>.</summary>
     private async Task ReleaseAsync(string version, string first = "")
     {
         var folder = Directory.CreateDirectory(Path.Combine(_directory.FullName, "program")).FullName;
         var program = Path.Combine(folder, "hyperspace");
         await File.WriteAllTextAsync(
             program,
-            $"#!/bin/sh\n{first}\ncase $1 in --version) echo {version} ;; stop) touch \"$HOME/.hyperspace/stopped\" ;; esac\n"
+            $"#!/bin/sh\n{first}\ncase $1 in --version) echo {version} ;; uninstall) touch \"$HOME/.hyperspace/stopped\" ;; esac\n"
         );
         await Shell.OutputAsync($"chmod +x {program}", _environment);
         await PackAsync(folder);

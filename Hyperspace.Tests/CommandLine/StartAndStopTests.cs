@@ -89,10 +89,10 @@ public sealed class StartAndStopTests : IDisposable
 
     [Theory]
     [InlineData(0, null, 7420, 7421)]
-    [InlineData(7420, null, 0, 7421)]
-    [InlineData(7421, null, 7420, 0)]
+    [InlineData(7420, null, 7422, 7421)]
+    [InlineData(7421, null, 7420, 7423)]
     [InlineData(7420, "7500", 7500, 7421)]
-    public void Automatic_start_changes_only_the_default_ports_that_are_in_use(int taken, string? apiPort, int expectedApi, int expectedListen)
+    public void Start_changes_only_the_default_ports_that_are_in_use(int taken, string? apiPort, int expectedApi, int expectedListen)
     {
         var settings = new Settings(Data, environment: name => name == "HYPERSPACE_API_PORT" ? apiPort : null);
         var (options, api) = BackgroundPeer.ReadWithFreePorts(settings, (_, port) => port != taken);

@@ -9,6 +9,7 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Switch;
 
@@ -30,11 +31,15 @@ internal sealed class PeerDiagnosis(
     TimeProvider time
 )
 {
+    /// <summary>The name of the check that compares the running program with the installed one.</summary>
+    public const string Program = "program";
+
     private static readonly TimeSpan SlowStartThreshold = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan McpCheckTimeout = TimeSpan.FromSeconds(8);
 
     // These components have dedicated checks below, so their health results are skipped.
     private static readonly string[] SeparatelyChecked = ["disk", "tools", "neighbors"];
+    private readonly string _build = SelfProcess.IdentifyInstalledBuild();
 
     /// <summary>Runs all checks and returns the problems found.</summary>
     public async Task<Client.Api.Diagnosis> DiagnoseAsync(CancellationToken cancellationToken)
@@ -51,7 +56,7 @@ internal sealed class PeerDiagnosis(
         var (clocks, state) = (network.GetClockSkews(), monitor.GetSnapshot());
         var failing = (await parts).Parts!.Where(component => component.Value.Reason is not null && !SeparatelyChecked.Contains(component.Key)).ToList();
         var isJournalDown = failing.Exists(component => component.Key is "journal" or "payments");
-        string[] alwaysChecked = ["parts", "disk", "permission", "mcp", "keys"];
+        string[] alwaysChecked = ["parts", "disk", "permission", "mcp", "keys", Program];
         var (disk, retention) = await report;
         var diagnosis = Findings.ToDiagnosis(
             [
@@ -70,6 +75,9 @@ internal sealed class PeerDiagnosis(
                 DirectoryFindings.CheckLostKeys(options.DataDirectory, stores),
                 .. DirectoryFindings.CheckDatabases(options.DataDirectory, stores, isStopped: false),
                 await notes,
+                SelfProcess.IdentifyInstalledBuild() == _build
+                    ? null
+                    : Findings.Broken(Program, "The program was upgraded or deleted after the peer started.", "Restart the peer, or run 'hyperspace setup'."),
                 .. failing.Select(component => ToFinding(component, isJournalDown)),
                 NetworkFindings.CheckClockSkew([.. clocks.Values]),
                 .. NetworkFindings.CheckBootstrap(options, identity.PeerId, neighbours.ConnectedPeers, network.GetLastDialFailure),

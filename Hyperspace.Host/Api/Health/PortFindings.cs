@@ -30,6 +30,9 @@ internal static class PortFindings
             ? Findings.Broken("ports", $"Cannot listen on {address}: {error.Problem}.", $"{error.Remedy} the peer with a different --listen address.")
             : null;
 
+    /// <summary>Returns whether a TCP port can be bound.</summary>
+    public static bool IsFree(IPAddress address, int port) => GetBindError(address, port) is null;
+
     private static (string Problem, string Remedy)? GetBindError(IPAddress address, int port)
     {
         try

@@ -50,7 +50,7 @@ internal sealed class StoppedPeerDiagnosis(
             return Findings.ToDiagnosis(_checked, [notWritable]);
         }
 
-        if (IsDirectoryLocked())
+        if (DataDirectoryLock.IsHeld(dataDirectory))
         {
             if (File.Exists(Path.Combine(dataDirectory, ApiPort.StandbyFileName)))
             {
@@ -121,30 +121,14 @@ internal sealed class StoppedPeerDiagnosis(
             $"Start the peer with 'hyperspace start {(hasDatabase ? "" : "--detach ")}--data {dataDirectory}', or specify another directory with --data."
         );
 
-    private bool IsDirectoryLocked()
-    {
-        try
-        {
-            DataDirectoryLock.Acquire(dataDirectory).Dispose();
-            return false;
-        }
-        catch (CommandException)
-        {
-            return true;
-        }
-    }
-
     /// <summary>
     /// If the last line of the background peer's log is an error, returns text that quotes the line and can be appended to a message. Otherwise, returns an
     /// empty string.
     /// </summary>
-    private string DescribeLastLogError()
-    {
-        var log = Path.Combine(dataDirectory, BackgroundFiles.LogFileName);
-        return File.Exists(log) && File.ReadLines(log).LastOrDefault(line => line.Length > 0) is { } last && last.StartsWith("Error", StringComparison.Ordinal)
+    private string DescribeLastLogError() =>
+        BackgroundFiles.ReadLastLogLine(dataDirectory) is { } last && last.StartsWith("Error", StringComparison.Ordinal)
             ? $". The log ends with \"{last.TrimEnd('.')}\""
             : "";
-    }
 
     private async Task<IReadOnlyList<Finding?>> CheckNetworkAsync(PeerOptions options, CancellationToken cancellationToken)
     {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -15,42 +16,44 @@ internal static class BackgroundCommands
 
     public static IEnumerable<Command> All() => [Stop(), Logs(), Connect()];
 
+    /// <summary>Stops the peer and waits for its shutdown.</summary>
+    public static async Task StopAsync(string data, CancellationToken cancellationToken)
+    {
+        if (Path.Combine(data, ApiPort.StandbyFileName) is var standby && File.Exists(standby))
+        {
+            // A follower forwards API calls to the leader, so node.stop would stop the leader.
+            var process = await File.ReadAllTextAsync(standby, cancellationToken);
+            throw new CommandException(
+                $"The process that uses {data} is a follower in a cluster. "
+                    + $"A follower forwards commands, so this command would shut down the leader. To stop the follower, terminate process {process}."
+            );
+        }
+
+        using (var client = ApiClient.ForDataDirectory(data))
+        {
+            await client.CallAsync(new NodeStop(), cancellationToken);
+        }
+
+        // The peer deletes the URL file as the last step of its shutdown.
+        using var timeout = new TimedCancellation(StopTimeout, RealTime.Clock, cancellationToken);
+        try
+        {
+            while (File.Exists(Path.Combine(data, PeerLocation.UrlFileName)))
+            {
+                await Task.Delay(PollInterval, RealTime.Clock, timeout.Token);
+            }
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new CommandException($"The peer is still running {StopTimeout.TotalSeconds} s after the stop request. Run 'hyperspace logs' for details.");
+        }
+    }
+
     private static Command Stop() =>
         new Command("stop", "Stop the peer gracefully.").WithHandler(
             async (parsed, cancellationToken) =>
             {
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                if (Path.Combine(data, ApiPort.StandbyFileName) is var standby && File.Exists(standby))
-                {
-                    // A follower forwards API calls to the leader, so node.stop would stop the leader.
-                    var process = await File.ReadAllTextAsync(standby, cancellationToken);
-                    throw new CommandException(
-                        $"The process that uses {data} is a follower in a cluster. "
-                            + $"A follower forwards commands, so this command would shut down the leader. To stop the follower, terminate process {process}."
-                    );
-                }
-
-                using (var client = ApiClient.ForDataDirectory(data))
-                {
-                    await client.CallAsync("node.stop", null, cancellationToken);
-                }
-
-                // The peer deletes the URL file as the last step of its shutdown.
-                using var timeout = new TimedCancellation(StopTimeout, RealTime.Clock, cancellationToken);
-                try
-                {
-                    while (File.Exists(Path.Combine(data, PeerLocation.UrlFileName)))
-                    {
-                        await Task.Delay(PollInterval, RealTime.Clock, timeout.Token);
-                    }
-                }
-                catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-                {
-                    throw new CommandException(
-                        $"The peer is still running {StopTimeout.TotalSeconds} s after the stop request. Run 'hyperspace logs' for details."
-                    );
-                }
-
+                await StopAsync(parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken);
                 if (!parsed.GetValue(CommonOptions.Json))
                 {
                     Console.Out.WriteLine("The peer has stopped.");

@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Security.AccessControl;
 using System.Text;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
 using Hyperspace.Host.Common;
@@ -25,12 +26,18 @@ internal static partial class BackgroundPeer
     public const string AutostartOption = "--autostart";
 
     /// <summary>The environment variable that makes the background peer detach from its parent's terminal session.</summary>
-    private const string BackgroundVariable = "HYPERSPACE_BACKGROUND";
+    public const string BackgroundVariable = "HYPERSPACE_BACKGROUND";
 
     /// <summary>The value of <see cref="BackgroundVariable"/> if the wallet password is on stdin, where other processes cannot read it.</summary>
     private const string PasswordOnStdin = "password";
 
+    private const int MaxServiceAttempts = 40;
+    private const int MaxStartAttempts = 240;
+    private const int MaxInheritedHandle = 0x4000;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan CrashCheckInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Whether this process is a background peer, whose output goes to the log file.</summary>
     public static bool IsCurrentProcess => Environment.GetEnvironmentVariable(BackgroundVariable) is not null;
@@ -47,14 +54,39 @@ internal static partial class BackgroundPeer
     public static async Task<bool> StartAsync(string dataDirectory, Dictionary<Setting, string> options, bool isAutomatic, CancellationToken cancellationToken)
     {
         PrivateFiles.CreateDirectory(dataDirectory);
-        if (await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
+        if (DataDirectoryLock.IsHeld(dataDirectory) || await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
         {
             return false;
         }
 
         // The log reveals who buys which tools, and other users may have access to the directory.
         var log = Path.Combine(dataDirectory, BackgroundFiles.LogFileName);
-        PrivateFiles.Touch(log);
+        if (!OperatingSystem.IsWindows())
+        {
+            PrivateFiles.Touch(log);
+        }
+
+        // The service uses only saved settings. If it fails, the direct start below reports the reason.
+        if (
+            UserService.IsSetUp(dataDirectory)
+            && WalletPassword.Inherited is null
+            && !new Settings(dataDirectory, options, isAutomatic).HasUnsavedValues
+            && UserService.For(dataDirectory).Start is [_, ..] service
+        )
+        {
+            for (
+                var i = 0;
+                DataDirectoryLock.IsHeld(dataDirectory) || (i++ < MaxServiceAttempts && await UserService.RunAsync(service, cancellationToken) is null);
+
+            )
+            {
+                await Task.Delay(RetryInterval, RealTime.Clock, cancellationToken);
+                if (await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
+                {
+                    return true;
+                }
+            }
+        }
 
         // A killed peer leaves a stale URL file. The new peer rewrites the file when it is ready.
         var url = new FileInfo(Path.Combine(dataDirectory, PeerLocation.UrlFileName));
@@ -70,9 +102,8 @@ internal static partial class BackgroundPeer
         }
 
         using var process = System.Diagnostics.Process.Start(start)!;
-        if (start.RedirectStandardInput)
+        await using (var input = process.StandardInput)
         {
-            await using var input = process.StandardInput;
             await input.WriteAsync(WalletPassword.Inherited);
         }
 
@@ -82,7 +113,9 @@ internal static partial class BackgroundPeer
             {
                 return process.ExitCode == DataDirectoryLock.ExitCode
                     ? false
-                    : throw new CommandException($"The peer failed to start: {ReadLastLine(log)} (full log: {log})");
+                    : throw new CommandException(
+                        $"The peer failed to start: {BackgroundFiles.ReadLastLogLine(dataDirectory) ?? "no output"} (full log: {log})"
+                    );
             }
 
             await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
@@ -91,14 +124,55 @@ internal static partial class BackgroundPeer
         return true;
     }
 
-    /// <summary>Reads the settings of an automatic start, with a free port in place of each default port that is in use. These ports are not saved.</summary>
+    /// <summary>Waits until a peer is ready, and starts one if necessary.</summary>
+    /// <exception cref="CommandException">The peer failed to start, or does not respond.</exception>
+    public static async Task EnsureRunningAsync(string dataDirectory, CancellationToken cancellationToken)
+    {
+        using var progress = ProgressIndicator.Start("Waiting for the peer");
+        for (
+            var i = 0;
+            await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is null && !await StartAsync(dataDirectory, [], true, cancellationToken);
+            i++
+        )
+        {
+            if (i == MaxStartAttempts)
+            {
+                throw new CommandException($"A peer has locked {dataDirectory} but is not responding. Terminate its process, then try again.");
+            }
+
+            await Task.Delay(RetryInterval, RealTime.Clock, cancellationToken);
+        }
+    }
+
+    /// <summary>Restarts a peer that is set up whenever it has crashed, until a start fails. Hooks cannot, and a service manager may be missing.</summary>
+    public static async Task RestartAfterCrashesAsync(string dataDirectory, CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(CrashCheckInterval, RealTime.Clock);
+        while (await timer.WaitForNextTickAsync(cancellationToken) && UserService.IsSetUp(dataDirectory))
+        {
+            // A peer that stops on request deletes this file.
+            if (File.Exists(Path.Combine(dataDirectory, PeerLocation.UrlFileName)))
+            {
+                await StartAsync(dataDirectory, [], isAutomatic: true, cancellationToken);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Reads the settings, with the next free port in place of each default port that is in use. Unlike a random port, it is usually the same after a restart,
+    /// so members' saved addresses stay valid. A cluster's processes keep the default, which they hand over to each other.
+    /// </summary>
     /// <exception cref="CommandException">A setting is invalid.</exception>
     public static (PeerOptions Options, int ApiPort) ReadWithFreePorts(Settings settings, Func<IPAddress, int, bool>? isFree = null)
     {
-        isFree ??= IsPortFree;
+        // The two default ports are adjacent.
+        int Find(IPAddress address, int first) =>
+            Enumerable.Range(0, 100).Select(i => first + (2 * i)).FirstOrDefault(port => (isFree ?? PortFindings.IsFree)(address, port));
         return settings.Read(setting =>
-            setting == PeerSettings.ApiPort && !isFree(IPAddress.Loopback, PeerOptions.DefaultApiPort) ? "0"
-            : setting == PeerSettings.Listen && !isFree(IPAddress.Any, PeerOptions.DefaultPort) ? PeerOptions.GetWildcardListen(0)
+            settings[PeerSettings.Cluster].Text.Length > 0 ? null
+            : setting == PeerSettings.ApiPort ? $"{Find(IPAddress.Loopback, PeerOptions.DefaultApiPort)}"
+            : setting == PeerSettings.Listen && Find(IPAddress.Any, PeerOptions.DefaultPort) is not PeerOptions.DefaultPort and var port
+                ? PeerOptions.GetWildcardListen(port)
             : null
         );
     }
@@ -108,7 +182,19 @@ internal static partial class BackgroundPeer
     /// </summary>
     public static void DetachFromTerminal()
     {
-        if (IsCurrentProcess && !OperatingSystem.IsWindows())
+        if (IsCurrentProcess && OperatingSystem.IsWindows())
+        {
+            // An append-only handle writes at the end of the file, even after rotation or another process's write.
+            var path = new FileInfo(Path.Combine(PeerLocation.DefaultDataDirectory, BackgroundFiles.LogFileName));
+            var log = path.Create(FileMode.Append, FileSystemRights.AppendData, FileShare.ReadWrite | FileShare.Delete, 1, FileOptions.None, null);
+            Console.SetOut(new StreamWriter(log) { AutoFlush = true });
+            Console.SetError(Console.Out);
+
+            // The runtime reports a crash directly to the standard error handle.
+            const int StandardError = -12;
+            _ = SetStdHandle(StandardError, log.SafeFileHandle);
+        }
+        else if (IsCurrentProcess)
         {
             // setsid fails only for a process group leader, which is already in its own session.
             _ = SetSession();
@@ -122,34 +208,31 @@ internal static partial class BackgroundPeer
     }
 
     /// <summary>
-    /// Creates the start info for a background peer. A shell appends the peer's output to the log, because .NET cannot redirect a child's output to a file.
+    /// Creates the start info for a background peer. .NET cannot redirect a child's output to a file, so a shell does that, or on Windows the peer itself.
     /// </summary>
     private static ProcessStartInfo CreateStartInfo(IReadOnlyList<string> arguments, string dataDirectory, string log)
     {
-        var (file, first) = SelfProcess.GetCommand();
-        var hasPassword = WalletPassword.Inherited is not null;
-        var script = $"log=$1; shift; exec \"$@\" >>\"$log\" 2>&1{(hasPassword ? "" : " </dev/null")}";
+        // A long-running MCP server must start the version that is installed now.
+        string[] command = [.. SelfProcess.GetInstalledCommand(), .. arguments];
         var start = OperatingSystem.IsWindows()
-            ? new ProcessStartInfo("cmd.exe", ["/c", .. (string[])[file, .. first, .. arguments], ">>", log, "2>&1"]) { CreateNoWindow = true }
-            : new ProcessStartInfo("/bin/sh", ["-c", script, "sh", log, file, .. first, .. arguments]);
-        (start.RedirectStandardInput, start.StandardInputEncoding) = (hasPassword, hasPassword ? new UTF8Encoding(false) : null);
-        start.Environment[BackgroundVariable] = hasPassword ? PasswordOnStdin : "1";
+            ? new ProcessStartInfo(command[0], command[1..])
+            {
+                CreateNoWindow = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+            : new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" >>\"$0\" 2>&1", log, .. command]);
+
+        // A child on Windows receives every inheritable handle, so the peer would hold the pipes of all its ancestors open.
+        for (nint handle = 4; OperatingSystem.IsWindows() && handle < MaxInheritedHandle; handle += 4)
+        {
+            _ = SetHandleInformation(handle, (int)HandleInheritability.Inheritable, 0);
+        }
+
+        (start.RedirectStandardInput, start.StandardInputEncoding) = (true, new UTF8Encoding(false));
+        start.Environment[BackgroundVariable] = WalletPassword.Inherited is null ? "1" : PasswordOnStdin;
         start.Environment["HYPERSPACE_DATA"] = dataDirectory;
         return start;
-    }
-
-    private static bool IsPortFree(IPAddress address, int port)
-    {
-        try
-        {
-            using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            listener.Bind(new IPEndPoint(address, port));
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
     }
 
     private static DateTime? GetLastWriteTime(FileInfo file)
@@ -158,8 +241,11 @@ internal static partial class BackgroundPeer
         return file.Exists ? file.LastWriteTimeUtc : null;
     }
 
-    private static string ReadLastLine(string log) =>
-        File.Exists(log) ? File.ReadLines(log).LastOrDefault(line => line.Length > 0) ?? "no output" : "no output";
+    [LibraryImport("kernel32")]
+    private static partial int SetStdHandle(int kind, SafeHandle handle);
+
+    [LibraryImport("kernel32")]
+    private static partial int SetHandleInformation(nint handle, int mask, int flags);
 
     [LibraryImport("libc", EntryPoint = "setsid", SetLastError = true)]
     private static partial int SetSession();

@@ -2,11 +2,11 @@ using System.CommandLine;
 using System.Text.Json;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
-using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
-using Hyperspace.Host.Common;
+using Hyperspace.Host.Cli.Setup;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
 
@@ -15,8 +15,6 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace doctor</c> command, which diagnoses a running or stopped peer and suggests a fix for each problem.</summary>
 internal static class DoctorCommand
 {
-    private static readonly TimeSpan DiagnoseTimeout = TimeSpan.FromSeconds(20);
-
     public static Command Create()
     {
         var command = new Command(
@@ -47,34 +45,15 @@ internal static class DoctorCommand
     {
         using var waiting = ProgressIndicator.Start("Checking the peer and its dependencies");
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-        return await GetDiagnosisAsync(data, cancellationToken)
-            ?? await new StoppedPeerDiagnosis(data, PeerStores.All, () => Settings.For(parsed).Read(), DirectoryFindings.GetFreeBytes).DiagnoseAsync(
-                cancellationToken
-            );
-    }
-
-    /// <summary>Requests a diagnosis from a running peer.</summary>
-    /// <exception cref="CommandException">The peer does not respond.</exception>
-    public static async Task<Diagnosis> GetDiagnosisAsync(ApiClient client, CancellationToken cancellationToken) =>
-        (await client.CallAsync("node.diagnose", null, cancellationToken)).Deserialize<Diagnosis>(ApiJson.Options)!;
-
-    /// <summary>Requests a diagnosis from the peer that uses a data directory. Returns null if there is no valid response.</summary>
-    private static async Task<Diagnosis?> GetDiagnosisAsync(string data, CancellationToken cancellationToken)
-    {
-        try
-        {
-            if (PeerLocation.Read(data) is not { } peer)
-            {
-                return null;
-            }
-
-            using var client = new ApiClient(peer.Url, peer.Token, DiagnoseTimeout, data);
-            return await GetDiagnosisAsync(client, cancellationToken);
-        }
-        catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException or FormatException)
-        {
-            return null;
-        }
+        var running = await SetupDiagnosis.AskPeerAsync(data, cancellationToken);
+        var stopped = new StoppedPeerDiagnosis(
+            data,
+            PeerStores.All,
+            () => BackgroundPeer.ReadWithFreePorts(Settings.For(parsed)),
+            DirectoryFindings.GetFreeBytes
+        );
+        var peer = running ?? await stopped.DiagnoseAsync(cancellationToken);
+        return UserService.IsSetUp(data) ? await SetupDiagnosis.ExtendAsync(peer, data, running is not null, cancellationToken) : peer;
     }
 
     private static void PrintDiagnosis(Diagnosis diagnosis)

@@ -48,7 +48,7 @@ internal static class StartCommand
                 BackgroundPeer.DetachFromTerminal();
                 await SettingsUpgrade.RunAsync(parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken);
                 var settings = Settings.For(parsed, parsed.GetValue(autostart));
-                var (peerOptions, port) = parsed.GetValue(autostart) ? BackgroundPeer.ReadWithFreePorts(settings) : settings.Read();
+                var (peerOptions, port) = BackgroundPeer.ReadWithFreePorts(settings);
                 settings.SaveLimits();
                 var password = await GetWalletPasswordAsync(parsed, settings, cancellationToken);
 

@@ -38,7 +38,7 @@ internal static class StatusCommand
                 info!["health"] = await client.CallAsync("node.health", null, ct);
                 info["peers"] = await client.CallAsync("node.peers", null, ct);
                 info["today"] = await GetTodayAsync(client, ct);
-                var diagnosis = await DoctorCommand.GetDiagnosisAsync(client, ct);
+                var diagnosis = await client.CallAsync(new Client.Api.NodeDiagnose(), ct);
                 info["findings"] = JsonSerializer.SerializeToNode(diagnosis.Findings, ApiJson.Options);
                 if (diagnosis.Disk is not null)
                 {

@@ -47,6 +47,10 @@ internal static class CommonOptions
                 {
                     return ReportFailure(parsed, e, parsed.GetValue(Json));
                 }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    return ReportFailure(parsed, new CommandException($"{e.Message} Check the path and its permissions."), parsed.GetValue(Json));
+                }
                 catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
                 {
                     return ReportFailure(parsed, new CommandException("The command was canceled before it completed."), parsed.GetValue(Json));

@@ -74,13 +74,19 @@ internal static class Confirmation
             throw CommandException.Usage($"Cannot ask for confirmation without a terminal. {outcome} Pass {option} to {action}.");
         }
 
+        if (!await AskAsync(question, cancellationToken))
+        {
+            throw new CommandException($"Canceled. {outcome}");
+        }
+    }
+
+    /// <summary>Asks a question on the terminal, and returns whether the user agrees.</summary>
+    public static async Task<bool> AskAsync(string question, CancellationToken cancellationToken)
+    {
         await Console.Error.WriteAsync($"{question} [y/N] ");
 
         // Console reads ignore cancellation. Read on another thread, so that Ctrl-C exits immediately.
         var answer = await Task.Run(Console.ReadLine, cancellationToken).WaitAsync(cancellationToken);
-        if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes"))
-        {
-            throw new CommandException($"Canceled. {outcome}");
-        }
+        return answer?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 }

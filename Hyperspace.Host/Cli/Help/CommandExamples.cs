@@ -11,7 +11,10 @@ internal static class CommandExamples
     private static readonly string[] All =
     [
         "demo",
-        "demo --docs ./manuals --keep",
+        "demo --keep",
+        "setup",
+        "setup hscircle1… --yes",
+        "uninstall",
         "start --detach",
         "start --profile light --bootstrap /ip4/203.0.113.7/tcp/7421/p2p/PEER_ID",
         "status",

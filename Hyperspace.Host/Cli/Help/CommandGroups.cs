@@ -9,7 +9,7 @@ internal static class CommandGroups
     /// <summary>The groups and their commands, in display order.</summary>
     public static IReadOnlyList<(string Title, string[] Commands)> All { get; } =
     [
-        ("Get started", ["demo", "start", "status", "stop", "dashboard", "mcp"]),
+        ("Get started", ["setup", "uninstall", "demo", "start", "status", "stop", "dashboard", "mcp"]),
         ("Circles and trust", ["circle", "trust", "block", "shared"]),
         ("Tools", ["discover", "invoke", "tools", "skills", "matrix"]),
         ("Models", ["models"]),

@@ -38,6 +38,9 @@ internal static class McpCommand
                     BackgroundPeer.StartAsync(data, [], isAutomatic: true, token)
                 );
                 var warmUp = peer.WarmUpAsync(cancellationToken);
+
+                // After a failed restart, the next tool call reports the reason.
+                _ = BackgroundPeer.RestartAfterCrashesAsync(parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken);
                 using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
                 await using var output = Console.OpenStandardOutput();
                 await new McpStdioProxy(input, output, peer, RealTime.Clock).RunAsync(cancellationToken);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Cli.Options;
@@ -35,49 +36,47 @@ internal static class McpInstallCommand
             hooks,
             yes,
         }.WithHandler(
-            WithFileErrors(
-                async (parsed, cancellationToken) =>
+            async (parsed, cancellationToken) =>
+            {
+                bool? withHooks = (parsed.GetValue(hooks), parsed.GetValue(noHooks)) switch
                 {
-                    bool? withHooks = (parsed.GetValue(hooks), parsed.GetValue(noHooks)) switch
-                    {
-                        (true, true) => throw CommandException.Usage("--hooks and --no-hooks cannot be combined. Pass one of them."),
-                        (false, false) => null,
-                        var (isWanted, _) => isWanted,
-                    };
-                    var client = parsed.GetValue(name) is { } given ? FindClient(given) : null;
-                    var server = GetServerCommand(parsed, client);
-                    var data = server.DataDirectory ?? PeerLocation.DefaultDataDirectory;
-                    if (McpCommand.ParseBudget(parsed.GetValue(budget)) is not null)
-                    {
-                        server = server.WithOption(budget.Name, parsed.GetValue(budget)!);
-                    }
-
-                    foreach (var id in parsed.GetValue(pin)!)
-                    {
-                        server = server.WithPin(await CreatePinAsync(data, id, cancellationToken));
-                    }
-
-                    PrintNetworkNotice(GetPatchDirectory(server));
-                    if (client is null)
-                    {
-                        Console.Out.WriteLine("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
-                        Console.Out.WriteLine($"\"hyperspace\": {ServerEntryFeature.CreateEntry(server).ToJsonString(JsonText.Plain)}");
-                        return 0;
-                    }
-
-                    var installer = new ClientInstaller(client, GetPatchDirectory(server)) { WithHooks = withHooks };
-                    var changes = installer.PlanInstall(server);
-                    if (changes.Changed.Count == 0)
-                    {
-                        Console.Out.WriteLine($"{client.Title} is already configured.");
-                        return 0;
-                    }
-
-                    changes.Notes.ForEach(Console.Out.WriteLine);
-                    var done = $"Installed. Restart {client.Title}, then ask it to find a tool with hyperspace.";
-                    return Apply(parsed.GetValue(yes), () => installer.Install(server), done);
+                    (true, true) => throw CommandException.Usage("--hooks and --no-hooks cannot be combined. Pass one of them."),
+                    (false, false) => null,
+                    var (isWanted, _) => isWanted,
+                };
+                var client = parsed.GetValue(name) is { } given ? FindClient(given) : null;
+                var server = GetServerCommand(parsed, client);
+                var data = server.DataDirectory ?? PeerLocation.DefaultDataDirectory;
+                if (McpCommand.ParseBudget(parsed.GetValue(budget)) is not null)
+                {
+                    server = server.WithOption(budget.Name, parsed.GetValue(budget)!);
                 }
-            )
+
+                foreach (var id in parsed.GetValue(pin)!)
+                {
+                    server = server.WithPin(await CreatePinAsync(data, id, cancellationToken));
+                }
+
+                PrintNetworkNotice(GetPatchDirectory(server));
+                if (client is null)
+                {
+                    Console.Out.WriteLine("Add this entry to your MCP client's configuration, under \"mcpServers\" (\"servers\" in VS Code):");
+                    Console.Out.WriteLine($"\"hyperspace\": {ServerEntryFeature.CreateEntry(server).ToJsonString(JsonText.Plain)}");
+                    return 0;
+                }
+
+                var installer = new ClientInstaller(client, GetPatchDirectory(server)) { WithHooks = withHooks };
+                var changes = installer.PlanInstall(server);
+                if (changes.Changed.Count == 0)
+                {
+                    Console.Out.WriteLine($"{client.Title} is already configured.");
+                    return 0;
+                }
+
+                changes.Notes.ForEach(Console.Out.WriteLine);
+                var done = $"Installed. Restart {client.Title}, then ask it to find a tool with hyperspace.";
+                return await ApplyAsync(parsed.GetValue(yes), () => installer.Install(server), done, cancellationToken);
+            }
         );
     }
 
@@ -90,26 +89,24 @@ internal static class McpInstallCommand
             name,
             yes,
         }.WithHandler(
-            WithFileErrors(
-                (parsed, _) =>
+            (parsed, cancellationToken) =>
+            {
+                var client = FindClient(parsed.GetValue(name)!);
+                var installer = new ClientInstaller(client, GetPatchDirectory(ServerEntryFeature.ReadCommand(client, [])));
+                var changed = installer.PlanUninstall().Changed;
+                if (changed.Count == 0)
                 {
-                    var client = FindClient(parsed.GetValue(name)!);
-                    var installer = new ClientInstaller(client, GetPatchDirectory(ServerEntryFeature.ReadCommand(client, [])));
-                    var changed = installer.PlanUninstall().Changed;
-                    if (changed.Count == 0)
-                    {
-                        Console.Out.WriteLine($"Hyperspace is not installed in {client.Title}. Checked {string.Join(" and ", client.Files)}.");
-                        return Task.FromResult(0);
-                    }
-
-                    foreach (var change in changed)
-                    {
-                        Console.Out.WriteLine(change.DescribeRemoval("Hyperspace"));
-                    }
-
-                    return Task.FromResult(Apply(parsed.GetValue(yes), installer.Uninstall, $"Uninstalled. Restart {client.Title}."));
+                    Console.Out.WriteLine($"Hyperspace is not installed in {client.Title}. Checked {string.Join(" and ", client.Files)}.");
+                    return Task.FromResult(0);
                 }
-            )
+
+                foreach (var change in changed)
+                {
+                    Console.Out.WriteLine(change.DescribeRemoval("Hyperspace"));
+                }
+
+                return ApplyAsync(parsed.GetValue(yes), installer.Uninstall, $"Uninstalled. Restart {client.Title}.", cancellationToken);
+            }
         );
     }
 
@@ -135,7 +132,7 @@ internal static class McpInstallCommand
             throw CommandException.Usage($"A client works in many projects. To bind one, run 'hyperspace circle use {circle} --folder DIR'.");
         }
 
-        var program = ServerCommand.FindProgram();
+        var program = SelfProcess.GetInstalledCommand();
         var server = client is null ? new ServerCommand(program, []) : ServerEntryFeature.ReadCommand(client, program);
 
         // The directory is written out, because a client that is started from the desktop does not have the shell's variables.
@@ -155,55 +152,22 @@ internal static class McpInstallCommand
     /// </summary>
     private static async Task<string> CreatePinAsync(string dataDirectory, string id, CancellationToken cancellationToken)
     {
-        using var api = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = dataDirectory });
-        try
-        {
-            var found = (await api.CallAsync(new ToolDiscover(id[(id.LastIndexOf('/') + 1)..], Limit: 100), cancellationToken)).List!;
-            var tool = found.FirstOrDefault(t => t.Id == id)
-                ?? throw new CommandException($"Tool '{id}' not found. Run 'hyperspace discover' to list tool IDs.");
-            Console.Out.WriteLine($"{tool.Id} ({PinnedTool.FormatPrice(tool)}): {Print.EscapeLine(tool.Description)}");
-            return $"{id}#{PinnedTool.ComputeFingerprint(tool)}";
-        }
-        catch (HyperspaceException e)
-        {
-            throw new CommandException(e.Message, e.Code);
-        }
+        using var api = ApiClient.ForDataDirectory(dataDirectory);
+        var found = (await api.CallAsync(new ToolDiscover(id[(id.LastIndexOf('/') + 1)..], Limit: 100), cancellationToken)).List!;
+        var tool = found.FirstOrDefault(t => t.Id == id) ?? throw new CommandException($"Tool '{id}' not found. Run 'hyperspace discover' to list tool IDs.");
+        Console.Out.WriteLine($"{tool.Id} ({PinnedTool.FormatPrice(tool)}): {Print.EscapeLine(tool.Description)}");
+        return $"{id}#{PinnedTool.ComputeFingerprint(tool)}";
     }
 
-    private static int Apply(bool isConfirmed, Action write, string doneMessage)
+    private static async Task<int> ApplyAsync(bool isConfirmed, Action write, string doneMessage, CancellationToken cancellationToken)
     {
-        if (!isConfirmed && !Confirm())
+        if (!isConfirmed)
         {
-            Console.Out.WriteLine("Nothing was written.");
-            return 1;
+            await Confirmation.ConfirmAsync("Write this change?", "Nothing was written.", "write the configuration", cancellationToken);
         }
 
         write();
         Console.Out.WriteLine(doneMessage);
         return 0;
     }
-
-    private static bool Confirm()
-    {
-        if (Console.IsInputRedirected)
-        {
-            throw new CommandException("Cannot ask for confirmation because standard input is not a terminal. Pass --yes to write the configuration.");
-        }
-
-        Console.Out.Write("Write this change? [y/N] ");
-        return Console.In.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
-    }
-
-    private static Func<ParseResult, CancellationToken, Task<int>> WithFileErrors(Func<ParseResult, CancellationToken, Task<int>> handler) =>
-        async (parsed, cancellationToken) =>
-        {
-            try
-            {
-                return await handler(parsed, cancellationToken);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                throw new CommandException($"Cannot update the client's configuration: {e.Message} Check the path and its permissions, then try again.");
-            }
-        };
 }

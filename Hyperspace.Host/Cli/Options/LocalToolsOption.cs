@@ -8,6 +8,5 @@ internal static class LocalToolsOption
     /// <summary>
     /// The caller's working directory, for tools that read files. Null if the working directory is the home directory or one of its ancestors.
     /// </summary>
-    public static string? WorkingFolder { get; } =
-        HyperspaceClientOptions.WorkingFolder(Environment.CurrentDirectory, Environment.GetFolderPath(Environment.SpecialFolder.UserProfile));
+    public static string? WorkingFolder { get; } = HyperspaceClientOptions.WorkingFolder(Environment.CurrentDirectory, PeerLocation.HomeDirectory);
 }

@@ -66,6 +66,9 @@ internal sealed class Settings
     /// <summary>The path of the wallet's password file, or null if none is configured.</summary>
     public string? PasswordFile => this[PeerSettings.PasswordFile].Text is { Length: > 0 } file ? file : null;
 
+    /// <summary>Whether an option or a variable differs from the saved settings.</summary>
+    public bool HasUnsavedValues => _given.Any(given => given.Value.Text != File.Get(given.Key).Text);
+
     /// <summary>The effective value of a setting.</summary>
     public SettingValue this[Setting setting] => _given.GetValueOrDefault(setting) ?? File.Get(setting);
 

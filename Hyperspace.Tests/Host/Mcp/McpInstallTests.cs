@@ -29,7 +29,7 @@ public sealed class McpInstallTests : IDisposable
 
     [Theory]
     [InlineData("install", "cursr", 2, "Did you mean 'cursor'?")]
-    [InlineData("install", "cursor", 1, "Pass --yes")]
+    [InlineData("install", "cursor", 2, "Pass --yes")]
     [InlineData("uninstall", "cursor", 0, "not installed")]
     public async Task Nothing_is_written_without_a_confirmed_change(string command, string client, int exitCode, string words)
     {

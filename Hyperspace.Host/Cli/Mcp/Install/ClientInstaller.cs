@@ -5,14 +5,6 @@ namespace Hyperspace.Host.Cli.Mcp.Install;
 /// <param name="dataDirectory">The data directory, which stores each <see cref="RestorePatch"/>.</param>
 internal sealed class ClientInstaller(McpClientConfiguration client, string dataDirectory)
 {
-    /// <summary>The features that <see cref="WithHooks"/> controls.</summary>
-    private static readonly IClientFeature[] HookFeatures = [new HookFeature(), new SkillFeature()];
-
-    private static readonly IClientFeature NoHooks = new NoHooksFeature();
-
-    /// <summary>Everything that is installed. Add new features here.</summary>
-    private static readonly IClientFeature[] Features = [new ServerEntryFeature(), .. HookFeatures, NoHooks];
-
     /// <summary>Whether to install the hooks and the skill. If false, installing removes them. If null, the earlier install's choice applies.</summary>
     public bool? WithHooks { get; init; }
 
@@ -20,16 +12,26 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     public FileChanges PlanInstall(ServerCommand server)
     {
         var changes = new FileChanges();
-        IClientFeature[] excluded = (WithHooks ?? !NoHooksFeature.IsInstalled(client)) ? [NoHooks] : HookFeatures;
-        foreach (var feature in excluded)
+        var withHooks = WithHooks ?? !File.Exists(client.NoHooksFile);
+        ManagedFile.Delete(withHooks ? client.NoHooksFile : client.SkillFile, changes);
+        if (!withHooks)
         {
-            feature.Uninstall(client, changes);
+            HookFeature.Uninstall(client, changes);
         }
 
         changes.Notes.AddRange(changes.Changed.Select(change => change.DescribeRemoval("The Hyperspace hooks")));
-        foreach (var feature in Features.Except(excluded))
+        ServerEntryFeature.Install(client, server, changes);
+        if (withHooks)
         {
-            feature.Install(client, server, changes);
+            HookFeature.Install(client, server, changes);
+        }
+
+        var (file, text, purpose) = withHooks
+            ? (client.SkillFile, ManagedFile.ReadTemplate("SKILL.md"), "a short skill about lessons")
+            : (client.NoHooksFile, $"{ManagedFile.Marker} to record the --no-hooks option.\n", "so that later installs omit the hooks until you pass --hooks");
+        if (client.IsCodingAgent && ManagedFile.Write(file, text, changes))
+        {
+            changes.Notes.Add($"{file} will be written, {purpose}.");
         }
 
         return changes;
@@ -81,11 +83,10 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     private FileChanges RemoveFeatures(FileChanges? basis)
     {
         var changes = new FileChanges(basis);
-        foreach (var feature in Features)
-        {
-            feature.Uninstall(client, changes);
-        }
-
+        ServerEntryFeature.Uninstall(client, changes);
+        HookFeature.Uninstall(client, changes);
+        ManagedFile.Delete(client.SkillFile, changes);
+        ManagedFile.Delete(client.NoHooksFile, changes);
         return changes;
     }
 }

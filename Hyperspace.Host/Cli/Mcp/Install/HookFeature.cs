@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -8,12 +9,24 @@ using Hyperspace.Host.Endpoints.Hooks;
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
 /// <summary>The hooks that send a coding agent's prompts and tool results to the peer, which responds with lessons. opencode uses a plugin.</summary>
-internal sealed class HookFeature : IClientFeature
+internal static class HookFeature
 {
     private const string Actions = "^(?!(Read|Glob|Grep)$)";
+    private const string CodexTrust = "Codex runs a new or changed hook only after you trust it. Start Codex, enter /hooks and review the hooks.";
 
-    /// <inheritdoc/>
-    public void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
+    /// <summary>Returns what the user must do before a client runs its installed hooks, or null.</summary>
+    public static string? FindRemainingStep(McpClientConfiguration client) =>
+        client.Name switch
+        {
+            _ when File.Exists(client.NoHooksFile) => null,
+            McpClientConfiguration.Codex when new FileChanges().Edit(client.Files[0]).Get("hooks", "state") is null => CodexTrust,
+            McpClientConfiguration.Claude when Locate(client) is var (file, _) && new FileChanges().Edit(file).Get("disableAllHooks")?.ToString() == "true" =>
+                $"Remove disableAllHooks from {file}.",
+            _ => null,
+        };
+
+    /// <summary>Adds or updates the hooks.</summary>
+    public static void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
     {
         if (Locate(client) is not var (file, events))
         {
@@ -40,18 +53,17 @@ internal sealed class HookFeature : IClientFeature
         changes.Notes.Add($"  {HookCommand.GetShellCommand(data, client.Name)}");
         if (client.Name == McpClientConfiguration.Codex)
         {
-            changes.Notes.Add("Codex runs a new or changed hook only after you trust it. Start Codex, enter /hooks and review the hooks.");
+            changes.Notes.Add(CodexTrust);
         }
 
-        var program = HookCommand.Curl;
-        if (!(Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Any(folder => File.Exists(Path.Combine(folder, program))))
+        if (Programs.Find(HookCommand.Curl) is null)
         {
             changes.Notes.Add("curl was not found. The hooks have no effect until you install it.");
         }
     }
 
-    /// <inheritdoc/>
-    public void Uninstall(McpClientConfiguration client, FileChanges changes)
+    /// <summary>Removes the hooks.</summary>
+    public static void Uninstall(McpClientConfiguration client, FileChanges changes)
     {
         if (Locate(client) is not var (file, events))
         {

@@ -1,3 +1,6 @@
+using Hyperspace.Actors.Common;
+using Hyperspace.Client;
+
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
 /// <summary>Describes an MCP client and the locations of its user-level configuration.</summary>
@@ -17,14 +20,22 @@ internal sealed record McpClientConfiguration(string Name, string Title, string 
     public const string Copilot = "copilot";
 
     /// <summary>The supported clients, with their configuration paths resolved from this process's environment.</summary>
-    public static IReadOnlyList<McpClientConfiguration> All { get; } =
-        Locate(
-            Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify),
-            Environment.GetEnvironmentVariable
-        );
+    public static IReadOnlyList<McpClientConfiguration> All { get; } = Locate(PeerLocation.HomeDirectory, Environment.GetEnvironmentVariable);
 
     /// <summary>Whether the client supports the hooks and the skill.</summary>
     public bool IsCodingAgent => Name is Claude or Codex or Gemini or OpenCode or Copilot;
+
+    /// <summary>The Agent Skill that explains when to search for lessons and when to report them.</summary>
+    public string SkillFile => Path.Combine(Folder, "skills", "hyperspace-lessons", "SKILL.md");
+
+    /// <summary>The file that records <c>--no-hooks</c>, so that a later install does not add the hooks and the skill again.</summary>
+    public string NoHooksFile => Path.Combine(Folder, "hyperspace-no-hooks");
+
+    /// <summary>Whether the client has run for this user, or is on the PATH. Other programs also write to a client's skills folder.</summary>
+    public bool IsDetected =>
+        Files.Any(File.Exists)
+        || (Directory.Exists(Folder) && Directory.EnumerateFileSystemEntries(Folder).Any(entry => Path.GetFileName(entry) != "skills"))
+        || Programs.Find(Name) is not null;
 
     /// <summary>Returns the supported clients. Each client's configuration paths are resolved by that client's own rules.</summary>
     /// <param name="home">The user's home directory.</param>

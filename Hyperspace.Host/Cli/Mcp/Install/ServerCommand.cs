@@ -1,5 +1,3 @@
-using Hyperspace.Host.Common;
-
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
 /// <summary>The command with which a client starts the MCP server.</summary>
@@ -12,28 +10,6 @@ internal sealed record ServerCommand(IReadOnlyList<string> Program, IReadOnlyLis
 
     /// <summary>The whole command line.</summary>
     public IReadOnlyList<string> Line => [.. Program, "mcp", .. Options];
-
-    /// <summary>
-    /// Returns the executable and leading arguments that start this program. Uses the name <c>hyperspace</c> if that name on the PATH refers to this program.
-    /// Otherwise uses the link that install.sh created, which stays valid when the program's folder is replaced, or else the program's full path.
-    /// </summary>
-    public static IReadOnlyList<string> FindProgram()
-    {
-        var (file, leadingArguments) = SelfProcess.GetCommand();
-        var onPath = (Environment.GetEnvironmentVariable("PATH") ?? "")
-            .Split(Path.PathSeparator)
-            .Select(folder => Path.Combine(folder, Path.GetFileName(file)))
-            .FirstOrDefault(File.Exists);
-        var installed = Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".local", "bin", Path.GetFileName(file));
-        var command =
-            leadingArguments.Count > 0 ? file
-            : ResolvesToThisProgram(onPath) ? "hyperspace"
-            : ResolvesToThisProgram(installed) ? installed
-            : file;
-        return [command, .. leadingArguments];
-
-        bool ResolvesToThisProgram(string? path) => File.Exists(path) && (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) == file;
-    }
 
     /// <summary>Returns the first value of an option, or null if the option is absent.</summary>
     public string? GetOption(string name) => FindValues(name).Select(found => found.Value).FirstOrDefault();

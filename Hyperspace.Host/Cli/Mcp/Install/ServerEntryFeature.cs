@@ -4,7 +4,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Mcp.Install;
 
 /// <summary>The <c>hyperspace</c> entry in a client's list of MCP servers. Settings other than the command line belong to the user.</summary>
-internal sealed class ServerEntryFeature : IClientFeature
+internal static class ServerEntryFeature
 {
     private const string ServerName = "hyperspace";
 
@@ -34,8 +34,8 @@ internal sealed class ServerEntryFeature : IClientFeature
     /// <summary>Creates the entry in the form that most clients use.</summary>
     public static JsonObject CreateEntry(ServerCommand server) => new() { ["command"] = server.Line[0], ["args"] = ToArray(server.Line.Skip(1)) };
 
-    /// <inheritdoc/>
-    public void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
+    /// <summary>Adds or updates the entry.</summary>
+    public static void Install(McpClientConfiguration client, ServerCommand server, FileChanges changes)
     {
         var (file, path) = (FindFile(client, changes), GetPath(client));
         var state = changes.Read(file) is null ? "new" : "existing";
@@ -65,8 +65,8 @@ internal sealed class ServerEntryFeature : IClientFeature
         }
     }
 
-    /// <inheritdoc/>
-    public void Uninstall(McpClientConfiguration client, FileChanges changes)
+    /// <summary>Removes the entry.</summary>
+    public static void Uninstall(McpClientConfiguration client, FileChanges changes)
     {
         foreach (var file in client.Files)
         {

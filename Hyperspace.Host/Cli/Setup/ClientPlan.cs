@@ -1,0 +1,54 @@
+using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Setup;
+
+/// <summary>The changes that connect one client to a peer.</summary>
+/// <param name="Client">The client.</param>
+/// <param name="Server">The command that the client must run, or null if the client cannot be configured.</param>
+/// <param name="IsConnected">Whether the client already has an entry, a hook or a skill for this peer.</param>
+/// <param name="Changes">The files to write. Empty if the client is up to date.</param>
+/// <param name="Problem">The reason that the client cannot be configured, or null.</param>
+internal sealed record ClientPlan(
+    McpClientConfiguration Client,
+    ServerCommand? Server,
+    bool IsConnected,
+    IReadOnlyList<FileChange> Changes,
+    string? Problem = null
+)
+{
+    /// <summary>Plans the changes for each client on this machine. One client's invalid file does not affect the others.</summary>
+    public static List<ClientPlan> ForDetected(string data) =>
+        [.. McpClientConfiguration.All.Where(client => client.IsDetected).Select(client => For(client, data))];
+
+    /// <summary>Returns the line for the preview.</summary>
+    public string Describe() =>
+        Problem is not null ? $"Skip {Client.Title}. {Problem}"
+        : Changes is [] ? $"Keep {Client.Title} connected."
+        : $"Connect {Client.Title} by editing:{string.Concat(Changes.Select(change => $"\n      {change.Path}"))}";
+
+    /// <summary>Writes the changes.</summary>
+    public void Apply()
+    {
+        if (Changes is not [])
+        {
+            new ClientInstaller(Client, Server!.DataDirectory!).Install(Server);
+            Console.Out.WriteLine($"Connected {Client.Title}.");
+        }
+    }
+
+    private static ClientPlan For(McpClientConfiguration client, string data)
+    {
+        try
+        {
+            var (installer, current) = (new ClientInstaller(client, data), ServerEntryFeature.ReadCommand(client, SelfProcess.GetInstalledCommand()));
+            var isOurs = Path.GetRelativePath(current.DataDirectory ?? data, data) == ".";
+            var server = current.WithDataDirectory(isOurs ? current.DataDirectory ?? data : data);
+            return new(client, server, isOurs && installer.PlanUninstall().Changed.Count > 0, installer.PlanInstall(server).Changed);
+        }
+        catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)
+        {
+            return new(client, null, false, [], e.Message);
+        }
+    }
+}

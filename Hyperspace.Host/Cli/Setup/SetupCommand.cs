@@ -1,0 +1,237 @@
+using System.CommandLine;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Cli.Background;
+using Hyperspace.Host.Cli.Backups;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Host.Cli.Setup;
+
+/// <summary>The <c>hyperspace setup</c> command. Every step can be repeated, so the command also repairs an installation.</summary>
+internal sealed class SetupCommand(ParseResult parsed, string data, CancellationToken cancellationToken)
+{
+    private const string DefaultCircle = "team";
+    private const int MaxRelayWaitSeconds = 20;
+    private static readonly Argument<string?> Ticket = new("TICKET")
+    {
+        Description = "A teammate's ticket (default: HYPERSPACE_TICKET, or else create a circle).",
+        Arity = ArgumentArity.ZeroOrOne,
+    };
+    private static readonly Option<bool> Yes = new("--yes", "-y") { Description = "Make all listed changes without asking for confirmation." };
+    private static readonly Option<bool> NoImport = new("--no-import") { Description = "Do not import instruction files and transcripts." };
+    private static readonly Option<bool> NoSkills = new("--no-skills") { Description = "Do not follow the circle's skills." };
+    private static readonly Option<bool> Refresh = new("--refresh") { Description = "Only move an existing setup to this version, as the installer does." };
+
+    public static Command Create() =>
+        new Command("setup", "Start the peer, join your team and connect your coding agents. Also accepts the settings of 'start'.")
+        {
+            Ticket,
+            Yes,
+            NoImport,
+            NoSkills,
+            Refresh,
+        }
+            .WithSettings(PeerSettings.All, isHidden: true)
+            .WithHandler(
+                (parsed, cancellationToken) =>
+                    parsed.GetValue(CommonOptions.Json)
+                        ? throw CommandException.Usage("setup prints no JSON. Check its exit code, or run 'hyperspace doctor --json'.")
+                    : !parsed.GetValue(Refresh) ? new SetupCommand(parsed, parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken).RunAsync()
+                    : UserService.DataDirectory is { } data ? new SetupCommand(parsed, data, cancellationToken).RefreshAsync()
+                    : Task.FromResult(0)
+            );
+
+    private async Task<int> RunAsync()
+    {
+        if (UserService.DataDirectory is { } other && !UserService.IsSetUp(data))
+        {
+            throw new CommandException($"Your agents are set up with {other}. Pass --data {other}, or run 'hyperspace uninstall' first.");
+        }
+
+        // --circle names the circle to create, so it cannot be the scope of the calls.
+        ApiClient.UseProject(null);
+        var ticket = parsed.GetValue(Ticket) ?? (Environment.GetEnvironmentVariable("HYPERSPACE_TICKET") is { Length: > 0 } variable ? variable : null);
+        var (options, service, clients) = (ReadUnattended(Settings.For(parsed)), UserService.For(data), ClientPlan.ForDetected(data));
+        var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
+        PrintPlan(options, hasManager ? service : null, clients, isJoining: ticket is not null);
+        if (!parsed.GetValue(Yes))
+        {
+            await Confirmation.ConfirmAsync("Continue?", "Nothing was changed.", "make these changes", cancellationToken);
+        }
+
+        await StartAsync(hasManager ? service : null);
+        clients.ForEach(client => client.Apply());
+        using var api = ApiClient.ForDataDirectory(data);
+        var circle = await EnterCircleAsync(api, ticket);
+        if (
+            circle is not null
+            && !parsed.GetValue(NoSkills)
+            && options.SkillFolders.Installed.Count > 0
+            && !(await api.CallAsync(new SkillsList(), cancellationToken)).Following.Contains(circle.Name)
+            && (parsed.GetValue(Yes) || await Confirmation.AskAsync($"Keep the approved skills of '{circle.Name}' installed?", cancellationToken))
+        )
+        {
+            await api.CallAsync(new SkillsFollow(circle.Name), cancellationToken);
+        }
+
+        var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("learn", "import", $"--yes={parsed.GetValue(Yes)}");
+        Console.Out.WriteLine("\nChecking the peer, and sending a test lesson through the hook:");
+        var code = Math.Max(importCode, await InvokeAsync("doctor"));
+        Console.Out.WriteLine(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
+        if (circle is { Role: "admin", Members: 1 })
+        {
+            await InviteAsync(api, circle.Name, options.JoinsNetwork);
+        }
+
+        return code;
+    }
+
+    private async Task<int> RefreshAsync()
+    {
+        ReadUnattended(new Settings(data, isAutomatic: true));
+        await StopIfAsync(isChanged: false);
+        await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
+        ClientPlan.ForDetected(data).FindAll(client => client.IsConnected).ForEach(client => client.Apply());
+        Console.Out.WriteLine("The peer is running this version.");
+        return 0;
+    }
+
+    private PeerOptions ReadUnattended(Settings settings) =>
+        settings.ReadDatabase()?.Cluster is not null ? throw CommandException.Usage("A cluster cannot run as a per-user service. Use 'hyperspace start'.")
+        : settings.PasswordFile is null && KeyErrors.Translate(() => IdentityStore.IsWalletEncrypted(data))
+            ? throw new CommandException($"The wallet is encrypted, so the peer cannot start unattended. Run setup with {PeerSettings.PasswordFile.Option}.")
+        : settings.Read().Options;
+
+    private void PrintPlan(PeerOptions options, UserService? service, List<ClientPlan> clients, bool isJoining)
+    {
+        string?[] changes =
+        [
+            $"Run a peer with its keys and data in {data}.",
+            service is null
+                ? "Let your agents start the peer when needed: no service manager is available."
+                : $"Start the peer at login as a {service.Title}: {service.DefinitionFile}",
+            .. clients.Select(client => client.Describe()).DefaultIfEmpty("Connect no coding agent, because none was found."),
+            isJoining ? "Join the ticket's circle." : "Create a circle, which is your team's private group, unless you are in one.",
+            parsed.GetValue(NoSkills) || options.SkillFolders.Installed is []
+                ? null
+                : $"Offer to install the circle's approved skills in {string.Join(" and ", options.SkillFolders.Installed)}.",
+            parsed.GetValue(NoImport) ? null : "Offer to import your instruction files and your agents' transcripts. They stay private.",
+        ];
+        string[] shared =
+        [
+            $"The circle sees the name '{options.DisplayName}', and the lessons, runs and shared notes that your agents record in any project.",
+            "To keep a project out, run 'hyperspace circle use private --folder DIR'. 'hyperspace shared' lists everything that was sent.",
+            options.Share == ShareMode.None ? "Other peers receive no runs."
+            : options.Share == ShareMode.Outlines ? "Other peers can receive outlines of runs, without your text. To prevent that, pass --share none."
+            : "Anyone can read the runs and lessons that belong to no circle, because of --share public.",
+            .. new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off),
+        ];
+        Console.Out.WriteLine($"Setup will:\n  - {string.Join("\n  - ", changes.OfType<string>())}\n\nSharing:\n  {string.Join("\n  ", shared)}");
+        Console.Out.WriteLine("\n'hyperspace uninstall' undoes the changes and keeps the data.\n");
+    }
+
+    private async Task StartAsync(UserService? service)
+    {
+        await SettingsUpgrade.RunAsync(data, cancellationToken);
+        var settings = Settings.For(parsed);
+        settings.Warnings.ForEach(Console.Error.WriteLine);
+        var isServiceNew =
+            service is not null
+            && (
+                !File.Exists(service.DefinitionFile)
+                || (await File.ReadAllTextAsync(service.DefinitionFile, cancellationToken)).TrimEnd() != service.Definition
+                || await UserService.RunAsync(service.Query, cancellationToken) is not null
+            );
+        await StopIfAsync(isServiceNew || settings.HasUnsavedValues);
+
+        // The service starts without this command's options and variables.
+        PrivateFiles.CreateDirectory(data);
+        settings.SaveAll();
+        Directory.CreateDirectory(Path.GetDirectoryName(UserService.SetupFile)!);
+        await File.WriteAllTextAsync(UserService.SetupFile, data + "\n", cancellationToken);
+        if (isServiceNew && await service!.InstallAsync(cancellationToken) is { } error)
+        {
+            await Console.Error.WriteLineAsync($"Cannot register the {service.Title} ({error}). Your agents start the peer when needed.");
+        }
+
+        await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
+        Console.Out.WriteLine("The peer is running.");
+    }
+
+    /// <summary>Stops a running peer whose configuration has changed or whose program is out of date.</summary>
+    private async Task StopIfAsync(bool isChanged)
+    {
+        if (DataDirectoryLock.IsHeld(data))
+        {
+            await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
+            if (isChanged || (await SetupDiagnosis.AskPeerAsync(data, cancellationToken))?.Findings.Any(found => found.Part == PeerDiagnosis.Program) != false)
+            {
+                await BackgroundCommands.StopAsync(data, cancellationToken);
+            }
+        }
+    }
+
+    /// <summary>Creates or joins a circle, and returns it if it is the only one. With several circles, the user chooses per project.</summary>
+    private async Task<Circle?> EnterCircleAsync(ApiClient api, string? ticket)
+    {
+        var before = await api.CallAsync(new CircleList(), cancellationToken);
+        string[] command =
+            ticket is not null ? ["join", ticket]
+            : before is [] ? ["create", parsed.GetValue(CommonOptions.Circle) ?? DefaultCircle]
+            : [];
+
+        // A rebuilt container still has its expired ticket in the environment.
+        var isRequired = parsed.GetValue(Ticket) is not null || before.All(circle => circle.Role == "removed");
+        if (command is not [] && await InvokeAsync(["circle", .. command]) != 0 && isRequired)
+        {
+            throw new CommandException("Setup is incomplete: the peer is running, but did not enter the circle. Fix the problem above, then run setup again.");
+        }
+
+        // A user who first ran setup without the ticket would otherwise share nothing with the team.
+        var after = await api.CallAsync(new CircleList(), cancellationToken);
+        if (before is [{ Name: DefaultCircle, Members: 1, IsDefault: true }] && after.FirstOrDefault(circle => circle.Name != DefaultCircle) is { } joined)
+        {
+            after = await api.CallAsync(new CircleSetDefault(joined.Name), cancellationToken);
+            Console.Out.WriteLine($"Setup has made '{joined.Name}' the default for all projects, because you are alone in '{DefaultCircle}'.");
+        }
+
+        return after is [{ IsDefault: true } only] ? only : null;
+    }
+
+    private async Task InviteAsync(ApiClient api, string circle, bool joinsNetwork)
+    {
+        // A ticket contains the peer's addresses, and a new peer needs a moment to find a relay.
+        for (
+            var seconds = 0;
+            await api.CallAsync(new NodeInfo(), cancellationToken) is var info && NetworkText.GetTicketWarning(info.Network, info.Listen) is { } warning;
+            seconds++
+        )
+        {
+            if (!joinsNetwork || seconds == MaxRelayWaitSeconds)
+            {
+                await Console.Error.WriteLineAsync(warning);
+                break;
+            }
+
+            await Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken);
+        }
+
+        var invitation = await api.CallAsync(new CircleInvite(circle), cancellationToken);
+        Console.Out.WriteLine(
+            $"Send this command privately to a teammate, and stay online until they have run it:\n\n  hyperspace setup {invitation.Ticket}\n"
+        );
+        Console.Out.WriteLine($"The ticket admits one machine within 24 hours. For another ticket, run: hyperspace circle invite {circle}");
+    }
+
+    private Task<int> InvokeAsync(params string[] arguments) =>
+        parsed.RootCommandResult.Command.Parse([.. arguments, "--data", data]).InvokeAsync(new() { ProcessTerminationTimeout = null }, cancellationToken);
+}

@@ -1,0 +1,140 @@
+using System.Diagnostics;
+using System.Text.Json;
+using Hyperspace.Actors.Common;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.Health;
+using Hyperspace.Host.Cli.Background;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Mcp.Install;
+using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common;
+using Hyperspace.Host.Common.Configuration;
+using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Host.Cli.Setup;
+
+/// <summary>Checks what <c>hyperspace setup</c> installed: the service, the clients' files and the path of a lesson through a hook.</summary>
+internal static class SetupDiagnosis
+{
+    private const string Repair = "Run 'hyperspace setup'.";
+
+    // The first search loads the model, which can outlast several hooks on a busy machine.
+    private const int MaxHookAttempts = 20;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan DiagnoseTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>Requests the peer's own diagnosis. Returns null if there is no valid response.</summary>
+    public static async Task<Diagnosis?> AskPeerAsync(string data, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var api = ApiClient.ForDataDirectory(data, DiagnoseTimeout);
+            return await api.CallAsync(new NodeDiagnose(), cancellationToken);
+        }
+        catch (CommandException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Adds the checks of the installation to the peer's diagnosis.</summary>
+    public static async Task<Diagnosis> ExtendAsync(Diagnosis peer, string data, bool isRunning, CancellationToken cancellationToken)
+    {
+        var (service, checks) = (UserService.For(data), ClientPlan.ForDetected(data).ToDictionary(plan => plan.Client.Name, CheckClient));
+        if (checks.Count == 0)
+        {
+            checks["agents"] = Findings.Warning("agents", "No coding agent was found.", "Install one, then run 'hyperspace setup'.");
+        }
+
+        if (await UserService.RunAsync(service.Probe, cancellationToken) is null)
+        {
+            checks["service"] = await UserService.RunAsync(service.Query, cancellationToken) is null
+                ? null
+                : Findings.Warning("service", $"The {service.Title} is missing or disabled, so the peer does not start at login.", Repair);
+        }
+
+        if (isRunning)
+        {
+            checks["hooks"] = await CheckHookAsync(data, cancellationToken);
+        }
+
+        return Findings.ToDiagnosis([.. peer.Checked, .. checks.Keys], [.. peer.Findings, .. checks.Values]) with
+        {
+            Disk = peer.Disk,
+        };
+    }
+
+    /// <summary>Returns the reason that no hook can reach a running peer, or null.</summary>
+    public static Finding? CheckHookRequirements(string data) =>
+        Programs.Find(HookCommand.Curl) is null ? Findings.Broken("hooks", "curl was not found, so hooks deliver no lessons.", "Install curl.")
+        : !File.Exists(LocalConnection.GetSocketPath(data))
+            ? Findings.Broken("hooks", "The peer has no socket for hooks.", "Check 'hyperspace logs', and restart the peer.")
+        : null;
+
+    /// <summary>Runs the hook command with an event of Claude Code, in new sessions, until its output contains a text. Returns whether it did.</summary>
+    public static async Task<bool> ReachesHookAsync(string data, Dictionary<string, object> input, string expected, CancellationToken cancellationToken)
+    {
+        var command = HookCommand.GetArguments(data, McpClientConfiguration.Claude);
+        for (var attempt = 0; attempt < MaxHookAttempts; attempt++)
+        {
+            (input["session_id"], input["cwd"]) = (Guid.NewGuid(), data);
+            var result = await ChildProgram.RunAsync(new ProcessStartInfo(command[0], command.Skip(1)), JsonSerializer.Serialize(input), cancellationToken);
+            if (result.Text.Contains(expected, StringComparison.Ordinal))
+            {
+                return true;
+            }
+
+            await Task.Delay(RetryDelay, RealTime.Clock, cancellationToken);
+        }
+
+        return false;
+    }
+
+    private static Finding? CheckClient(ClientPlan plan) =>
+        plan switch
+        {
+            { Problem: { } problem } => Findings.FromMessage(plan.Client.Name, problem, Repair),
+            { IsConnected: false } => Findings.Warning(plan.Client.Name, $"{plan.Client.Title} is not connected to this peer.", Repair),
+            { Changes: [var first, ..] } => Findings.Broken(plan.Client.Name, $"The Hyperspace entries in {first.Path} are missing or out of date.", Repair),
+            _ => HookFeature.FindRemainingStep(plan.Client) is { } step
+                ? Findings.Warning(plan.Client.Name, $"{plan.Client.Title} does not run the hooks.", step)
+                : null,
+        };
+
+    private static async Task<Finding?> CheckHookAsync(string data, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (CheckHookRequirements(data) is { } missing)
+            {
+                return missing;
+            }
+
+            if (SettingTypes.Is(new Settings(data)[PeerSettings.Get("lesson-hooks")], "off"))
+            {
+                return Findings.Warning("hooks", "Hooks are turned off.", "To deliver lessons, run 'hyperspace config set lesson-hooks deny'.");
+            }
+
+            using var api = ApiClient.ForDataDirectory(data).InProject(data);
+            var text = $"The hyperspace doctor sends the temporary probe lesson {Guid.NewGuid().ToString()[..8]} through a hook.";
+            var lesson = await api.CallAsync(new LessonsAdd(text, Audience: "private"), cancellationToken);
+            try
+            {
+                return await ReachesHookAsync(data, new() { ["hook_event_name"] = "UserPromptSubmit", ["prompt"] = text }, text, cancellationToken)
+                    ? null
+                    : Findings.Broken("hooks", "A test lesson did not reach the hook.", "Check that curl supports --unix-socket, and see 'hyperspace logs'.");
+            }
+            finally
+            {
+                await api.CallAsync(new LessonsDelete(lesson.Id), CancellationToken.None);
+            }
+        }
+        catch (CommandException e)
+        {
+            return Findings.Broken("hooks", "The test lesson could not be recorded or deleted.", e.Message);
+        }
+    }
+}

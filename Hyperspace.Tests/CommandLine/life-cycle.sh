@@ -1,0 +1,121 @@
+#!/bin/bash
+# The life cycle of an installation, and the recipes in examples/. LifeCycleTests runs it as an ordinary user in new network and PID namespaces.
+# Usage, in an empty folder: life-cycle.sh BUILD REPOSITORY RUNTIME life_cycle|recipes
+set -Eeu
+root=$PWD build=$1 repository=$2 runtime=$3
+trap 'echo "Line $LINENO failed: $BASH_COMMAND" >&2' ERR
+export HYPERSPACE_DOWNLOAD_URL=file://$root/release
+unset SHELL HYPERSPACE_SKILLS_HOME
+[ "$(id -u)" != 0 ]
+
+# The libraries are links, which saves compressing hundreds of megabytes for each version.
+release() {
+    local name=hyperspace-$1-$runtime
+    mkdir -p "release/$name"
+    cp "$build"/hyperspace{,.dll} "release/$name"
+    for file in "$build"/*; do [ -e "release/$name/${file##*/}" ] || ln -s "$file" "release/$name"; done
+    cp "$repository/packaging/install.sh" release
+    (cd release && tar -c "$name" | gzip -1 >"$name.tar.gz" && sha256sum "$name.tar.gz" >SHA256SUMS)
+}
+login() { export HOME=$root/$1 && mkdir -p "$HOME/.claude/projects"; }
+install() { sh -s -- "$@" <release/install.sh; }
+hyperspace() { ~/.local/bin/hyperspace "$@"; }
+peer() { pgrep -f "^$HOME/.local/bin/hyperspace start"; }
+has() { local text && text=$(cat) && echo "$text" && [[ $text == *"$1"* ]]; }
+fails() { ! "$@"; }
+eventually() { for _ in $(seq 240); do "$@" && return; sleep 0.5; done; false; }
+files() { (cd && find . -type f ! -path './.hyperspace/*' ! -name .profile ! -name .bashrc ! -name .zshrc -exec sha256sum {} + | sort); }
+setting() { node -p "JSON.parse(fs.readFileSync(0, 'utf8').replace(/^\/\/.*/gm, '')).$2" <"$1"; }
+is_stopped() {
+    echo '{"session_id":"'$SRANDOM'","cwd":"/","hook_event_name":"PreToolUse","tool_name":"Bash","tool_input":{"command":"make reset-db"}}' |
+        sh -c "$(setting ~/.claude/settings.json 'hooks.PreToolUse[0].hooks[0].command')" | grep -q 'shared database'
+}
+add_lesson() { hyperspace lessons add 'Never run `make reset-db`: it wipes the shared database.'; }
+
+life_cycle() {
+    login "Ann's home"
+    mkdir ~/.codex skill
+    printf '{ "theme": "dark", "mcpServers": {} }' >~/.claude.json
+    printf '# Mine\nmodel = "x"' >~/.codex/config.toml
+    printf -- '---\nname: skill\ndescription: Use to deploy.\n---\nDeploy on Tuesdays.\n' >skill/SKILL.md
+    before=$(files)
+    install
+    fails hyperspace setup </dev/null | has "$HOME/.claude.json"
+    [ ! -e ~/.hyperspace ]
+    hyperspace setup --yes | tee setup.log | has 'Setup is complete'
+    add_lesson
+    hyperspace skills add skill
+    eventually test -e ~/.claude/skills/skill/SKILL.md
+
+    # A second user finds the default ports taken. Repeating the command repairs a client, and does not restart the peer.
+    (
+        login bob
+        install
+        hyperspace setup --yes "$(grep -o 'hscircle1.*' setup.log)"
+        rm ~/.claude/settings.json
+        fails hyperspace doctor | has 'broken   claude'
+        first=$(peer)
+        hyperspace setup --yes --no-import "$(grep -o 'hscircle1.*' setup.log)"
+        [ "$(peer)" = "$first" ]
+        eventually is_stopped
+        rm ~/.local/share/hyperspace/*/hyperspace.dll
+        "$build/hyperspace" doctor | has 'broken   program'
+        kill "$first"
+    )
+
+    # After a reboot, a client without the shell's PATH starts the MCP server. Then the peer crashes during the session.
+    kill -9 "$(peer)"
+    sleep infinity | "$(setting ~/.claude.json mcpServers.hyperspace.command)" mcp &
+    server=$!
+    eventually is_stopped
+    for version in 2 3; do
+        release $version
+        install
+        readlink "/proc/$(peer)/exe" | has "hyperspace-$version"
+    done
+    [ -e "$(readlink "/proc/$server/exe")" ]
+    kill -9 "$(peer)"
+    eventually is_stopped
+    readlink "/proc/$(peer)/exe" | has hyperspace-3
+    hyperspace doctor | has hooks
+    hyperspace lessons list --circle all --json | has '"total":1'
+
+    install --uninstall
+    eventually fails peer
+    diff <(echo "$before") <(files)
+    [ -e ~/.hyperspace/identity.key ]
+
+    HOME=/missing fails "$build/hyperspace" start --detach 2>&1 | tee missing.log | has /missing
+    fails grep '   at ' missing.log
+    [ ! -e .hyperspace ]
+}
+
+recipes() {
+    login admin
+    install
+    member=$(hyperspace setup --yes --no-import | grep -o 'hscircle1.*')
+    guest=$(hyperspace circle invite team --guest 6h --expires 90d)
+    add_lesson
+    admin=$(peer)
+
+    login job
+    HYPERSPACE_TICKET=$guest bash -ec "$(sed -n 's/^ *- run: //p' "$repository/examples/ci/workflow.yml")"
+    eventually is_stopped
+    kill -9 "$(peer)"
+
+    # A rebuild keeps only the volume, and the admin is offline by then.
+    mkdir -m 700 volume
+    export HYPERSPACE_DATA=$root/volume HYPERSPACE_TICKET=$member
+    for container in first rebuilt; do
+        login $container
+        for step in onCreate postCreate postStart; do
+            sh -c "$(setting "$repository/examples/devcontainer/devcontainer.json" ${step}Command)"
+        done
+        eventually is_stopped
+        kill -9 "$(peer)" $admin
+        admin=
+    done
+}
+
+release 1
+"$4"
