@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Tests.Interop;

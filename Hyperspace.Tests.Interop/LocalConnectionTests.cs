@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Cli.Mcp;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Clusters;

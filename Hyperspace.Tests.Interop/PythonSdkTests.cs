@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Interop;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Interop;
 

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
 using ModelContextProtocol.Client;

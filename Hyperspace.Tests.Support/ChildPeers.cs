@@ -1,4 +1,3 @@
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Tests;

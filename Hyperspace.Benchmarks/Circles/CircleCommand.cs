@@ -8,8 +8,8 @@ using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Benchmarks.Compare;
 using Hyperspace.Benchmarks.Lessons;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Libp2p.Keys;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Circles;
 

@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
+using Hyperspace.Tests;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Benchmarks.Clusters;

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Host.Cli.Backups;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Loop;

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Host.Cli.Backups;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests;
 using Hyperspace.Tests.Clusters;
 using Hyperspace.Tests.Interop;

@@ -1,5 +1,5 @@
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Compare;
 

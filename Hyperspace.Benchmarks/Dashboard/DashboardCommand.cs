@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Dashboard;

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests;
 using Hyperspace.Tests.Circles;
 

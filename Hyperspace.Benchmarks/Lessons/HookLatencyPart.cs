@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Lessons;
 

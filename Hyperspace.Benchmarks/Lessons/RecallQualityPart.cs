@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Tests;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 using Hyperspace.Tests.Interop;
 
 namespace Hyperspace.Benchmarks.Libp2p;

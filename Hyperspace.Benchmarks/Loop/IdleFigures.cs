@@ -1,5 +1,5 @@
 using System.Globalization;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Loop;
 

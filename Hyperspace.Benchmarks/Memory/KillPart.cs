@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Memory;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Memory;
 

@@ -14,11 +14,11 @@ using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Tests;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Hyperspace.Benchmarks.Payments;

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Speed;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;
 

@@ -7,7 +7,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;
 

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Profiles;
 

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
 using Hyperspace.Benchmarks.Payments;
 using Hyperspace.Benchmarks.Speed;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Benchmarks.Profiles;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Speed;
 

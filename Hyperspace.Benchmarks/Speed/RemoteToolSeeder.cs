@@ -9,11 +9,11 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Matrix;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Tests;
 using Hyperspace.Tests.Circles;
 
 namespace Hyperspace.Benchmarks.Speed;

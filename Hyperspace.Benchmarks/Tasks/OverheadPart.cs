@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Hyperspace.Benchmarks.Loop;
-using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Tests;
 
 namespace Hyperspace.Benchmarks.Tasks;
 

@@ -1,6 +1,5 @@
 using System.Net.NetworkInformation;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Circles;
 

@@ -14,7 +14,6 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Backups;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Common.Logging;

@@ -6,7 +6,6 @@ using AkkaRemote;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Cli.Backups;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Remoting;
 using Hyperspace.Host.Process;

@@ -5,7 +5,6 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Host.Endpoints.Remoting;
 using Hyperspace.Host.Process;

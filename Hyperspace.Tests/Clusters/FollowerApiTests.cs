@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Backups;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Loop;
 

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Host.Cli.Backups;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.CommandLine;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;

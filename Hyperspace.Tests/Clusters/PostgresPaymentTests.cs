@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Loop;
 using Xunit.Abstractions;

@@ -7,7 +7,6 @@ using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Engine;
 

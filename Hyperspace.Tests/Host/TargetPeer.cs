@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.Multiformats;
 

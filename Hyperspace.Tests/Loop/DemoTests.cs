@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Loop;
@@ -7,44 +5,26 @@ namespace Hyperspace.Tests.Loop;
 public class DemoTests
 {
     [ThoroughFact]
-    public async Task Demo_discovers_runs_settles_learns_and_gossips_across_three_processes()
+    public async Task Demo_discovers_runs_settles_learns_and_gossips_across_three_peers()
     {
         var directory = Directory.CreateTempSubdirectory("hyperspace-demo-test-");
         try
         {
             var phases = new List<string>();
             using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-            var report = await new DemoScenario(directory.FullName, Path.Combine(Root(), "docs"), step => phases.Add(step.Phase)).RunAsync(deadline.Token);
+            var report = await new DemoScenario(directory.FullName, step => phases.Add(step.Phase), deadline.Token).RunAsync();
 
             Assert.Equal(
-                ["start", "start", "start", "circle", "offer", "discover", "fail alone", "discover", "run", "approve", "gossip", "shared", "learned", "ledger"],
+                ["start", "circle", "lesson", "stopped", "offer", "discover", "fail alone", "run", "approve", "gossip", "shared", "learned", "ledger"],
                 phases
             );
-            Assert.True(DemoReport.GetSuccessRate(report.Before) < DemoReport.GetSuccessRate(report.After));
-            Assert.Equal(1, DemoReport.GetSuccessRate(report.After));
-            Assert.Equal(report.Money.Sum(m => m.PaidOverChannels), report.Money.Sum(m => m.Received));
-            Assert.NotEmpty(report.Bullets);
-            Skip.IfNot(OperatingSystem.IsLinux(), "The check for leftover processes reads /proc.");
-            Assert.DoesNotContain(Process.GetProcesses(), p => CommandLineOf(p).Contains(directory.FullName, StringComparison.Ordinal));
+            Assert.Equal((0, 1), (report.SuccessBefore, report.SuccessAfter));
+            Assert.Equal(0.024m, report.Paid);
+            Assert.NotEmpty(report.Lessons);
         }
         finally
         {
             directory.Delete(recursive: true);
         }
     }
-
-    private static string CommandLineOf(Process process)
-    {
-        try
-        {
-            return File.ReadAllText($"/proc/{process.Id}/cmdline");
-        }
-        catch (IOException)
-        {
-            // The process has exited.
-            return "";
-        }
-    }
-
-    private static string Root([CallerFilePath] string thisFile = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(thisFile)!, "..", ".."));
 }

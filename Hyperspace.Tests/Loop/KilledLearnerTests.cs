@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Matrix.Model;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Network;
 using Xunit.Abstractions;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Matrix.Search;
 using Hyperspace.Actors.Search;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Keys;
 

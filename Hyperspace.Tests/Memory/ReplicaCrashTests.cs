@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 
 namespace Hyperspace.Tests.Memory;
 

@@ -1,7 +1,6 @@
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Loop;
 
 namespace Hyperspace.Tests.Telemetry;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Tests.Telemetry;

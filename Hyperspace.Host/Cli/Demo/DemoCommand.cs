@@ -1,6 +1,7 @@
 using System.CommandLine;
+using System.Text.Json;
+using Hyperspace.Client;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Common;
 using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Demo;
@@ -10,35 +11,23 @@ internal static class DemoCommand
 {
     public static Command Create()
     {
-        var documents = new Option<DirectoryInfo>("--docs")
+        var keep = new Option<bool>("--keep") { Description = "Keep the peers' data directories." };
+        var command = new Command("demo", "Run a demo with three local peers. A teammate's lesson stops a mistake, and agents buy a tool and learn to use it.")
         {
-            Description = "The folder of documents that peer B offers for search.",
-            DefaultValueFactory = _ => new DirectoryInfo(Path.Combine(AppContext.BaseDirectory, "docs")),
-        };
-        var keep = new Option<bool>("--keep") { Description = "Keep the peers' data directories and logs." };
-        var command = new Command("demo", "Run a demo with three local peers. The peers discover a tool, call it, pay for the call and share lessons.")
-        {
-            documents,
             keep,
         };
         return command.WithHandler(
             async (parsed, cancellationToken) =>
             {
                 var json = parsed.GetValue(CommonOptions.Json);
-                var folder = parsed.GetValue(documents)!;
-                if (!folder.Exists)
-                {
-                    throw new CommandException($"Folder {folder.FullName} does not exist. Specify a folder with --docs.");
-                }
-
                 var directory = Directory.CreateTempSubdirectory("hyperspace-demo-");
                 try
                 {
-                    var scenario = new DemoScenario(directory.FullName, folder.FullName, json ? _ => { } : PrintStep);
-                    var report = await scenario.RunAsync(cancellationToken);
+                    var scenario = new DemoScenario(directory.FullName, json ? _ => { } : PrintStep, cancellationToken);
+                    var report = await scenario.RunAsync();
                     if (json)
                     {
-                        Console.Out.WriteLine(report.ToJson().ToJsonString(JsonText.Plain));
+                        Console.Out.WriteLine(JsonSerializer.Serialize(report, ApiJson.Options));
                     }
                     else
                     {
@@ -51,7 +40,7 @@ internal static class DemoCommand
                 {
                     if (parsed.GetValue(keep))
                     {
-                        Console.Error.WriteLine($"Data and logs: {directory.FullName}");
+                        Console.Error.WriteLine($"Data: {directory.FullName}");
                     }
                     else
                     {
@@ -63,5 +52,5 @@ internal static class DemoCommand
     }
 
     private static void PrintStep(DemoStep step) =>
-        AnsiConsole.MarkupLineInterpolated($"[green]✔[/] [bold]{step.Phase, -12}[/] {step.Text} [grey]({step.Milliseconds:0} ms)[/]");
+        AnsiConsole.MarkupLineInterpolated($"[green]✔[/] [bold]{step.Phase, -12}[/] {step.Text} [grey]({step.Ms:0} ms)[/]");
 }

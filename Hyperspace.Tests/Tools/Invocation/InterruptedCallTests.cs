@@ -12,7 +12,6 @@ using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
-using Hyperspace.Host.Cli.Demo;
 using Hyperspace.Tests.Interop;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;

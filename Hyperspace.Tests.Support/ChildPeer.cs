@@ -1,13 +1,11 @@
 using System.Diagnostics;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 
-namespace Hyperspace.Host.Cli.Demo;
+namespace Hyperspace.Tests;
 
 /// <summary>Options for starting a child peer. By default, the peer listens on free loopback ports.</summary>
 /// <param name="Name">The peer's display name.</param>
@@ -54,18 +52,18 @@ internal sealed class ChildPeer : IAsyncDisposable
     private readonly string _faultFile;
     private bool _isDisposed;
 
-    private ChildPeer(ChildPeerOptions options, System.Diagnostics.Process process, JsonNode ready, TimeSpan startUp, string logFile)
+    private ChildPeer(ChildPeerOptions options, System.Diagnostics.Process process, ReadyEvent ready, TimeSpan startUp, string logFile)
     {
         Name = options.Name;
         _faultFile = GetFaultFile(options);
         _process = process;
         _draining = process.StandardOutput.ReadToEndAsync();
-        PeerId = ready["peerId"]!.GetValue<string>();
-        Listen = ready["listen"]![0]!.GetValue<string>();
+        PeerId = ready.PeerId;
+        Listen = ready.Listen[0];
         StartUp = startUp;
         LogFile = logFile;
-        ApiUrl = new Uri(ready["api"]!.GetValue<string>() + "/");
-        Token = File.ReadAllText(ready["tokenFile"]!.GetValue<string>());
+        ApiUrl = new Uri(ready.Api + "/");
+        Token = File.ReadAllText(ready.TokenFile);
 
         // The child itself reported its address, so it need not prove that it owns the port. An older build cannot.
         Api = options.Program is null
@@ -122,15 +120,15 @@ internal sealed class ChildPeer : IAsyncDisposable
         try
         {
             string? line;
-            JsonNode? ready;
+            ReadyEvent? ready;
             do
             {
                 // A follower prints another line when it becomes the leader.
                 line = await process.StandardOutput.ReadLineAsync(deadline.Token);
-                ready = line is null ? null : StrictJson.ParseNode(line);
-            } while (ready?["role"]?.GetValue<string>() == "follower");
+                ready = line is null ? null : JsonSerializer.Deserialize<ReadyEvent>(line, JsonSerializerOptions.Web);
+            } while (ready?.Role == "follower");
 
-            return ready?["event"]?.GetValue<string>() == "ready"
+            return ready?.Event == "ready"
                 ? new ChildPeer(options, process, ready, RealTime.Clock.GetElapsedTime(started), logFile)
                 : throw new CommandException($"Peer {name} failed to start: {line ?? "the process exited without output"}. Log: {File.ReadAllText(logFile)}");
         }
@@ -226,4 +224,6 @@ internal sealed class ChildPeer : IAsyncDisposable
         };
         process.BeginErrorReadLine();
     }
+
+    private sealed record ReadyEvent(string? Event, string? Role, string PeerId, string Api, string[] Listen, string TokenFile);
 }
