@@ -17,6 +17,7 @@ using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Micropayments.Charge;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -36,11 +37,13 @@ public sealed class ChatShop : IAsyncLifetime
 
     internal ScriptedModelHost Models => (ScriptedModelHost)_peer!.Services.GetRequiredService<IModelHost>();
 
-    internal Uri Url => new(_peer!.PayUrl!, "/v1/chat");
+    internal string Path { get; set; } = "/v1/chat";
+
+    internal Uri Url => new(_peer!.PayUrl!, Path);
 
     internal IReadOnlyActorRegistry Registry => _peer!.Services.GetRequiredService<IReadOnlyActorRegistry>();
 
-    private ReadOnlyMemory<byte> Wallet => _peer!.Services.GetRequiredService<PeerIdentity>().Wallet.Address;
+    internal ReadOnlyMemory<byte> Wallet => _peer!.Services.GetRequiredService<PeerIdentity>().Wallet.Address;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -84,13 +87,15 @@ public sealed class ChatShop : IAsyncLifetime
 
     internal async Task RestartAsync()
     {
+        // Credentials are bound to the URL.
+        var port = _peer?.PayUrl!.Port ?? PaidPair.FreePort();
         await (_peer?.DisposeAsync() ?? ValueTask.CompletedTask);
         _peer = await PeerProcess.StartAsync(
             new PeerOptions
             {
                 DataDirectory = _directory.FullName,
                 Chains = [Chain.Options],
-                Pay = new PayOptions { Listen = new(IPAddress.Loopback, 0) },
+                Pay = new PayOptions { Listen = new(IPAddress.Loopback, port) },
             },
             apiPort: 0,
             LogSettings.FromEnvironment(),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Inference.Selling;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Inference;
@@ -52,11 +53,8 @@ internal sealed class ScriptedModelHost(IModelHost real) : IModelHost
 
     public SoldModel? Find(string name) => Models.FirstOrDefault(model => model.Offer.Name == name);
 
-    public IAsyncEnumerable<ChatEvent> ChatAsync(SoldModel model, ChatRequest request, CancellationToken cancellationToken) =>
-        Scripted.Contains(model) ? RunAsync(request, cancellationToken) : real.ChatAsync(model, request, cancellationToken);
-
-    public void ReportServed(ModelOffer model, string request, PayerId? buyer, Amount earned, TimeSpan duration, string? error, TokenUsage tokens) =>
-        real.ReportServed(model, request, buyer, earned, duration, error, tokens);
+    public IAsyncEnumerable<ChatEvent> RunAsync(SoldModel model, ModelJob job, string? buyer, CancellationToken cancellationToken) =>
+        Scripted.Contains(model) ? RunAsync(((ChatJob)job).Request, cancellationToken) : real.RunAsync(model, job, buyer, cancellationToken);
 
     private async IAsyncEnumerable<ChatEvent> RunAsync(ChatRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

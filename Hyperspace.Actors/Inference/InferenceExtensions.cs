@@ -38,7 +38,7 @@ internal static class InferenceExtensions
             {
                 var (tools, time) = (registry.Get<ActorKeys.Tools>(), resolver.GetService<TimeProvider>());
                 registry.Register<ActorKeys.Models>(system.ActorOf(ActorProps.Create(() => new ModelsActor(tools, time)), "models"));
-                var handler = new Lazy<ModelRequestHandler>(() => new(resolver.GetService<ToolsRuntime>().Components, resolver.GetService<ModelHost>()));
+                var handler = new Lazy<ModelRpc>(() => new(resolver.GetService<ToolsRuntime>().Components.Seller, resolver.GetService<ModelHost>()));
                 resolver.GetService<IRpc>().Handle(RpcMethods.ModelRequest, (call, cancellationToken) => handler.Value.ServeAsync(call, cancellationToken));
             }
         );

@@ -190,9 +190,8 @@ public static class ToolsExtensions
         );
         system.CloseAfterTermination(prices.Dispose);
         resolver.GetService<CachedTools>().SetSource(peer, catalog, store, prices);
-        var outcomes = new ToolResultCache(PaidOutcomes.For(system));
-        var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-        var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, outcomes, callLog, registry, cluster);
+        var seller = Seller.Create(system, resolver, peer, catalog);
+        var services = new InvocationServices(peer, catalog, store, fetcher, follower, prices, seller.Results, seller.Log, registry, cluster);
 
         var publisher =
             peer.Options.Profile != PeerProfile.Full
@@ -217,29 +216,26 @@ public static class ToolsExtensions
         registry.Register<ActorKeys.CallHistory>(system.ActorOf(history, "call-history"));
         system.EventStream.Subscribe<CallServed>(registry.Get<ActorKeys.CallHistory>());
 
-        var responseBudget = new UnsentResponseLimiter { IsStranger = resolver.GetService<DailyQuotas>().IsStranger };
-        var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());
-        var handler = ToolInvokeHandler.Create(calls, registry, outcomes, responseBudget, peer.Time, log, PeerCluster.GetProcessId(system));
-        var router = cluster is null ? null : new InvocationRouter(cluster, balancer!, handler, calls, catalog, responseBudget, status);
+        var handler = new ToolRpc(seller);
+        var router = cluster is null ? null : new InvocationRouter(cluster, balancer!, handler, seller, status);
         peer.Rpc.Handle(RpcMethods.ToolInvoke, router is null ? handler.InvokeAsync : router.InvokeAsync);
-        var streams = new ToolStreamHandler(calls, PaidStreams.For(system), registry, peer.Time);
-        peer.Rpc.Handle(RpcMethods.ToolStream, streams.StreamAsync);
-        peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => streams.PayAsync(call));
+        peer.Rpc.Handle(RpcMethods.ToolStream, handler.StreamAsync);
+        peer.Rpc.Handle(RpcMethods.ToolStreamPay, (call, _) => handler.PayAsync(call));
         peer.Rpc.Handle(RpcMethods.CapabilitiesGet, new CapabilityServer(peer, catalog, localRecord, followers).ServeAsync);
         peer.Rpc.Handle(RpcMethods.CapabilitiesChanged, (call, _) => follower.ServeChangedAsync(call));
         peer.Rpc.Handle(RpcMethods.CapabilitiesCard, cards.ServeAsync);
-        resolver.GetService<ToolsRuntime>().Set(new ToolComponents(system, services, calls, search, fetcher, follower));
-        var batch = peer.Options.Pay is { } pay ? resolver.GetService<ToolSales>().Start(pay, resolver, calls, catalog, handler, log) : null;
+        resolver.GetService<ToolsRuntime>().Set(new ToolComponents(system, services, seller, search, fetcher, follower));
+        var shop = peer.Options.Pay is { } pay ? resolver.GetService<ToolSales>().Shop = HttpShop.Create(seller, pay, resolver, log) : null;
         if (cluster is not null)
         {
-            MemberToolSales.ServeInLeader(system, cluster, peer.Options.Pay, batch, resolver.GetService<IHttpTrafficLog>());
+            MemberToolSales.ServeInLeader(system, cluster, peer.Options.Pay, shop, resolver.GetService<IHttpTrafficLog>());
         }
 
         CoordinatedShutdown
             .Get(system)
             .AddTask(CoordinatedShutdown.PhaseServiceStop, "stop-tools", async () =>
             {
-                await calls.StopAsync().ConfigureAwait(false);
+                await seller.StopAsync().ConfigureAwait(false);
                 await servers.DisposeAsync().AsTask().WaitAsync(StopTimeout, system.GetClock()).ConfigureAwait(false);
                 pages.Dispose();
                 http.Dispose();

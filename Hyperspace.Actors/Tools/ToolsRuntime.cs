@@ -2,6 +2,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Sales;
 
 namespace Hyperspace.Actors.Tools;
 
@@ -9,7 +10,7 @@ namespace Hyperspace.Actors.Tools;
 internal sealed record ToolComponents(
     ActorSystem System,
     InvocationServices Services,
-    InboundToolCalls Inbound,
+    Seller Seller,
     ToolDiscovery Discovery,
     CapabilityFetcher Fetcher,
     CapabilityFollower Follower

@@ -168,7 +168,7 @@ internal sealed class McpBridge : IAsyncDisposable
 
     /// <summary>Returns the refusal that a call to an unavailable server gets.</summary>
     public ValueTask<Refusal?> PrepareAsync(McpServerSpec spec) =>
-        _runner.PrepareAsync(new ToolDefinition("t", "", [], "{}", Amount.MicroUsdc(0)), new McpToolConfiguration(spec.Key, "t", "").ToString(), default);
+        _runner.PrepareAsync(new ToolDefinition("t", "", [], "{}", Amount.MicroUsdc(0)), new McpToolConfiguration(spec.Key, "t", "").ToString(), null, default);
 
     /// <summary>Calls a tool for a stranger, or for the owner if the buyer is null, after the check that precedes a payment.</summary>
     public async Task<ToolRunResult> SellAsync(string name, string? buyer)

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -149,15 +150,15 @@ public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
     [Fact]
     public async Task Strangers_leave_model_slots_and_response_memory_for_members()
     {
-        var queue = new BackendQueue(null!, concurrency: 2, TimeProvider.System);
+        var queue = ModelHost.CreateQueue(concurrency: 2);
         var responses = new UnsentResponseLimiter { IsStranger = caller => caller != "member" };
         using var stop = new CancellationTokenSource();
-        var entered = Enumerable.Range(0, StrangerFlood.Identities).Select(_ => queue.EnterAsync(isStranger: true, stop.Token)).ToList();
+        var entered = Enumerable.Range(0, StrangerFlood.Identities).Select(i => queue.EnterAsync($"s{i}", isStranger: true, stop.Token).AsTask()).ToList();
         Assert.All(Enumerable.Range(0, StrangerFlood.Identities), i => Assert.NotNull(responses.Track($"s{i}", 4_000_000)));
 
-        Assert.Null(await entered[0]);
-        Assert.Equal(429, (await entered[^1])!.Status);
-        Assert.Null(await queue.EnterAsync(isStranger: false, stop.Token));
+        Assert.NotNull(await entered[0]);
+        Assert.Null(await entered[^1]);
+        Assert.NotNull(await queue.EnterAsync("member", isStranger: false, stop.Token));
         Assert.Equal((true, false), (responses.IsFullFor("new"), responses.IsFullFor("member")));
         await stop.CancelAsync();
     }

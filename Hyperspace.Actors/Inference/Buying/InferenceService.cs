@@ -195,7 +195,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
 
         try
         {
-            await foreach (var evt in host.RunAsync(model!, job, isStranger: false, cancellationToken).ConfigureAwait(false))
+            await foreach (var evt in host.RunAsync(model!, job, buyer: null, cancellationToken).ConfigureAwait(false))
             {
                 error = (evt as ChatEvent.Failed)?.Error;
                 yield return evt;

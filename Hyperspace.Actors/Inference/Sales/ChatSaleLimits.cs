@@ -6,9 +6,6 @@ internal static class ChatSaleLimits
     /// <summary>The output limit of a request that sets none. The client authorizes its cost, and x402 clients refuse more than 1 USDC by default.</summary>
     public const int DefaultMaxTokens = 4096;
 
-    /// <summary>The number of output tokens that one voucher of an MPP session covers, and that are charged in one journal write.</summary>
-    public const int BatchTokens = 256;
-
     /// <summary>The maximum duration of a response. It is shorter than the default lifetime of a permit.</summary>
     public static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(25);
 

@@ -1,15 +1,38 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Charge;
+using Hyperspace.Actors.Micropayments.Metering;
+using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.Sessions;
+using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Sales;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Inference.Sales;
 
-/// <summary>Sends the events of a chat completion to the HTTP client. A failure before the first output must be sent as an HTTP status.</summary>
-/// <param name="events">The events. Cancelling or disposing them stops the backend.</param>
-/// <param name="overdue">Fires when the client must be disconnected, because it has stopped reading and the response is past its deadline.</param>
-public delegate Task ChatSaleResponder(IAsyncEnumerable<ChatEvent> events, CancellationToken overdue);
+/// <summary>A chat request and its HTTP client.</summary>
+/// <param name="Request">The request.</param>
+/// <param name="IsStream">Whether the client receives the output as it is generated.</param>
+/// <param name="ReadsPaymentEvents">Whether an MPP client reads the stream's payment events, and can therefore send vouchers during the output.</param>
+/// <param name="RespondAsync">Sends the events. Its token fires when a client that has stopped reading must be disconnected.</param>
+/// <param name="Disconnected">Fires when the client disconnects. The client then pays for the usage so far.</param>
+public sealed record ChatOrder(
+    ChatRequest Request,
+    bool IsStream,
+    bool ReadsPaymentEvents,
+    Func<IAsyncEnumerable<ChatEvent>, CancellationToken, Task> RespondAsync,
+    CancellationToken Disconnected
+);
 
 /// <summary>
 /// Sells this peer's priced public chat models to HTTP clients, which pay for their usage with x402 <c>upto</c> or an MPP session. Schemes that fix the amount
@@ -17,6 +40,18 @@ public delegate Task ChatSaleResponder(IAsyncEnumerable<ChatEvent> events, Cance
 /// </summary>
 public sealed class ModelSales
 {
+    private const int SuggestedRequests = 10;
+    private static readonly Refusal Reused = new(
+        ErrorCodes.Conflict,
+        "This payment was already used. Nothing more was charged. Answer a challenge in this response."
+    );
+    private static readonly ModelError TimedOut = new(
+        504,
+        "timeout",
+        $"The response did not end within {ChatSaleLimits.MaxDuration.TotalMinutes:0} minutes, or before its payment expired. "
+            + "Only delivered output is charged. Lower max_tokens."
+    );
+
     private readonly ToolSales _tools;
     private readonly IModelHost _host;
     private readonly TimeProvider _time;
@@ -31,40 +66,148 @@ public sealed class ModelSales
     /// <summary>The models that are for sale, ordered by name.</summary>
     public IEnumerable<ModelOffer> Offers => _host.Models.Select(model => model.Offer).Where(IsForSale).OrderBy(offer => offer.Name, StringComparer.Ordinal);
 
-    /// <summary>Serves a request. Returns a challenge or a session's receipt, an error, or neither if <paramref name="respond"/> was called.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="respond">Sends the completion.</param>
-    /// <param name="disconnected">Fires when the client disconnects. The client then pays for the usage so far.</param>
-    public async Task<(SaleResponse? Response, ModelError? Error)> ServeAsync(
-        ChatSaleRequest request,
-        ChatSaleResponder respond,
-        CancellationToken disconnected
-    )
+    /// <summary>Returns the reason that a chat request cannot be sold, or null. A model that is not public gets the same error as a missing one.</summary>
+    private static ModelError? Validate(ChatRequest chat, SoldModel? model) =>
+        model is null || !IsForSale(model.Offer)
+            ? new ModelError(404, "model_not_found", $"The model '{chat.Model}' is not sold here. Choose a model from GET /v1/models.")
+        : (chat.Needs & ~model.Offer.Features) is not ModelFeatures.None and var missing
+            ? ModelError.Invalid($"The model '{chat.Model}' does not support these features of the request: {missing}. Choose another model.")
+        : null;
+
+    /// <summary>Serves a request. Returns a challenge or a session's receipt, an error, or neither if the completion was sent.</summary>
+    /// <param name="request">The HTTP request.</param>
+    /// <param name="order">The chat, or null for a POST without a body, which only manages an MPP session.</param>
+    public async Task<(SaleResponse? Response, ModelError? Error)> ServeAsync(SaleRequest request, ChatOrder? order)
     {
         _traffic?.RecordSale();
-        var (quote, error) = request.Chat is { } chat ? Quote(chat) : default;
-        if (error is not null || _tools.Payments is not { } payments)
+        var model = order is null ? null : _host.Find(order.Request.Model);
+        if (order is not null && Validate(order.Request, model) is { } invalid)
         {
-            return (null, error ?? new ModelError(503, "unavailable", "This peer is still starting. Try again shortly."));
+            return (null, invalid);
         }
 
-        using var checkout = new ChatCheckout(payments, _permitsInUse, request, quote, _time);
-        var result = await checkout.RunAsync().ConfigureAwait(false);
-        if (result is CheckoutResult.Paid paid)
-        {
-            await new ChatSale(_host, quote!, paid.Payment, request.IsStream, _time).RunAsync(respond, disconnected).ConfigureAwait(false);
-        }
+        var response = _tools.Shop is { } shop
+            ? await SellAsync(shop, request, order is null ? null : new Quote(model!, order)).ConfigureAwait(false)
+            : SaleResponses.Refused(SaleResponses.Starting);
+        return response?.Refusal is { } refusal ? (null, ModelError.From(refusal) with { Status = response.Status }) : (response, null);
+    }
 
-        return ((result as CheckoutResult.Answered)?.Response, (result as CheckoutResult.Rejected)?.Error);
+    /// <summary>Returns the function that reports a model's sale. Only an error's code is logged, because a backend's message can quote the prompt.</summary>
+    internal static Action<TokenUsage, ModelError?> CreateReport(Seller seller, ModelOffer offer, ModelJob job, Payment payment)
+    {
+        var (time, started) = (seller.Peer.Time, seller.Peer.Time.GetTimestamp());
+        return (usage, e) =>
+            seller.Report(offer.LedgerName, job.GetText(), payment, time.GetElapsedTime(started), e is null ? null : $"{e.Code} (status {e.Status})", usage);
     }
 
     private static bool IsForSale(ModelOffer offer) => offer is { Audience.IsPublic: true, Price.IsZero: false } && offer.Features.HasFlag(ModelFeatures.Chat);
 
-    // A model that is not public gets the same error as a missing one.
-    private (ChatQuote? Quote, ModelError? Error) Quote(ChatRequest chat) =>
-        _host.Find(chat.Model) is not { } model || !IsForSale(model.Offer)
-            ? (null, new ModelError(404, "model_not_found", $"The model '{chat.Model}' is not sold here. Choose a model from GET /v1/models."))
-        : (chat.Needs & ~model.Offer.Features) is not ModelFeatures.None and var missing
-            ? (null, ModelError.Invalid($"The model '{chat.Model}' does not support these features of the request: {missing}. Choose another model."))
-        : (new ChatQuote(model, chat), null);
+    private async Task<SaleResponse?> SellAsync(HttpShop shop, SaleRequest request, Quote? quote)
+    {
+        var (product, max) = (quote?.Model.Offer.LedgerName ?? "", quote?.MaxCost ?? Amount.MicroUsdc(0));
+        var description = quote is null ? "Chat completions" : $"Chat completion by {quote.Model.Offer.Name}";
+        var fingerprint = quote is null ? null : Convert.ToHexStringLower(SHA256.HashData(request.Body.Span));
+        var deposit = Amount.MicroUsdc(Math.Clamp(max.MicroUnits * SuggestedRequests, BatchLimits.MinDepositMicro, Amount.MaxMicroUnits));
+
+        // mppx adds a challenge's amount to its total for every request, whatever its balance. The first challenge therefore asks for the minimum.
+        var session = new SessionRoute(request.Path, Amount.MicroUsdc(1), deposit, description, request.Channel)
+        {
+            IsPricedPerRequest = true,
+            Fingerprint = fingerprint,
+        };
+        var checkout = new Checkout(shop, request, quote is null ? null : new(request.Path, max, description, Digest: null) { IsMetered = true }, session);
+        if (checkout.IsSession)
+        {
+            // A client that reads payment events is asked for more in the stream. Any other client must cover the maximum now.
+            var readsEvents = quote?.Order.ReadsPaymentEvents == true;
+            var (stream, response) = await checkout.OpenSessionAsync(product, null, readsEvents ? Amount.MicroUsdc(0) : max).ConfigureAwait(false);
+            using var running = stream;
+            return response
+                ?? await RespondAsync(shop.Seller, quote!, stream!, () => Encode(checkout.CreateReceipt(stream!.Channel, null))).ConfigureAwait(false);
+
+            ChatEvent.Payment Encode(MppReceipt receipt) =>
+                readsEvents ? new(StreamEvents.Receipt(receipt)) : ChatEvent.Payment.FromHeader(MppReceipt.Header, receipt.ToHeader());
+        }
+
+        // The journal accepts an unserved permit again, so that a request can be retried after a crash.
+        var (permit, problem) = checkout.Authorize(product, fingerprint!, key: null);
+        if (permit is null || !_permitsInUse.TryAdd((permit.Account, permit.RequestId), true))
+        {
+            return await checkout.ChallengeAsync(problem ?? permit!.ToProblem(Reused)!).ConfigureAwait(false);
+        }
+
+        try
+        {
+            var refusal = await permit.ValidateAsync().ConfigureAwait(false) ?? await permit.AcceptAsync(isRetry: false).ConfigureAwait(false);
+            refusal = permit.IsUsed || refusal?.Code == ErrorCodes.AlreadyServed ? Reused : refusal;
+            return refusal is not null
+                ? await checkout.RefuseAsync(refusal, permit.ToProblem(refusal)).ConfigureAwait(false)
+                : await RespondAsync(shop.Seller, quote!, permit, CreateReceipt).ConfigureAwait(false);
+        }
+        finally
+        {
+            _permitsInUse.TryRemove((permit.Account, permit.RequestId), out _);
+        }
+
+        ChatEvent.Payment CreateReceipt() => ChatEvent.Payment.FromHeader(X402Headers.Response, permit.CreateReceipt(permit.Charged.MicroUnits).Value);
+    }
+
+    /// <summary>Sends the metered completion, and returns null.</summary>
+    private async Task<SaleResponse?> RespondAsync(Seller seller, Quote quote, Payment payment, Func<ChatEvent.Payment> createReceipt)
+    {
+        var (order, maxDuration) = (quote.Order, payment.GetTimeLeft(ChatSaleLimits.MaxDuration));
+        using var overdue = new CancellationTokenSource(maxDuration + ChatSaleLimits.DisconnectDelay, _time);
+        var meter = new Meter(payment, quote.GetCost, CreateReport(seller, quote.Model.Offer, quote.Job, payment))
+        {
+            BatchTokens = order.IsStream ? ModelRequestLimits.BatchTokens : 0,
+            Prompt = (quote.Job.MaxInputTokens, quote.Job.EstimatedInputTokens),
+            ChargesPartialOutput = order.IsStream,
+            HasBuyerLeft = () => order.Disconnected.IsCancellationRequested || overdue.IsCancellationRequested,
+        };
+        await order.RespondAsync(EncodeAsync(default), overdue.Token).ConfigureAwait(false);
+        return null;
+
+        async IAsyncEnumerable<ChatEvent> EncodeAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+        {
+            // The backend starts only after the prompt is authorized.
+            using var stop = new TimedCancellation(maxDuration, _time, cancellationToken);
+            var prompt = payment.RaiseAsync(meter.GetRequired(default, 1), meter.GetRequired(default, ModelRequestLimits.BatchTokens), stop.Token);
+            var output = _host.RunAsync(quote.Model, quote.Job, payment.Payer.Value, stop.Token);
+            await using var events = meter.RunAsync(prompt.Concat(output), stop.Token).GetAsyncEnumerator(stop.Token);
+            ChatEvent next;
+            while ((next = await ReadAsync(events, stop).ConfigureAwait(false)) is not (ChatEvent.Finished or ChatEvent.Failed))
+            {
+                yield return next is PaymentDue due ? new ChatEvent.Payment(Checkout.Format(due, (PaidStream)payment)) : next;
+            }
+
+            // The receipt precedes the final event, because clients stop reading there.
+            yield return createReceipt();
+            yield return next;
+        }
+    }
+
+    private static async ValueTask<ChatEvent> ReadAsync(IAsyncEnumerator<ChatEvent> events, TimedCancellation deadline)
+    {
+        try
+        {
+            return await events.MoveNextAsync().ConfigureAwait(false) ? events.Current : throw new InvalidOperationException("The final event is missing.");
+        }
+        catch (OperationCanceledException) when (deadline.TimedOut)
+        {
+            return new ChatEvent.Failed(TimedOut);
+        }
+    }
+
+    /// <summary>The price of an order. No cost exceeds <see cref="MaxCost"/>.</summary>
+    private sealed record Quote(SoldModel Model, ChatOrder Order)
+    {
+        public ChatJob Job { get; } = new(Order.Request with { MaxTokens = Order.Request.MaxTokens ?? ChatSaleLimits.DefaultMaxTokens });
+
+        public Amount MaxCost => GetCost(Job.GetMaxUsage(Model.Offer));
+
+        public Amount GetCost(TokenUsage usage) =>
+            Model.Offer.Price.GetCost(
+                Job.Clamp(Model.Offer.ContextTokens is > 0 and var max && usage.Input > max ? usage with { Input = max } : usage, Model.Offer)
+            );
+    }
 }

@@ -1,10 +1,9 @@
+using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Inference.Selling;
 
-/// <summary>Runs HTTP buyers' requests on this peer's backends, within the strangers' share of each backend's slots. It handles no payments.</summary>
+/// <summary>Runs requests on this peer's backends, and shares each backend's slots fairly between buyers. It handles no payments.</summary>
 internal interface IModelHost
 {
     /// <summary>The models that this peer sells, for all audiences.</summary>
@@ -18,8 +17,6 @@ internal interface IModelHost
     /// <see cref="ModelOffer.GetMaxTokens"/>, and the reported usage never exceeds that limit or <see cref="ChatRequest.MaxInputTokens"/>.
     /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    IAsyncEnumerable<ChatEvent> ChatAsync(SoldModel model, ChatRequest request, CancellationToken cancellationToken);
-
-    /// <summary>Logs a request that was served for a buyer, and reports it to the activity feed.</summary>
-    void ReportServed(ModelOffer model, string request, PayerId? buyer, Amount earned, TimeSpan duration, string? error, TokenUsage tokens);
+    /// <remarks><paramref name="buyer"/> is null for this peer's own requests.</remarks>
+    IAsyncEnumerable<ChatEvent> RunAsync(SoldModel model, ModelJob job, string? buyer, CancellationToken cancellationToken);
 }

@@ -1,10 +1,11 @@
 using System.Runtime.CompilerServices;
+using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Inference.Backends;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
-using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Money;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Inference.Selling;
 
@@ -12,110 +13,76 @@ namespace Hyperspace.Actors.Inference.Selling;
 internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IModelHost, IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<(BackendAddress Address, int Concurrency), BackendQueue> _queues = [];
+    private readonly Dictionary<(BackendAddress Address, int Concurrency), (IModelBackend Backend, FairQueue Slots)> _queues = [];
 
     public IEnumerable<SoldModel> Models => runtime.Components.Services.Catalog.State.Models.Values;
 
     public SoldModel? Find(string name) => runtime.Components.Services.Catalog.State.Models.GetValueOrDefault(name);
 
-    /// <summary>Runs a job, and streams output events and one final event.</summary>
-    public IAsyncEnumerable<ChatEvent> RunAsync(SoldModel model, ModelJob job, bool isStranger, CancellationToken cancellationToken) =>
-        job is ChatJob chat
-            ? ChatAsync(model, chat.Request, isStranger, cancellationToken)
-            : StreamVectorsAsync(model, (EmbeddingJob)job, isStranger, cancellationToken);
+    /// <summary>Creates the queue of a backend. Strangers can fill half of its slots.</summary>
+    public static FairQueue CreateQueue(int concurrency) =>
+        new(used => used.Total < concurrency && !(used.Strangers >= StrangerLimits.GetSlots(concurrency, isStranger: true)), ModelRequestLimits.MaxQueued);
 
-    public IAsyncEnumerable<ChatEvent> ChatAsync(SoldModel model, ChatRequest request, CancellationToken cancellationToken) =>
-        ChatAsync(model, request, isStranger: true, cancellationToken);
-
-    private async IAsyncEnumerable<ChatEvent> ChatAsync(
+    public async IAsyncEnumerable<ChatEvent> RunAsync(
         SoldModel model,
-        ChatRequest request,
-        bool isStranger,
+        ModelJob job,
+        string? buyer,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var (queue, job) = (GetQueue(model), new ChatJob(request));
-        if (await queue.EnterAsync(isStranger, cancellationToken).ConfigureAwait(false) is { } busy)
+        var ((backend, slots), offer) = (GetQueue(model), model.Offer);
+        using var slot = await EnterAsync(slots, buyer, cancellationToken).ConfigureAwait(false);
+        if (slot is null)
         {
-            yield return new ChatEvent.Failed(busy);
+            yield return new ChatEvent.Failed(ModelError.From(new Refusal(ErrorCodes.RateLimited, "The model is busy. Nothing was paid. Retry later.")));
             yield break;
         }
 
-        try
+        var events = job is ChatJob { Request: var chat }
+            ? backend.ChatAsync(chat with { Model = offer.Name, MaxTokens = offer.GetMaxTokens(chat) }, cancellationToken)
+            : ToEvents(await backend.EmbedAsync(((EmbeddingJob)job).Request with { Model = offer.Name }, cancellationToken).ConfigureAwait(false), job)
+                .ToAsyncEnumerable();
+        await foreach (var evt in events.ConfigureAwait(false))
         {
-            var limited = request with { Model = model.Offer.Name, MaxTokens = model.Offer.GetMaxTokens(request) };
-            await foreach (var evt in queue.Backend.ChatAsync(limited, cancellationToken).ConfigureAwait(false))
+            yield return evt switch
             {
-                yield return evt switch
+                ChatEvent.Output output when job.Clamp(output.UsageSoFar, offer) is var usage && usage != output.UsageSoFar => output with
                 {
-                    ChatEvent.Output output when job.Clamp(output.UsageSoFar, model.Offer) is var usage && usage != output.UsageSoFar => output with
-                    {
-                        UsageSoFar = usage,
-                    },
-                    ChatEvent.Finished finished => finished with { Usage = job.Clamp(finished.Usage, model.Offer) },
-                    _ => evt,
-                };
-            }
-        }
-        finally
-        {
-            queue.Exit(isStranger);
+                    UsageSoFar = usage,
+                },
+                ChatEvent.Finished finished => finished with { Usage = job.Clamp(finished.Usage, offer) },
+                _ => evt,
+            };
         }
     }
-
-    public void ReportServed(ModelOffer model, string request, PayerId? buyer, Amount earned, TimeSpan duration, string? error, TokenUsage tokens) =>
-        runtime.Components.Inbound.ReportServed(model.LedgerName, request, buyer, earned, duration, error, tokens);
 
     public void Dispose()
     {
         lock (_gate)
         {
-            _queues.Values.ToList().ForEach(queue => queue.Dispose());
+            _queues.Values.ToList().ForEach(queue => queue.Backend.Dispose());
         }
     }
 
-    private async IAsyncEnumerable<ChatEvent> StreamVectorsAsync(
-        SoldModel model,
-        EmbeddingJob job,
-        bool isStranger,
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
+    private static ChatEvent[] ToEvents(EmbeddingResult result, ModelJob job) =>
+        result is EmbeddingResult.Completed completed && job.Estimate(new TokenUsage(completed.InputTokens, 0, 0)) is var usage
+            ? [.. completed.Vectors.Select(vector => new EmbeddingVector(vector) { UsageSoFar = usage }), new ChatEvent.Finished("stop", usage)]
+            : [new ChatEvent.Failed(((EmbeddingResult.Failed)result).Error)];
+
+    private async Task<IDisposable?> EnterAsync(FairQueue slots, string? buyer, CancellationToken cancellationToken)
     {
-        var result = await EmbedAsync(model, job.Request, isStranger, cancellationToken).ConfigureAwait(false);
-        if (result is not EmbeddingResult.Completed completed)
-        {
-            yield return new ChatEvent.Failed(((EmbeddingResult.Failed)result).Error);
-            yield break;
-        }
-
-        var usage = job.Clamp(job.Estimate(new TokenUsage(completed.InputTokens, 0, 0)), model.Offer);
-        foreach (var vector in completed.Vectors)
-        {
-            yield return new EmbeddingVector(vector) { UsageSoFar = usage };
-        }
-
-        yield return new ChatEvent.Finished("stop", usage);
-    }
-
-    private async Task<EmbeddingResult> EmbedAsync(SoldModel model, EmbeddingRequest request, bool isStranger, CancellationToken cancellationToken)
-    {
-        var queue = GetQueue(model);
-        if (await queue.EnterAsync(isStranger, cancellationToken).ConfigureAwait(false) is { } busy)
-        {
-            return new EmbeddingResult.Failed(busy);
-        }
-
+        using var timeout = new TimedCancellation(ModelRequestLimits.QueueTimeout, time, cancellationToken);
         try
         {
-            return await queue.Backend.EmbedAsync(request with { Model = model.Offer.Name }, cancellationToken).ConfigureAwait(false);
+            return await slots.EnterAsync(buyer ?? "", buyer is not null && runtime.Components.Seller.IsStranger(buyer), timeout.Token).ConfigureAwait(false);
         }
-        finally
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            queue.Exit(isStranger);
+            return null;
         }
     }
 
-    private BackendQueue GetQueue(SoldModel model)
+    private (IModelBackend Backend, FairQueue Slots) GetQueue(SoldModel model)
     {
         lock (_gate)
         {
@@ -125,13 +92,13 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
             }
 
             // The queues of backends that are no longer sold are dropped when a new queue is needed.
-            foreach (var (key, old) in _queues.Where(q => q.Value.IsIdle && !Models.Any(sold => (sold.Backend, sold.Concurrency) == q.Key)).ToList())
+            foreach (var (key, old) in _queues.Where(q => q.Value.Slots.IsIdle && !Models.Any(sold => (sold.Backend, sold.Concurrency) == q.Key)).ToList())
             {
                 _queues.Remove(key);
-                old.Dispose();
+                old.Backend.Dispose();
             }
 
-            return _queues[(model.Backend, model.Concurrency)] = new BackendQueue(ModelBackends.Create(model.Backend, time), model.Concurrency, time);
+            return _queues[(model.Backend, model.Concurrency)] = (ModelBackends.Create(model.Backend, time), CreateQueue(model.Concurrency));
         }
     }
 }

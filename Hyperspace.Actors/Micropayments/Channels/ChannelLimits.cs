@@ -8,6 +8,9 @@ internal static class ChannelLimits
     /// <summary>The maximum number of streams of tools and models that this peer serves concurrently.</summary>
     public const int MaxStreams = 256;
 
+    /// <summary>The time that a stream waits for its next voucher. The tool is paused during the wait.</summary>
+    public static readonly TimeSpan VoucherTimeout = TimeSpan.FromSeconds(30);
+
     /// <summary>The maximum number of payees, and of open incoming channels. Strangers can open a channel only while fewer than half are in use.</summary>
     public const int MaxChannels = 10_000;
 

@@ -1,199 +1,256 @@
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>
-/// The payee's side of one running stream: its vouchers, its allowance and its charges. A tool's stream is charged before delivery. A model's stream is charged
-/// in arrears, because its usage is known only afterward. This type is thread-safe.
-/// </summary>
-internal sealed class PaidStream(
-    PaidStreams streams,
-    PayerId payer,
-    string requestId,
-    ChannelId channelId,
-    Amount limit,
-    Func<Amount, ByteString> createReceipt
-) : IDisposable
+/// <summary>The payment of one stream from a channel's balance, by a peer or in an MPP session. This type is thread-safe.</summary>
+/// <param name="streams">The running streams.</param>
+/// <param name="payer">The payer.</param>
+/// <param name="requestId">The stream's request ID.</param>
+/// <param name="channelId">The channel. A free stream never uses it.</param>
+/// <param name="product">The name under which the ledger lists the earnings.</param>
+/// <param name="limit">The initial <see cref="Limit"/>.</param>
+internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requestId, ChannelId channelId, string product, Amount limit)
+    : Payment(payer, requestId, limit),
+        IDisposable
 {
-    /// <summary>The minimum time between two receipts in voucher replies. Signing a receipt for every token would reduce throughput by a third.</summary>
-    public static readonly TimeSpan ReceiptInterval = TimeSpan.FromSeconds(1);
+    // Signing a receipt for every voucher would reduce throughput by a third.
+    private static readonly TimeSpan ReceiptInterval = TimeSpan.FromSeconds(1);
+    private static readonly Refusal Ended = new(ErrorCodes.Conflict, "The payment for this stream has ended. Start a new stream.");
 
-    private readonly Lock _gate = new();
-    private readonly Currency _currency = limit.Currency;
-    private ulong _spentMicro;
-    private ulong _acceptedMicro;
-    private long? _lastReceiptAt;
-
-    // The arrears: the amount to charge if the stream ends now, the amount whose charge has begun, and the allowance that the balance is known to cover.
+    private Task<Refusal?> _lastCharge = Task.FromResult<Refusal?>(null);
+    private TaskCompletionSource? _changed;
     private ulong _owedMicro;
     private ulong _chargingMicro;
     private ulong _backedMicro;
-    private Task<Refusal?> _charged = Task.FromResult<Refusal?>(null);
+    private long? _lastReceiptAt;
     private bool _hasEnded;
-
-    public string RequestId => requestId;
 
     public ChannelId ChannelId => channelId;
 
-    public StreamAllowance Allowance { get; } = new(limit);
+    /// <summary>Whether the stream is charged after delivery, so that the balance must be reserved for it.</summary>
+    public bool IsInArrears { get; init; }
 
-    /// <summary>The ledger's tool name for a stream that is charged in arrears, or null if the stream is charged before delivery.</summary>
-    public string? ArrearsName { get; set; }
+    /// <summary>Signs a peer's receipt for an amount. Null in an MPP session.</summary>
+    public Func<Amount, ByteString>? SignReceipt { get; init; }
 
-    /// <summary>The total of the persisted charges.</summary>
-    public Amount Spent
+    public bool IsSession => SignReceipt is null;
+
+    /// <summary>The part of the channel's balance that the stream may spend. A peer raises it with each voucher.</summary>
+    public Amount Limit { get; private set; } = limit;
+
+    /// <summary>The channel's totals, as last reported.</summary>
+    public (ulong AcceptedMicro, ulong SpentMicro) Channel { get; private set; }
+
+    /// <summary>The deposit of a session's channel, as last reported.</summary>
+    public Amount Deposit { get; private set; }
+
+    /// <summary>Whether a charge failed but may have been persisted. Only the channel then knows the cost.</summary>
+    public bool IsCostUnknown { get; private set; }
+
+    public override Amount Authorized
     {
-        get => new(Interlocked.Read(ref _spentMicro), _currency);
-        set => Interlocked.Exchange(ref _spentMicro, value.MicroUnits);
-    }
-
-    /// <summary>Signs a receipt for <see cref="Spent"/>. The result is empty if nothing was paid.</summary>
-    public ByteString CreateReceipt() => createReceipt(Spent);
-
-    /// <summary>Accepts the first voucher and checks that the request ID is unused. Returns a refusal, or null if the stream can start.</summary>
-    public async Task<Refusal?> AdmitAsync(OpenChannel? opening, Voucher voucher, Amount firstCharge)
-    {
-        if (ChannelRpc.ToFirstOpen(opening, voucher.ChannelId, payer) is { } open)
+        get
         {
-            // If the opening is rejected, the voucher fails with CHANNEL_NOT_FOUND, and the payer learns the reason from channel.terms.
-            await streams.AskChannelAsync<PayeeChannelView>(open).ConfigureAwait(false);
-        }
-
-        var reply = await AcceptAsync(voucher, Allowance.Limit.MicroUnits, firstCharge.MicroUnits).ConfigureAwait(false);
-        return ToRefusal(reply)
-            ?? await streams.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(channelId, requestId)).ConfigureAwait(false) switch
+            lock (streams.Gate)
             {
-                { Value.RequestPaid: true } => new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id."),
-                var other => other.Refusal,
-            };
-    }
-
-    /// <summary>Accepts a further voucher, and raises the allowance.</summary>
-    public async Task<VoucherPaymentReply> PayAsync(ToolStreamPayment payment)
-    {
-        var limitMicro = Math.Min(payment.LimitMicro, Amount.MaxMicroUnits);
-        var reply = await AcceptAsync(payment.Voucher, limitMicro, firstChargeMicro: 0).ConfigureAwait(false);
-        if (reply.Value is not VoucherAccepted accepted)
-        {
-            var (refusal, required) = (ToRefusal(reply)!, (reply.Value as VoucherRefused)?.Required?.MicroUnits ?? 0);
-            return new VoucherPaymentReply
-            {
-                RefusedCode = refusal.Code,
-                RefusedMessage = refusal.Message,
-                RequiredMicro = required,
-            };
-        }
-
-        Allowance.Raise(new Amount(limitMicro, _currency));
-        return new VoucherPaymentReply
-        {
-            Accepted = new PaymentAccepted
-            {
-                ChannelId = payment.Voucher.ChannelId,
-                RequestId = requestId,
-                AcceptedMicro = accepted.Accepted.MicroUnits,
-                SpentMicro = accepted.Spent.MicroUnits,
-
-                // Receipts are also issued mid-stream, so that a provider cannot withhold them after the stream goes wrong.
-                ServiceReceipt = IsReceiptDue() ? CreateReceipt() : ByteString.Empty,
-            },
-        };
-    }
-
-    /// <summary>Sets the amount that <see cref="EndAsync"/> charges. Returns false if the stream has ended or a charge has failed.</summary>
-    public bool TryOwe(Amount total)
-    {
-        lock (_gate)
-        {
-            _owedMicro = total.MicroUnits;
-            return !_hasEnded && _charged is not { IsCompleted: true, Result: not null };
-        }
-    }
-
-    /// <summary>Raises the total charge to <paramref name="total"/> in the background, after any earlier charges complete.</summary>
-    public void Charge(Amount total)
-    {
-        lock (_gate)
-        {
-            if (!_hasEnded && total.MicroUnits > _chargingMicro)
-            {
-                (_chargingMicro, _charged) = (total.MicroUnits, ChargeAsync(_charged, total));
+                return ToAmount(Math.Min(Limit.MicroUnits, Charged.MicroUnits + Channel.AcceptedMicro - Channel.SpentMicro));
             }
         }
     }
 
-    /// <summary>Charges the amount owed, up to the allowance, and stops further charges. Returns null on success, or the refusal of a failed charge.</summary>
-    public Task<Refusal?> EndAsync()
+    /// <summary>Signs a receipt for the amount charged. The result is empty if nothing was charged.</summary>
+    public ByteString CreateReceipt() => Charged.IsZero ? ByteString.Empty : SignReceipt!(Charged);
+
+    /// <summary>Accepts a peer's first voucher, and checks that the request ID can be charged. Returns a refusal, or null if the stream can start.</summary>
+    public async Task<Refusal?> AdmitAsync(OpenChannel? opening, Voucher voucher, Amount firstCharge)
     {
-        lock (_gate)
+        await streams.OpenChannelAsync(opening, voucher, Payer).ConfigureAwait(false);
+        return PaidStreams.ToRefusal(await AddVoucherAsync(voucher, Limit.MicroUnits, firstCharge.MicroUnits).ConfigureAwait(false))
+            ?? await streams.AskChannelAsync<PayeeChannelView>(new PayeeChannelCommands.Get(channelId, RequestId)).ConfigureAwait(false) switch
+            {
+                { Value.RequestPaid: true } => new Refusal(ErrorCodes.AlreadyServed, "A stream with this request id was already served. Use a new request id."),
+
+                // A status query voids an unknown ID. Without this empty charge, such a stream would fail only after its first batch.
+                var other => other.Refusal ?? (IsInArrears ? await MeterAsync(Charged).ConfigureAwait(false) : null),
+            };
+    }
+
+    /// <summary>Accepts a peer's further voucher, and raises the limit.</summary>
+    public async Task<VoucherPaymentReply> PayAsync(ToolStreamPayment payment)
+    {
+        var reply = await AddVoucherAsync(payment.Voucher, Math.Min(payment.LimitMicro, Amount.MaxMicroUnits), firstChargeMicro: 0).ConfigureAwait(false);
+        if (reply.Value is not VoucherAccepted accepted)
         {
-            Charge(new Amount(Math.Min(_owedMicro, Allowance.Limit.MicroUnits), _currency));
-            _hasEnded = true;
-            return _charged;
+            var refusal = PaidStreams.ToRefusal(reply)!;
+            return new VoucherPaymentReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message };
+        }
+
+        // Receipts are also issued mid-stream, so that a provider cannot withhold them after the stream goes wrong.
+        var isDue = !Charged.IsZero && (_lastReceiptAt is not { } last || streams.Time.GetElapsedTime(last) >= ReceiptInterval);
+        _lastReceiptAt = isDue ? streams.Time.GetTimestamp() : _lastReceiptAt;
+        return new VoucherPaymentReply { Accepted = PaidStreams.ToWire(accepted, payment.Voucher, RequestId, isDue ? CreateReceipt() : ByteString.Empty) };
+    }
+
+    /// <summary>Records the channel's totals, and resumes the stream if it is paused.</summary>
+    public void Update(PayeeChannelView channel)
+    {
+        Deposit = channel.Deposit;
+        Update(channel.Accepted, channel.Spent);
+    }
+
+    private void Update(Amount accepted, Amount spent)
+    {
+        lock (streams.Gate)
+        {
+            // Replies can be reordered. Only a peer's refunds lower the amount spent.
+            Channel = (Math.Max(Channel.AcceptedMicro, accepted.MicroUnits), Math.Max(IsSession ? Channel.SpentMicro : 0, spent.MicroUnits));
+            _changed?.TrySetResult();
         }
     }
 
-    public void Dispose() => streams.Remove(payer, requestId);
-
-    private static Refusal? ToRefusal(Reply<IVoucherReply> reply) => reply.Value is VoucherRefused refused ? new(refused.Code, refused.Message) : reply.Refusal;
-
-    private async Task<Refusal?> ChargeAsync(Task<Refusal?> previous, Amount total)
+    public override async IAsyncEnumerable<ChatEvent> RaiseAsync(Amount needed, Amount wanted, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        if (await previous.ConfigureAwait(false) is { } failed)
+        using var timeout = needed > Authorized ? new TimedCancellation(ChannelLimits.VoucherTimeout, streams.Time, cancellationToken) : null;
+        PaymentDue? sent = null;
+        while (timeout is not null && WaitForChange(needed) is { } changed)
         {
-            return failed;
+            cancellationToken.ThrowIfCancellationRequested();
+            if (_hasEnded || timeout.TimedOut)
+            {
+                var late = $"No voucher for the stream's total of {needed} was received within {ChannelLimits.VoucherTimeout.TotalSeconds} s.";
+                yield return Meter.Fail(_hasEnded ? Ended : new Refusal(ErrorCodes.PaymentInsufficient, late));
+                yield break;
+            }
+
+            // Another stream of a session can spend the voucher that was requested.
+            var due = new PaymentDue(needed, ToAmount(Channel.SpentMicro) + wanted - Charged);
+            if (sent is null || (IsSession && due != sent))
+            {
+                yield return sent = due;
+            }
+
+            await changed.WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    public override Refusal? Owe(Amount total)
+    {
+        lock (streams.Gate)
+        {
+            _owedMicro = total.MicroUnits;
+            return _hasEnded ? Ended : null;
+        }
+    }
+
+    public override ValueTask<Refusal?> ChargeAsync(Amount total)
+    {
+        lock (streams.Gate)
+        {
+            _chargingMicro = Math.Max(_chargingMicro, total.MicroUnits);
+            return _hasEnded ? new(Ended) : new(_lastCharge = ChargeAfterAsync(_lastCharge, total));
+        }
+    }
+
+    public override async ValueTask<Refusal?> SettleAsync(Amount total, PaidOutcome? result = null)
+    {
+        // The channel is released before the last event, which the payer may answer with its next request.
+        using var running = this;
+        return await EndAsync(total).ConfigureAwait(false);
+    }
+
+    /// <summary>Charges a total, by default the amount owed, and stops further charges. Returns the refusal of that charge, or null.</summary>
+    public Task<Refusal?> EndAsync(Amount? total = null)
+    {
+        lock (streams.Gate)
+        {
+            (_lastCharge, _hasEnded) = (_hasEnded ? _lastCharge : ChargeAfterAsync(_lastCharge, total ?? ToAmount(_owedMicro)), true);
+            _changed?.TrySetResult();
+            return _lastCharge;
+        }
+    }
+
+    public void Dispose() => streams.Remove(this);
+
+    /// <summary>Converts micro-units to the stream's currency.</summary>
+    public Amount ToAmount(ulong micro) => new(micro, Limit.Currency);
+
+    private Task? WaitForChange(Amount needed)
+    {
+        lock (streams.Gate)
+        {
+            return needed <= Authorized ? null : (_changed = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    private async Task<Refusal?> ChargeAfterAsync(Task previous, Amount total)
+    {
+        await previous.ConfigureAwait(false);
+        return total > Charged ? await MeterAsync(total).ConfigureAwait(false) : null;
+    }
+
+    private async Task<Refusal?> MeterAsync(Amount total)
+    {
+        var reply = await streams
+            .AskChannelAsync<IVoucherReply>(new MeteringCommands.Meter(channelId, Payer, RequestId, Charged, total) { Tool = product })
+            .ConfigureAwait(false);
+        var refusal = PaidStreams.ToRefusal(reply);
+        lock (streams.Gate)
+        {
+            IsCostUnknown |= refusal?.Code is ErrorCodes.Timeout or ErrorCodes.JournalFailed;
+            if (reply.Value is VoucherAccepted accepted)
+            {
+                Charged = total;
+                Update(accepted.Accepted, accepted.Spent);
+            }
+            else if (reply.Value is VoucherRefused { Channel: { } channel })
+            {
+                Update(channel);
+            }
         }
 
-        var meter = new MeteringCommands.Meter(channelId, payer, requestId, Spent, total) { Tool = ArrearsName };
-        var refusal = ToRefusal(await streams.AskChannelAsync<IVoucherReply>(meter).ConfigureAwait(false));
-        Spent = refusal is null ? total : Spent;
         return refusal;
     }
 
-    private async Task<Reply<IVoucherReply>> AcceptAsync(Voucher voucher, ulong limitMicro, ulong firstChargeMicro)
+    private async Task<Reply<IVoucherReply>> AddVoucherAsync(Voucher voucher, ulong limitMicro, ulong firstChargeMicro)
     {
-        var add = new PayeeChannelCommands.AddToBalance(channelId, payer, voucher) { FirstChargeMicro = firstChargeMicro };
+        var add = new PayeeChannelCommands.AddToBalance(channelId, Payer, voucher) { FirstChargeMicro = firstChargeMicro };
         var reply = await streams.AskChannelAsync<IVoucherReply>(add).ConfigureAwait(false);
-        return ArrearsName is null || reply.Value is not VoucherAccepted accepted || TryBack(accepted, limitMicro)
-            ? reply
-            : new Refusal(ErrorCodes.PaymentInsufficient, "The voucher does not cover the limits of all running streams. Sign a voucher for a higher amount.");
+        if (reply.Value is not VoucherAccepted accepted)
+        {
+            return reply;
+        }
+
+        lock (streams.Gate)
+        {
+            Update(accepted.Accepted, accepted.Spent);
+            limitMicro = Math.Max(limitMicro, Limit.MicroUnits);
+            if (IsInArrears && !IsBacked(limitMicro))
+            {
+                return new Refusal(
+                    ErrorCodes.PaymentInsufficient,
+                    "The voucher does not cover the limits of all running streams. Sign a voucher for a higher amount."
+                );
+            }
+
+            (Limit, _backedMicro) = (ToAmount(limitMicro), IsInArrears ? limitMicro : 0);
+            return reply;
+        }
     }
 
     // Without this check, one voucher could back any number of streams that are charged in arrears. Every stale value errs in the payer's favor.
-    private bool TryBack(VoucherAccepted channel, ulong limitMicro)
+    private bool IsBacked(ulong limitMicro)
     {
-        lock (streams.BackingGate)
-        {
-            var (before, running) = (_backedMicro, streams.GetStreams(payer, channelId).ToList());
-            (_acceptedMicro, _backedMicro) = (Math.Max(_acceptedMicro, channel.Accepted.MicroUnits), Math.Max(before, limitMicro));
-            var acceptedMicro = running.Aggregate(_acceptedMicro, (max, stream) => Math.Max(max, stream._acceptedMicro));
-            var isBacked = running.Aggregate(channel.Spent.MicroUnits, (sum, stream) => sum + stream.GetUnchargedMicro()) <= acceptedMicro;
-            _backedMicro = isBacked ? _backedMicro : before;
-            return isBacked;
-        }
-    }
-
-    private ulong GetUnchargedMicro()
-    {
-        lock (_gate)
-        {
-            return _hasEnded ? 0 : _backedMicro - Math.Min(_backedMicro, _chargingMicro);
-        }
-    }
-
-    // The first receipt is due as soon as the stream has a cost.
-    private bool IsReceiptDue()
-    {
-        lock (_gate)
-        {
-            var isDue = !Spent.IsZero && (_lastReceiptAt is not { } last || streams.Time.GetElapsedTime(last) >= ReceiptInterval);
-            _lastReceiptAt = isDue ? streams.Time.GetTimestamp() : _lastReceiptAt;
-            return isDue;
-        }
+        var running = streams.GetStreams(Payer, channelId);
+        var uncharged = running.Where(s => !s._hasEnded).Sum(s => Math.Max(0, (long)(s == this ? limitMicro : s._backedMicro) - (long)s._chargingMicro));
+        return Channel.SpentMicro + (ulong)uncharged <= running.Append(this).Max(s => s.Channel.AcceptedMicro);
     }
 }

@@ -1,64 +1,106 @@
-using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Hosting;
 using Google.Protobuf;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>The streams that this process is serving to other peers. This type is thread-safe.</summary>
+/// <summary>The streams that this process is serving, and the sellers' access to incoming channels. This type is thread-safe.</summary>
 internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider time)
 {
     private static readonly ConditionalWeakTable<ActorSystem, PaidStreams> Instances = [];
-    private readonly ConcurrentDictionary<(PayerId Payer, string RequestId), PaidStream> _running = new();
+    private static readonly Refusal TimedOut = new(ErrorCodes.Timeout, "The payment channel did not respond in time. Retry the same request.");
+    private readonly Dictionary<(PayerId Payer, string RequestId), (PaidStream Stream, IDisposable Slot)> _running = [];
+    private readonly FairQueue _slots = FairQueue.WithHeadroom(ChannelLimits.MaxStreams);
+
+    /// <summary>The refusal for a request that conflicts with another request of its MPP session.</summary>
+    public static Refusal Busy { get; } =
+        new(ErrorCodes.RateLimited, "The payment channel is in use by another request. Nothing was charged. Wait for its end, or use another channel.");
 
     public TimeProvider Time => time;
 
-    private IPeerDirectory? Directory { get; init; }
+    public IReadOnlyActorRegistry Registry => registry;
 
-    /// <summary>The lock that is held while checking that a channel's balance covers its streams.</summary>
-    public Lock BackingGate { get; } = new();
+    /// <summary>The lock for the amounts of all streams.</summary>
+    public Lock Gate { get; } = new();
 
     /// <summary>Returns the streams of an actor system.</summary>
-    public static PaidStreams For(ActorSystem system) => Instances.GetValue(system, s =>
-        {
-            var services = Akka.DependencyInjection.DependencyResolver.For(s).Resolver;
-            return new(ActorRegistry.For(s), services.GetService<TimeProvider>()) { Directory = services.GetService<IPeerDirectory>() };
-        });
+    public static PaidStreams For(ActorSystem system) => Instances.GetValue(system, s => new(ActorRegistry.For(s), s.GetClock()));
 
-    /// <summary>Registers a stream until it is disposed. Returns a refusal if there are too many streams, or if the request ID is in use.</summary>
-    /// <param name="payer">The payer.</param>
-    /// <param name="requestId">The stream's request ID.</param>
-    /// <param name="voucher">The first voucher, or null if the stream is free.</param>
-    /// <param name="limit">The amount that the first voucher allows the stream to spend.</param>
-    /// <param name="createReceipt">A function that signs the receipt for an amount.</param>
-    public Reply<PaidStream> Open(PayerId payer, string requestId, Voucher? voucher, Amount limit, Func<Amount, ByteString> createReceipt)
+    /// <summary>Returns the reason that a channel rejected a command, or null if it did not.</summary>
+    public static Refusal? ToRefusal<T>(Reply<T> reply)
+        where T : class => reply.Value is VoucherRefused refused ? new(refused.Code, refused.Message) : reply.Refusal;
+
+    /// <summary>Creates the confirmation of a peer's voucher.</summary>
+    public static PaymentAccepted ToWire(VoucherAccepted accepted, Voucher voucher, string requestId, ByteString receipt) =>
+        new()
+        {
+            ChannelId = voucher.ChannelId,
+            RequestId = requestId,
+            AcceptedMicro = accepted.Accepted.MicroUnits,
+            SpentMicro = accepted.Spent.MicroUnits,
+            ServiceReceipt = receipt,
+        };
+
+    /// <summary>Registers a stream until it is disposed. Returns a refusal, or null if the stream can start.</summary>
+    public Refusal? Add(PaidStream stream, bool isStranger)
     {
-        var stream = new PaidStream(this, payer, requestId, ChannelIds.ToId(voucher is null ? default : voucher.ChannelId.Span), limit, createReceipt);
-        var max = StrangerLimits.GetSlots(ChannelLimits.MaxStreams, Directory?.IsTrusted(payer.Value) == false);
-        return _running.Count >= max ? new Refusal(ErrorCodes.RateLimited, $"This peer is already serving the maximum of {max} streams. Try again later.")
-            : _running.TryAdd((payer, requestId), stream) ? stream
-            : new Refusal(ErrorCodes.Conflict, "A stream with this request id is already running. Use a new request id.");
+        lock (Gate)
+        {
+            if (_running.ContainsKey((stream.Payer, stream.RequestId)))
+            {
+                return new Refusal(ErrorCodes.Conflict, "A stream with this request id is already running. Use a new request id.");
+            }
+
+            // A session's streams have no limits of their own, so a stream that is charged after delivery needs the whole balance.
+            if (stream.IsSession && GetStreams(stream.Payer, stream.ChannelId).Exists(other => other.IsInArrears || stream.IsInArrears))
+            {
+                return Busy;
+            }
+
+            if (_slots.TryEnter(stream.Payer.Value, isStranger) is not { } slot)
+            {
+                return new Refusal(ErrorCodes.RateLimited, $"Your share of this peer's {ChannelLimits.MaxStreams} streams is in use. Try again later.");
+            }
+
+            _running.Add((stream.Payer, stream.RequestId), (stream, slot));
+            return null;
+        }
+    }
+
+    public void Remove(PaidStream stream)
+    {
+        lock (Gate)
+        {
+            if (_running.TryGetValue((stream.Payer, stream.RequestId), out var entry) && entry.Stream == stream)
+            {
+                _running.Remove((stream.Payer, stream.RequestId));
+                entry.Slot.Dispose();
+            }
+        }
+    }
+
+    /// <summary>Returns the running streams of a channel.</summary>
+    public List<PaidStream> GetStreams(PayerId payer, ChannelId channelId)
+    {
+        lock (Gate)
+        {
+            return [.. _running.Values.Select(entry => entry.Stream).Where(stream => stream.ChannelId == channelId && stream.Payer == payer)];
+        }
     }
 
     /// <summary>Accepts a further voucher, and raises the amount that its stream may spend.</summary>
     public async Task<VoucherPaymentReply> PayAsync(PayerId payer, ToolStreamPayment payment) =>
-        payment.Voucher is not null
-        && _running.TryGetValue((payer, payment.RequestId), out var stream)
-        && ChannelIds.ToId(payment.Voucher.ChannelId.Span) == stream.ChannelId
+        payment.Voucher is { } voucher && GetStreams(payer, ChannelIds.ToId(voucher.ChannelId.Span)).Find(s => s.RequestId == payment.RequestId) is { } stream
             ? await stream.PayAsync(payment).ConfigureAwait(false)
-            : new VoucherPaymentReply
-            {
-                RefusedCode = ErrorCodes.Conflict,
-                RefusedMessage = "No running stream matches both this request id and this payment channel. The voucher was not accepted.",
-            };
+            : new VoucherPaymentReply { RefusedCode = ErrorCodes.Conflict, RefusedMessage = "No running stream has this request id and payment channel." };
 
     /// <summary>
     /// Charges what a payer owes for one stream, or for all streams of a channel if <paramref name="requestId"/> is null. Call this before handling a
@@ -67,35 +109,23 @@ internal sealed class PaidStreams(IReadOnlyActorRegistry registry, TimeProvider 
     public Task EndAsync(PayerId payer, ChannelId channelId, string? requestId) =>
         Task.WhenAll(GetStreams(payer, channelId).Where(stream => requestId is null || stream.RequestId == requestId).Select(stream => stream.EndAsync()));
 
-    /// <summary>Returns the running streams of a channel.</summary>
-    public IEnumerable<PaidStream> GetStreams(PayerId payer, ChannelId channelId) =>
-        _running.Where(entry => entry.Key.Payer == payer && entry.Value.ChannelId == channelId).Select(entry => entry.Value);
+    /// <summary>Opens the channel that a first voucher carries, if any. After a rejection, the voucher fails with CHANNEL_NOT_FOUND.</summary>
+    public Task OpenChannelAsync(OpenChannel? opening, Voucher voucher, PayerId payer) =>
+        ChannelRpc.ToFirstOpen(opening, voucher.ChannelId, payer) is { } open ? AskChannelAsync<PayeeChannelView>(open) : Task.CompletedTask;
 
-    public void Remove(PayerId payer, string requestId) => _running.TryRemove((payer, requestId), out _);
+    /// <summary>Sends a command to an incoming channel and waits for the reply. A timeout is returned as a refusal.</summary>
+    public Task<Reply<T>> AskChannelAsync<T>(IPayeeChannelMessage message, TimeSpan? timeout = null)
+        where T : class =>
+        ChannelIds.IsValidId(message.ChannelId.Value) && registry.TryGet<ActorKeys.PayeeChannels>(out var channels)
+            ? channels.AskEntityAsync<T>(message, timeout ?? ChannelLimits.AskTimeout, static (_, _) => TimedOut)
+            : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.ChannelNotFound, "This peer has no channel with the voucher's id. Open a channel first."));
 
-    /// <summary>
-    /// Sends a command to an incoming channel and waits for the reply. The wait cannot be canceled, because the command may already be persisted.
-    /// </summary>
-    public async Task<Reply<T>> AskChannelAsync<T>(IPayeeChannelMessage message)
-        where T : class
-    {
-        if (!registry.TryGet<ActorKeys.PayeeChannels>(out var channels))
-        {
-            return new Refusal(ErrorCodes.ChannelNotFound, "This peer does not accept payments.");
-        }
-
-        if (!ChannelIds.IsValidId(message.ChannelId.Value))
-        {
-            return new Refusal(ErrorCodes.ChannelNotFound, "Invalid channel id in the voucher: expected 32 bytes.");
-        }
-
-        try
-        {
-            return Reply<T>.FromMessage(await channels.AskAsync<object>(message, ChannelLimits.AskTimeout).ConfigureAwait(false));
-        }
-        catch (AskTimeoutException)
-        {
-            return new Refusal(ErrorCodes.Timeout, "The payment channel did not respond in time. Try again.");
-        }
-    }
+    /// <summary>Asks the channel list to admit a channel or a refund. Returns a refusal, or null.</summary>
+    public async Task<Refusal?> AdmitAsync(object command) =>
+        (
+            await registry
+                .Get<ActorKeys.Channels>()
+                .AskEntityAsync<ChannelListed>(command, ChannelLimits.AskTimeout, static (_, _) => TimedOut)
+                .ConfigureAwait(false)
+        ).Refusal;
 }

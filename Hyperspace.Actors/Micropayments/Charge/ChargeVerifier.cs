@@ -342,7 +342,8 @@ internal sealed class ChargeVerifier(
 
     private ReadOnlyMemory<byte> GetPayTo(ChainOptions chain) => chain.PayoutAddress ?? wallet;
 
-    private string GetUrl(ChargeRoute route) => new Uri(_url, route.Path).AbsoluteUri;
+    /// <summary>Returns the public URL of a route.</summary>
+    public string GetUrl(ChargeRoute route) => new Uri(_url, route.Path).AbsoluteUri;
 
     private string EncodeRequest(ChainOptions chain, ulong units) =>
         CanonicalJson.ToBase64Url(EvmCharge.CreateRequest(chain.ChainId, chain.Token.Address.Span, GetPayTo(chain).Span, units));

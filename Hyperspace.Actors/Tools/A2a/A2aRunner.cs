@@ -43,7 +43,7 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
 
     public Refusal? Validate(string configuration) => new(ErrorCodes.InvalidParams, "A2A agents cannot be registered directly. Use bridge.announceA2AAgent.");
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
         new(
             A2aConfiguration.Parse(configuration).Interface is null
                 ? new Refusal(
@@ -53,7 +53,13 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
                 : null
         );
 
-    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(
+        ToolDefinition definition,
+        string configuration,
+        string parameters,
+        PricedCall? call,
+        CancellationToken cancellationToken
+    )
     {
         var agent = A2aConfiguration.Parse(configuration);
         using var arguments = StrictJson.Parse(parameters);

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-using System.Threading.Channels;
 using Hyperspace.Actors.Access;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
@@ -7,8 +5,13 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Actors.Tools.Common;
 
 /// <summary>Validates, converts and forwards the progress reports of running tools.</summary>
-internal static class ProgressReports
+/// <remarks>An instance serves one call and one reader. Only the newest unread report is retained.</remarks>
+internal sealed class ProgressReports(TimeProvider time)
 {
+    private TaskCompletionSource _reported = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ToolProgress? _newest;
+    private ToolProgress? _read;
+
     /// <summary>Creates a report from untrusted values, or returns null if the progress is not a number.</summary>
     public static ToolProgress? Create(double progress, double total, string? message) =>
         double.IsFinite(progress)
@@ -29,55 +32,27 @@ internal static class ProgressReports
             Message = progress.Message ?? "",
         };
 
-    /// <summary>Yields the parts of a response, and progress reports while it waits for them. Only the newest unsent report is retained.</summary>
-    /// <param name="respond">Produces the response. Its first argument receives the progress reports.</param>
-    /// <param name="toPart">Converts a report to a part of the response.</param>
-    /// <param name="time">The time provider.</param>
-    /// <param name="cancellationToken">Cancels the response.</param>
-    public static async IAsyncEnumerable<T> InterleaveAsync<T>(
-        Func<Action<ToolProgress>, CancellationToken, IAsyncEnumerable<T>> respond,
-        Func<ToolProgress, T> toPart,
-        TimeProvider time,
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
+    /// <summary>Adds a report. This method is thread-safe and does not block.</summary>
+    public void Report(ToolProgress progress)
     {
-        var reports = Channel.CreateBounded<ToolProgress>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await using var parts = respond(progress => reports.Writer.TryWrite(progress), stop.Token).GetAsyncEnumerator(stop.Token);
-        var (next, report) = (parts.MoveNextAsync().AsTask(), ReadAsync(TimeSpan.Zero));
-        try
+        _newest = progress;
+        Volatile.Read(ref _reported).TrySetResult();
+    }
+
+    /// <summary>Waits for the next report. Returns null when <paramref name="call"/> has ended.</summary>
+    public async ValueTask<ToolProgress?> ReadAsync(Task call)
+    {
+        if (_read is not null)
         {
-            while (true)
-            {
-                await Task.WhenAny(next, report).ConfigureAwait(false);
-                if (!next.IsCompleted && report.IsCompletedSuccessfully)
-                {
-                    yield return toPart(await report.ConfigureAwait(false));
-                    report = ReadAsync(ToolLimits.ProgressInterval);
-                }
-                else if (await next.ConfigureAwait(false))
-                {
-                    yield return parts.Current;
-                    next = parts.MoveNextAsync().AsTask();
-                }
-                else
-                {
-                    break;
-                }
-            }
-        }
-        finally
-        {
-            // An enumerator cannot be disposed while it is running.
-            stop.Cancel();
-            await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAny(call, Task.Delay(ToolLimits.ProgressInterval, time)).ConfigureAwait(false);
         }
 
-        async Task<ToolProgress> ReadAsync(TimeSpan delay)
+        if (await Task.WhenAny(call, _reported.Task).ConfigureAwait(false) == call)
         {
-            var token = stop.Token;
-            await Task.Delay(delay, time, token).ConfigureAwait(false);
-            return await reports.Reader.ReadAsync(token).ConfigureAwait(false);
+            return null;
         }
+
+        Interlocked.Exchange(ref _reported, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        return _read = _newest;
     }
 }

@@ -24,9 +24,6 @@ internal static class ToolLimits
     /// </summary>
     public const int MaxBufferedTokens = 256;
 
-    /// <summary>The time that a stream waits for its next voucher. The tool is paused during the wait.</summary>
-    public static readonly TimeSpan VoucherTimeout = TimeSpan.FromSeconds(30);
-
     /// <summary>The maximum size of a result, in bytes. A result is sent in one frame of at most 4 MiB, which also carries some overhead.</summary>
     public const int MaxResultBytes = (4 * 1024 * 1024) - (64 * 1024);
 
@@ -54,11 +51,11 @@ internal static class ToolLimits
     /// </summary>
     public const int MaxFreeRuns = 256;
 
-    /// <summary>
-    /// The maximum size of a result that is charged even if a relay cannot deliver it, in bytes. Without this rule, a caller could connect through a relay
-    /// with a tiny limit, run any tool for its side effects, and get a refund.
-    /// </summary>
-    public const int MaxUnrefundedResultBytes = 64 * 1024;
+    /// <summary>The maximum number of one caller's concurrent calls to one MCP or HTTP server. Further calls wait.</summary>
+    public const int MaxRunsPerCaller = 64;
+
+    /// <summary>The value of <see cref="MaxRunsPerCaller"/> while another caller uses the same server.</summary>
+    public const int MaxRunsPerCallerWhenShared = 16;
 
     /// <summary>The maximum number of concurrent MCP server registrations. Each registration may download a package and start a process.</summary>
     public const int MaxMcpRegistrations = 8;

@@ -71,6 +71,9 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
         }
     }
 
+    [LoggerMessage(EventId = 2207, Level = LogLevel.Error, Message = "Unhandled exception in tool {Tool} while serving an external call")]
+    public partial void LogUnhandled(Exception exception, string tool);
+
     [LoggerMessage(EventId = 2201, Level = LogLevel.Information, Message = "Sold {Tool} to {Caller} for {Price} in {Milliseconds} ms{More}")]
     private partial void LogSold(string tool, string caller, Amount price, long milliseconds, string more);
 

@@ -60,8 +60,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
             return Aborted.IsCompleted
-                ? await CommitAsync(ToolRunResult.FromOutcome(InFlightToolRuns.CreateCanceledOutcome()), Amount.Zero(Currency.Usdc), receipt: null)
-                    .ConfigureAwait(false)
+                ? await CommitAsync(ToolRunResult.Canceled, Amount.Zero(Currency.Usdc), receipt: null).ConfigureAwait(false)
                 : await ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
         }
     }

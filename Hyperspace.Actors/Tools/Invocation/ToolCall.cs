@@ -280,7 +280,10 @@ internal abstract partial class ToolCall(InvocationServices services, ToolComman
         }
 
         return
-            await services.Catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, deadline).ConfigureAwait(false)
+            await services
+                .Catalog.Runners.GetRunner(tool.Provider)
+                .PrepareAsync(tool.Definition, tool.Provider.Configuration, null, deadline)
+                .ConfigureAwait(false)
                 is { } unready
             ? (null, await ReleaseAsync(unready).ConfigureAwait(false))
             : (tool, null);

@@ -68,12 +68,13 @@ internal sealed class ToolResultCache(
     }
 
     /// <summary>Returns a call's cached outcome, if any. Also returns whether a different call already used the same request id.</summary>
+    /// <remarks>A fingerprint can end with a payment channel. An outcome that was stored without a channel matches every channel.</remarks>
     public (ToolOutcome? Outcome, bool IsConflict) Find(CallKey call, string fingerprint)
     {
         lock (_gate)
         {
             return (_small.Find(call) ?? _largePaid.Find(call) ?? _largeFree.Find(call)) is { } entry
-                ? entry.Fingerprint == fingerprint
+                ? fingerprint.StartsWith(entry.Fingerprint, StringComparison.Ordinal)
                     ? (entry.Outcome, false)
                     : (null, true)
                 : (null, false);

@@ -60,9 +60,6 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
             ? null
             : new Refusal(ErrorCodes.InvalidParams, "MCP tools cannot be registered directly. Use bridge.registerMCPServer.");
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        PrepareAsync(definition, configuration, caller: null, cancellationToken);
-
     // A buyer's instance starts only in RunAsync, so that a caller who does not pay cannot start a process.
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken)
     {
@@ -70,9 +67,6 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
         var (connection, refusal) = await ResolveAsync(servers.Find(config.Server), definition, config, buyer, cancellationToken).ConfigureAwait(false);
         return buyer is not null && !config.IsStateless && connection is { HasSession: true } ? servers.Buyers.CheckCapacity(config.Server, buyer) : refusal;
     }
-
-    public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        RunAsync(definition, configuration, parameters, call: null, cancellationToken);
 
     public async Task<ToolRunResult> RunAsync(
         ToolDefinition definition,

@@ -15,31 +15,25 @@ internal sealed class BalancedMcpRunner(McpRunner local, McpServerPool servers, 
 
     public Refusal? Validate(string configuration) => local.Validate(configuration);
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        local.PrepareAsync(definition, configuration, cancellationToken);
-
     public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
         local.PrepareAsync(definition, configuration, caller, cancellationToken);
-
-    public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        local.RunAsync(definition, configuration, parameters, cancellationToken);
 
     public async Task<ToolRunResult> RunAsync(
         ToolDefinition definition,
         string configuration,
         string parameters,
-        PricedCall call,
+        PricedCall? call,
         CancellationToken cancellationToken
     )
     {
         var canRunAnywhere =
             McpToolConfiguration.Parse(configuration) is { IsStateless: true } config && servers.Find(config.Server) is { Spec.Command: not null };
-        using var assignment = canRunAnywhere && !balancer.IsOnLeader(call.Key) ? balancer.Select(call.Key, canRunAnywhere) : null;
+        using var assignment = canRunAnywhere && call is not null && !balancer.IsOnLeader(call.Key) ? balancer.Select(call.Key, canRunAnywhere) : null;
         if (assignment?.Member is { } member)
         {
             try
             {
-                var run = new RunTool(WorkHeader.Create(cluster, call.Key, definition.Name), configuration, parameters);
+                var run = new RunTool(WorkHeader.Create(cluster, call!.Key, definition.Name), configuration, parameters);
                 ToolRan? ran = null;
                 await foreach (var part in cluster.Outbound.CallAsync(member, run, cancellationToken).ConfigureAwait(false))
                 {

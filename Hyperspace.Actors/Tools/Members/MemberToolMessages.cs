@@ -2,8 +2,8 @@ using Google.Protobuf;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Cluster.Transport;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Members;
@@ -23,7 +23,7 @@ internal sealed record WorkHeader(string Caller, string RequestId, string Tool, 
 }
 
 /// <summary>Asks a member to serve a serialized <c>tool.invoke</c> request. The member returns <see cref="InvocationFrame"/>s, or nothing to decline.</summary>
-internal sealed record ServeInvocation(WorkHeader Header, byte[] Payload, DateTimeOffset Deadline, int? MaxFrameBytes) : IInternalMessage;
+internal sealed record ServeInvocation(WorkHeader Header, byte[] Payload, DateTimeOffset Deadline) : IInternalMessage;
 
 /// <summary>A response frame of <c>tool.invoke</c>.</summary>
 internal sealed record InvocationFrame(byte[] Payload, bool IsLast) : IResponsePart

@@ -21,14 +21,13 @@ namespace Hyperspace.Actors.Tools.Members;
 /// Sells tools over HTTP in a cluster member. The member issues payment challenges, and serves x402 <c>batch-settlement</c> vouchers for open channels. Other
 /// payments need the leader, because they submit transactions or use state that is not sharded.
 /// </summary>
-public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry registry)
+public sealed class MemberToolSales(ActorSystem system)
 {
     private readonly PeerCluster _cluster = PeerCluster.For(system)!;
     private readonly ToolSales _sales = new();
-    private HttpBatchSeller _batch = null!;
 
-    /// <summary>The member's tools and the function that creates its sellers. Set when the actor system starts.</summary>
-    internal (MemberToolServer Tools, Func<ToolSales, PayOptions, HttpBatchSeller> StartSellers) Services { private get; set; }
+    /// <summary>The member's tools and the function that creates its payment methods. Set when the actor system starts.</summary>
+    internal (MemberToolServer Tools, Func<PayOptions, HttpShop> CreateShop) Services { private get; set; }
 
     /// <summary>Starts selling, after the member has joined. Returns false if the leader does not sell over HTTP.</summary>
     public async Task<bool> TryStartAsync(PayOptions options)
@@ -39,13 +38,13 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
             return false;
         }
 
-        _batch = Services.StartSellers(_sales, options with { PublicUrl = new Uri(leader.Url) });
-        _batch.Sold += (payer, micro) => system.Report(new VoucherCharged(payer, micro));
+        _sales.Shop = Services.CreateShop(options with { PublicUrl = new Uri(leader.Url) });
+        _sales.Shop.Sold += (payer, micro) => system.Report(new VoucherCharged(payer, micro));
         return true;
     }
 
     /// <summary>Stops charging for calls that are still running, because their buyers have been disconnected.</summary>
-    public void OnServerStopped() => _batch.IsDisconnected = true;
+    public void OnServerStopped() => _sales.Shop!.IsDisconnected = true;
 
     /// <summary>Opens a connection to the leader's HTTP 402 endpoint, through the cluster port.</summary>
     public async ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken)
@@ -68,7 +67,7 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
         }
 
         // A challenge can be slightly outdated, because the price is checked again when the payment arrives.
-        if (request is { Authorization: [], PaymentSignature: [], XPayment: [] })
+        if (request.IsUnpaid)
         {
             system.Report(new HttpResponseSent());
             return await _sales.ServeAsync(request, cancellationToken).ConfigureAwait(false);
@@ -76,9 +75,9 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
 
         // The signature is checked first, so that only a channel's payer can wait for its lock.
         if (
-            HttpBatchSeller.FindPayment(request) is not { } json
+            request.FindBatchPayment() is not { } json
             || BatchPayment.Read(json) is not { IsRefund: false, Deposit: null } payment
-            || !_batch.IsValid(payment, tool.Price)
+            || !_sales.Shop!.GetBatchOffers(tool.Price).Any(offer => offer.Chain.ChainId == payment.Terms.ChainId && offer.Validate(payment) is null)
         )
         {
             return null;
@@ -101,26 +100,26 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
         }
         catch (RpcException)
         {
-            return SaleResponses.Refused(InboundToolCalls.ShuttingDown);
+            return SaleResponses.Refused(Seller.ShuttingDown);
         }
     }
 
-    /// <summary>Registers the leader's handlers for its members' sales. <paramref name="batch"/> is null if the leader does not sell.</summary>
-    internal static void ServeInLeader(ActorSystem system, PeerCluster cluster, PayOptions? pay, HttpBatchSeller? batch, IHttpTrafficLog? traffic)
+    /// <summary>Registers the leader's handlers for its members' sales. <paramref name="shop"/> is null if the leader does not sell.</summary>
+    internal static void ServeInLeader(ActorSystem system, PeerCluster cluster, PayOptions? pay, HttpShop? shop, IHttpTrafficLog? traffic)
     {
         var url = pay is null ? null : new PayUrl(pay.PublicUrl?.AbsoluteUri ?? $"http://{pay.Listen}");
         cluster.Inbound.HandleUnary<GetPayUrl, PayUrl>((_, _) => Task.FromResult(url));
-        if (batch is not null)
+        if (shop is not null)
         {
             cluster.Inbound.Handle<LockChannel>(HoldAsync);
-            var recorder = system.ActorOf(ActorProps.Create(() => new RecorderActor(batch, traffic)), "member-sales");
+            var recorder = system.ActorOf(ActorProps.Create(() => new RecorderActor(shop, traffic)), "member-sales");
             system.EventStream.Subscribe(recorder, typeof(HttpResponseSent));
             system.EventStream.Subscribe(recorder, typeof(VoucherCharged));
         }
 
         async IAsyncEnumerable<object> HoldAsync(LockChannel request, [EnumeratorCancellation] CancellationToken released)
         {
-            using var held = await batch.Locks.AcquireAsync(request.Channel, released).ConfigureAwait(false);
+            using var held = await shop.Locks.EnterAsync(request.Channel.Value, isStranger: false, released).ConfigureAwait(false);
             yield return new ChannelLocked(cluster.Tools.Version);
             await new TaskCompletionSource().Task.WaitAsync(released).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -132,15 +131,8 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
             ChannelLocked locked in _cluster.Outbound.CallAsync(_cluster.Gateway, new LockChannel(payment.ChannelId), cancellationToken).ConfigureAwait(false)
         )
         {
-            var channel = await registry
-                .Get<ActorKeys.PayeeChannels>()
-                .AskEntityAsync<PayeeChannelView>(
-                    new PayeeChannelCommands.Get(payment.ChannelId, null),
-                    ChannelLimits.AskTimeout,
-                    (_, _) => InboundToolCalls.ShuttingDown,
-                    cancellationToken
-                )
-                .ConfigureAwait(false);
+            var get = new PayeeChannelCommands.Get(payment.ChannelId, null);
+            var channel = await PaidStreams.For(system).AskChannelAsync<PayeeChannelView>(get).WaitAsync(cancellationToken).ConfigureAwait(false);
             if (_cluster.Tools.Version < locked.ToolsVersion || channel.Value is not { Open: true })
             {
                 break;
@@ -170,10 +162,10 @@ public sealed class MemberToolSales(ActorSystem system, IReadOnlyActorRegistry r
 
     private sealed class RecorderActor : HandlerActor
     {
-        public RecorderActor(HttpBatchSeller batch, IHttpTrafficLog? traffic)
+        public RecorderActor(HttpShop shop, IHttpTrafficLog? traffic)
         {
             Receive<HttpResponseSent>(_ => traffic?.RecordSale());
-            Receive<VoucherCharged>(charged => batch.RecordSale(charged.Payer, charged.PriceMicro));
+            Receive<VoucherCharged>(charged => shop.RecordSale(charged.Payer, charged.PriceMicro));
         }
     }
 }

@@ -3,10 +3,10 @@ using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Definitions;
-using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Tools.Members;
 /// Serves the tool calls that the leader sends to a member. The member declines a call if its replicated state is outdated or the tool is not ready here. The
 /// leader then serves the call, so a caller never waits for replication or for a server's download.
 /// </summary>
-internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog, McpServerPool servers, ToolInvokeHandler handler, ProviderServices peer)
+internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog, McpServerPool servers, Seller seller, ProviderServices peer)
 {
     /// <summary>Applies a change of the replicated registry.</summary>
     public void Update(ToolRegistryState state)
@@ -38,39 +38,33 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
     /// <summary>Validates, charges and runs another peer's call.</summary>
     public async IAsyncEnumerable<object> ServeAsync(ServeInvocation call, [EnumeratorCancellation] CancellationToken stop)
     {
-        if (!handler.HasCall(call.Header.GetKey()) && await FindReadyToolAsync(call.Header, stop).ConfigureAwait(false) is null)
+        if (!seller.HasCall(call.Header.GetKey()) && await FindReadyToolAsync(call.Header, stop).ConfigureAwait(false) is null)
         {
             yield break;
         }
 
         CountServedCall();
-        var rpcCall = new RpcCall(PeerId.Parse(call.Header.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline)
-        {
-            // Only the leader sees the connections, so a member cannot wait for a better path.
-            LimitedPath = call.MaxFrameBytes is { } max ? new LimitedPath(max, _ => Task.FromResult(false)) : null,
-        };
-        await foreach (var frame in handler.InvokeAsync(rpcCall, stop).ConfigureAwait(false))
+        var rpcCall = new RpcCall(PeerId.Parse(call.Header.Caller), RpcMethods.ToolInvoke, call.Payload, call.Deadline);
+        await foreach (var frame in new ToolRpc(seller).InvokeAsync(rpcCall, stop).ConfigureAwait(false))
         {
             yield return InvocationFrame.From(frame.ToArray());
         }
     }
 
     /// <summary>Runs a tool for a call that the leader has validated and charged.</summary>
-    public IAsyncEnumerable<object> RunAsync(RunTool run, CancellationToken cancellationToken)
+    public async IAsyncEnumerable<object> RunAsync(RunTool run, [EnumeratorCancellation] CancellationToken stop)
     {
-        return ProgressReports.InterleaveAsync<object>(RespondAsync, progress => progress, peer.Time, cancellationToken);
-
-        async IAsyncEnumerable<object> RespondAsync(Action<ToolProgress> report, [EnumeratorCancellation] CancellationToken stop)
+        if (await FindReadyToolAsync(run.Header, stop).ConfigureAwait(false) is { } tool && tool.Provider.Configuration == run.Configuration)
         {
-            if (await FindReadyToolAsync(run.Header, stop).ConfigureAwait(false) is { } tool && tool.Provider.Configuration == run.Configuration)
+            var (started, progress) = (peer.Time.GetTimestamp(), new ProgressReports(peer.Time));
+            var call = new PricedCall(run.Header.GetKey(), ToolPrice.From(tool.Definition)) { OnProgress = progress.Report };
+            var running = catalog.Runners.GetRunner(tool.Provider).RunAsync(tool.Definition, run.Configuration, run.Parameters, call, stop);
+            while (await progress.ReadAsync(running).ConfigureAwait(false) is { } report)
             {
-                var (started, call) = (peer.Time.GetTimestamp(), new PricedCall(run.Header.GetKey(), ToolPrice.From(tool.Definition)) { OnProgress = report });
-                var result = await catalog
-                    .Runners.GetRunner(tool.Provider)
-                    .RunAsync(tool.Definition, run.Configuration, run.Parameters, call, stop)
-                    .ConfigureAwait(false);
-                yield return new ToolRan(result.ToOutcome(peer.Time.GetElapsedTime(started)));
+                yield return report;
             }
+
+            yield return new ToolRan((await running.ConfigureAwait(false)).ToOutcome(peer.Time.GetElapsedTime(started)));
         }
     }
 
@@ -102,6 +96,8 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
             return null;
         }
 
-        return await catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, configuration, stop).ConfigureAwait(false) is null ? tool : null;
+        return await catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, configuration, null, stop).ConfigureAwait(false) is null
+            ? tool
+            : null;
     }
 }

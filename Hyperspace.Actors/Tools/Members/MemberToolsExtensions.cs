@@ -11,11 +11,11 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Mcp;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Tools.Schemas;
 using Microsoft.Extensions.Logging;
 
@@ -47,20 +47,9 @@ internal static class MemberToolsExtensions
                 var servers = new McpServerPool(peer.Time, new McpSandbox(peer.Options.DataDirectory), warning => log.Warning("{0}", warning));
                 var runners = new ToolRunners([http, new McpRunner(servers, peer.Directory, peer.Options.Database?.Status)]);
                 var catalog = new ToolCatalog(peer.Identity.PeerId, runners, new SchemaCache());
-                var callLog = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
-                var outcomes = new ToolResultCache(PaidOutcomes.For(system));
-                var calls = new InboundToolCalls(peer, catalog, system.Report, callLog, resolver.GetService<DailyQuotas>());
-                var handler = ToolInvokeHandler.Create(
-                    calls,
-                    registry,
-                    outcomes,
-                    new UnsentResponseLimiter { IsStranger = resolver.GetService<DailyQuotas>().IsStranger },
-                    peer.Time,
-                    log,
-                    PeerCluster.GetProcessId(system)
-                );
-                var server = new MemberToolServer(cluster, catalog, servers, handler, peer);
-                resolver.GetService<MemberToolSales>().Services = (server, (sales, pay) => sales.Start(pay, resolver, calls, catalog, handler, log));
+                var seller = Seller.Create(system, resolver, peer, catalog);
+                var server = new MemberToolServer(cluster, catalog, servers, seller, peer);
+                resolver.GetService<MemberToolSales>().Services = (server, pay => HttpShop.Create(seller, pay, resolver, log));
                 cluster.Tools.Subscribe(system, values => server.Update(ReplicatedTools.From(values)));
                 cluster.Inbound.Handle<ServeInvocation>(server.ServeAsync);
                 cluster.Inbound.Handle<RunTool>(server.RunAsync);

@@ -33,9 +33,6 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         return TaskTypes.IsTaskType(document.RootElement.GetStringOrNull("taskType")) ? null : TaskTypes.CreateRefusal();
     }
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) =>
-        PrepareAsync(definition, configuration, caller: null, cancellationToken);
-
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
         await registry
             .Get<ActorKeys.Workers>()
@@ -51,7 +48,13 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
         return arguments.ToJsonString(RelaxedJsonOptions);
     }
 
-    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(
+        ToolDefinition definition,
+        string configuration,
+        string parameters,
+        PricedCall? call,
+        CancellationToken cancellationToken
+    )
     {
         using var document = StrictJson.Parse(parameters);
         var (arguments, task) = (document.RootElement, document.RootElement.GetProperty("task"));

@@ -101,9 +101,13 @@ internal sealed class BuiltinRunner(IEnumerable<IBuiltinTool> tools) : IToolRunn
             ),
         ];
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new((Refusal?)null);
-
-    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(
+        ToolDefinition definition,
+        string configuration,
+        string parameters,
+        PricedCall? call,
+        CancellationToken cancellationToken
+    )
     {
         using var config = StrictJson.Parse(configuration);
         using var arguments = StrictJson.Parse(parameters);

@@ -23,6 +23,9 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
     // The SDKs set this header. An HTTP status means nothing to the caller of a function.
     private const string FunctionHeader = "Hyperspace-Function";
 
+    // An entry is collected together with its tool.
+    private static readonly ConditionalWeakTable<string, Endpoint> Endpoints = [];
+
     private readonly HttpClient _client = new(
         new SocketsHttpHandler
         {
@@ -46,19 +49,14 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
     public string Type => TypeName;
 
     /// <summary>Returns the host and port of a tool's URL.</summary>
-    public static string GetOrigin(string configuration)
-    {
-        using var document = StrictJson.Parse(configuration);
-        return GetUrl(document.RootElement)!.Authority;
-    }
+    public static string GetOrigin(string configuration) => GetEndpoint(configuration).Url.Authority;
 
     /// <summary>
     /// Returns whether a tool's URL points to the local machine, as <c>localhost</c> does. Such a URL reaches a different server on each machine.
     /// </summary>
     public static bool HasMachineLocalUrl(string configuration)
     {
-        using var document = StrictJson.Parse(configuration);
-        var url = GetUrl(document.RootElement)!;
+        var url = GetEndpoint(configuration).Url;
         return url.IsLoopback
             || url.Host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
             || url.Host.EndsWith(".internal", StringComparison.OrdinalIgnoreCase) && url.Host.StartsWith("host.", StringComparison.OrdinalIgnoreCase)
@@ -84,22 +82,15 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
             );
     }
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new((Refusal?)null);
-
-    public Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        SendAndReadAsync(CreateRequest(configuration, parameters), CreateMask(configuration), cancellationToken);
-
-    public Task<ToolRunResult> RunAsync(
+    public async Task<ToolRunResult> RunAsync(
         ToolDefinition definition,
         string configuration,
         string parameters,
-        PricedCall call,
+        PricedCall? call,
         CancellationToken cancellationToken
-    ) => SendAndReadAsync(CreateSignedRequest(definition, configuration, parameters, call), CreateMask(configuration), cancellationToken);
-
-    private async Task<ToolRunResult> SendAndReadAsync(HttpRequestMessage prepared, CredentialMask mask, CancellationToken cancellationToken)
+    )
     {
-        using var request = prepared;
+        using var request = CreateRequest(definition, configuration, parameters, call);
         try
         {
             using var response = await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken).ConfigureAwait(false);
@@ -109,7 +100,7 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
                 return ToolRunResult.Failure(ErrorCodes.TooLarge, $"The endpoint's response exceeds {ToolLimits.MaxResultBytes} bytes.");
             }
 
-            var run = ToResult(bytes, response.Content.Headers.ContentType).Mask(mask);
+            var run = ToResult(bytes, response.Content.Headers.ContentType).Mask(GetEndpoint(configuration).Mask);
             return response.IsSuccessStatusCode
                 ? run
                 : ToolRunResult.Failure(
@@ -132,26 +123,15 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
     /// Streams the endpoint's response as tokens. For <c>text/event-stream</c>, each event before <c>[DONE]</c> is a token. For other content types, each line
     /// is a token. The stream ends with an error if a token or the body exceeds its size limit.
     /// </summary>
-    public IAsyncEnumerable<ToolToken> StreamAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken) =>
-        StreamAsync(CreateRequest(configuration, parameters), CreateMask(configuration), cancellationToken);
-
-    public IAsyncEnumerable<ToolToken> StreamAsync(
+    public async IAsyncEnumerable<ToolToken> StreamAsync(
         ToolDefinition definition,
         string configuration,
         string parameters,
-        PricedCall call,
-        CancellationToken cancellationToken
-    ) => StreamAsync(CreateSignedRequest(definition, configuration, parameters, call), CreateMask(configuration), cancellationToken);
-
-    public void Dispose() => _client.Dispose();
-
-    private async IAsyncEnumerable<ToolToken> StreamAsync(
-        HttpRequestMessage prepared,
-        CredentialMask mask,
+        PricedCall? call,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        using var request = prepared;
+        using var request = CreateRequest(definition, configuration, parameters, call);
         request.Headers.Accept.ParseAdd("text/event-stream");
         using var response = await SendAsync(request, cancellationToken).ConfigureAwait(false);
         if (response is not { IsSuccessStatusCode: true })
@@ -187,11 +167,13 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
             {
                 yield return token with
                 {
-                    Text = mask.Apply(token.Text),
+                    Text = GetEndpoint(configuration).Mask.Apply(token.Text),
                 };
             }
         }
     }
+
+    public void Dispose() => _client.Dispose();
 
     private async Task<HttpResponseMessage?> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -205,36 +187,26 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
         }
     }
 
-    private HttpRequestMessage CreateSignedRequest(ToolDefinition definition, string configuration, string parameters, PricedCall call)
+    private HttpRequestMessage CreateRequest(ToolDefinition definition, string configuration, string parameters, PricedCall? call)
     {
-        var request = CreateRequest(configuration, parameters);
-        signer?.Sign(request, Encoding.UTF8.GetBytes(parameters), definition.Name, call);
-        return request;
-    }
-
-    private static HttpRequestMessage CreateRequest(string configuration, string parameters)
-    {
-        using var document = StrictJson.Parse(configuration);
-        var request = new HttpRequestMessage(HttpMethod.Post, GetUrl(document.RootElement))
+        var (endpoint, body) = (GetEndpoint(configuration), Encoding.UTF8.GetBytes(parameters));
+        var request = new HttpRequestMessage(HttpMethod.Post, endpoint.Url) { Content = new ByteArrayContent(body) };
+        request.Content.Headers.TryAddWithoutValidation("Content-Type", "application/json; charset=utf-8");
+        endpoint.Headers.ForEach(header => TryAdd(request, header));
+        if (call is not null)
         {
-            Content = new StringContent(parameters, Encoding.UTF8, "application/json"),
-        };
-        if (GetHeaders(document.RootElement) is { } headers)
-        {
-            foreach (var header in headers.EnumerateObject().Where(h => h.Value.ValueKind == JsonValueKind.String))
-            {
-                TryAdd(request, header);
-            }
+            signer?.Sign(request, body, definition.Name, call);
         }
 
         return request;
     }
 
-    private static CredentialMask CreateMask(string configuration)
-    {
-        using var document = StrictJson.Parse(configuration);
-        return new(GetHeaders(document.RootElement)?.EnumerateObject().Select(h => KeyValuePair.Create(h.Name, h.Value.ToString())) ?? []);
-    }
+    private static Endpoint GetEndpoint(string configuration) => Endpoints.GetValue(configuration, static text =>
+        {
+            using var document = StrictJson.Parse(text);
+            var headers = GetHeaders(document.RootElement)?.Clone().EnumerateObject().Where(h => h.Value.ValueKind == JsonValueKind.String).ToList() ?? [];
+            return new(GetUrl(document.RootElement)!, headers, new(headers.Select(h => KeyValuePair.Create(h.Name, h.Value.ToString()))));
+        });
 
     private static JsonElement? GetHeaders(JsonElement configuration) =>
         configuration.TryGetProperty("headers", out var headers) && headers.ValueKind != JsonValueKind.Null ? headers : null;
@@ -307,4 +279,6 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
 
     private static string UnknownCharset(MediaTypeHeaderValue type) =>
         $"The endpoint's response uses the unsupported charset {type.CharSet}. Configure the endpoint to return UTF-8.";
+
+    private sealed record Endpoint(Uri Url, List<JsonProperty> Headers, CredentialMask Mask);
 }

@@ -28,28 +28,19 @@ internal interface IToolRunner
     /// <summary>Returns the input schema for a tool that is registered without one, or null if the runner has no default.</summary>
     string? GetDefaultSchema(string configuration) => null;
 
-    /// <summary>Checks that a tool can run now, before any payment is accepted. Returns a refusal, or null if the tool is ready.</summary>
-    ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken);
-
     /// <summary>Checks that a tool can run now for a caller (a peer ID or a payer's address). Returns a refusal, or null if the tool is ready.</summary>
-    ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
-        PrepareAsync(definition, configuration, cancellationToken);
+    ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) => default;
 
     /// <summary>Adds the caller's identity to the parameters if the tool needs it.</summary>
     /// <param name="parameters">The parameters as a JSON object.</param>
     /// <param name="caller">The calling peer, authenticated by its connection, or null if the client is not a peer.</param>
     string WithCaller(string parameters, PeerId? caller) => parameters;
 
-    /// <summary>Runs a tool with parameters that match its schema. Failures are returned, not thrown.</summary>
-    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken);
-
     /// <summary>
     /// Runs a tool and, if the runner supports it, informs the tool of the caller's identity and the price. Failures are returned, not thrown.
     /// </summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall call, CancellationToken cancellationToken) =>
-        RunAsync(definition, configuration, parameters, cancellationToken);
+    Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, PricedCall? call, CancellationToken cancellationToken);
 
     /// <summary>
     /// Runs a streaming tool and yields its output tokens as the consumer requests them. If the tool fails, the last token contains the error. A runner that
@@ -60,22 +51,13 @@ internal interface IToolRunner
         ToolDefinition definition,
         string configuration,
         string parameters,
+        PricedCall? call,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var run = await RunAsync(definition, configuration, parameters, cancellationToken).ConfigureAwait(false);
+        var run = await RunAsync(definition, configuration, parameters, call, cancellationToken).ConfigureAwait(false);
         yield return new ToolToken(run.Content, run.Ok ? null : run.Error);
     }
-
-    /// <summary>Runs a streaming tool and, if the runner supports it, informs the tool of the caller's identity and the price.</summary>
-    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
-    IAsyncEnumerable<ToolToken> StreamAsync(
-        ToolDefinition definition,
-        string configuration,
-        string parameters,
-        PricedCall call,
-        CancellationToken cancellationToken
-    ) => StreamAsync(definition, configuration, parameters, cancellationToken);
 }
 
 /// <summary>One chunk of a streamed result, which is charged as one token.</summary>

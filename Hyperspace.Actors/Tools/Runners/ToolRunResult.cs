@@ -23,6 +23,13 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
     private const int MaxListedOmissions = 5;
     private const string OverLimit = "The result exceeds the limit";
 
+    /// <summary>The result of a run that its caller stopped.</summary>
+    public static ToolRunResult Canceled { get; } =
+        Failure(
+            ErrorCodes.Timeout,
+            "The tool was stopped, because the call timed out or was canceled. To wait longer, make a new call with a higher timeoutMs."
+        );
+
     /// <summary>The result as content blocks. Empty if <see cref="Content"/> is the complete result.</summary>
     public IReadOnlyList<ContentBlock> Blocks { get; init; } = [];
 

@@ -1,13 +1,12 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using System.Threading.Channels;
 using Hyperspace.Actors.Tools.Common;
-using Hyperspace.Actors.Tools.Definitions;
-using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
@@ -25,52 +24,54 @@ internal static class MeteredCall
     /// <summary>Returns the amount that a client must authorize.</summary>
     public static Amount GetMaxCost(ToolDefinition tool) => tool.GetCost(GetMaxTokens(tool));
 
-    /// <summary>Returns the cost of an outcome in micro-units. A call that is charged costs at least one token.</summary>
-    public static ulong GetCostMicro(ToolDefinition tool, ToolOutcome outcome) =>
-        outcome.Structured.Length > 0 && StrictJson.ParseNode(outcome.Structured)?[CostMember] is { } cost ? (ulong)cost : tool.GetCost(1).MicroUnits;
+    /// <summary>Returns the cost of an outcome. A call that is charged costs at least one token.</summary>
+    public static Amount GetCost(ToolDefinition tool, ToolOutcome outcome) =>
+        outcome.Structured.Length > 0 && StrictJson.ParseNode(outcome.Structured)?[CostMember] is { } cost
+            ? new((ulong)cost, tool.Price.Currency)
+            : tool.GetCost(1);
 
     /// <summary>Runs the tool until it ends or reaches a limit. A failed call returns no tokens, because it is usually free.</summary>
-    public static async Task<ToolOutcome> RunAsync(
-        InboundToolCalls calls,
-        RegisteredTool tool,
-        string parameters,
-        CallKey call,
+    public static async Task<ToolRunResult> RunAsync(
+        ToolDefinition tool,
+        Func<CancellationToken, IAsyncEnumerable<ToolToken>> run,
         TimeProvider time,
         CancellationToken cancellationToken
     )
     {
-        using var deadline = new CancellationTokenSource(UptoLimits.MaxDuration, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
-        var (started, queue, tokens, bytes) = (time.GetTimestamp(), Channel.CreateBounded<string>(1), new List<string>(), 0);
-        var pump = calls.PumpAsync(tool, parameters, call, queue.Writer, stop.Token);
-        await foreach (var token in queue.Reader.ReadAllAsync(CancellationToken.None).ConfigureAwait(false))
+        using var stop = new TimedCancellation(UptoLimits.MaxDuration, time, cancellationToken);
+        var (tokens, bytes, isTruncated, error) = (new List<string>(), 0, false, (string?)null);
+        try
         {
-            bytes += Encoding.UTF8.GetByteCount(token);
-            if (tokens.Count == GetMaxTokens(tool.Definition) || bytes > MaxTextBytes)
+            await foreach (var token in run(stop.Token).ConfigureAwait(false))
             {
-                await stop.CancelAsync().ConfigureAwait(false);
-                break;
-            }
+                (error, bytes) = (token.Error, bytes + Encoding.UTF8.GetByteCount(token.Text));
+                isTruncated = error is null && (tokens.Count == GetMaxTokens(tool) || bytes > MaxTextBytes);
+                if (isTruncated || error is not null)
+                {
+                    break;
+                }
 
-            tokens.Add(token);
+                tokens.Add(token.Text);
+            }
+        }
+        catch (OperationCanceledException) when (stop.Token.IsCancellationRequested)
+        {
+            isTruncated = true;
         }
 
-        var error = await pump.ConfigureAwait(false);
-        var isTruncated = stop.IsCancellationRequested && tokens.Count > 0;
-        var isOk = isTruncated || (error is null && tokens.Count > 0);
+        error ??=
+            tokens.Count > 0
+                ? null
+                : ErrorText.Format(stop.Token.IsCancellationRequested ? ErrorCodes.Timeout : ErrorCodes.ToolFailed, "The tool returned no tokens.");
         var usage = new JsonObject
         {
-            ["tokens"] = new JsonArray([.. tokens.Where(_ => isOk).Select(token => (JsonNode)token)]),
-            [CostMember] = tool.Definition.GetCost(Math.Max(1, tokens.Count)).MicroUnits,
+            ["tokens"] = new JsonArray([.. tokens.Where(_ => error is null).Select(token => (JsonNode)token)]),
+            [CostMember] = tool.GetCost(Math.Max(1, tokens.Count)).MicroUnits,
         };
-        return new ToolOutcome
+        return new ToolRunResult(error is null, error is null ? string.Concat(tokens) : "", usage.ToJsonString(), error)
         {
-            Ok = isOk,
-            Content = isOk ? string.Concat(tokens) : "",
-            Structured = usage.ToJsonString(),
-            Error = isOk ? "" : error ?? ErrorText.Format(ErrorCodes.ToolFailed, "The tool returned no tokens."),
-            LeftOut = isTruncated ? $"The output was truncated after {tokens.Count} tokens, at the cost, size or time limit of one call." : "",
-            DurationUs = (ulong)time.GetElapsedTime(started).TotalMicroseconds,
+            TruncationNote =
+                isTruncated && error is null ? $"The output was truncated after {tokens.Count} tokens, at the cost, size or time limit of one call." : null,
         };
     }
 

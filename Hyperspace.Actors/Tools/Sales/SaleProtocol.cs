@@ -1,34 +1,46 @@
+using System.Text.Json.Nodes;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.X402;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>The parts of an HTTP request that are needed to sell a tool call.</summary>
-/// <param name="Tool">The tool's name.</param>
-/// <param name="Query">The query string including its leading <c>?</c>, or empty if there is none.</param>
-/// <param name="Parameters">The tool's parameters as JSON text, or empty if there are none.</param>
-/// <param name="Body">The raw request body, to which MPP credentials are bound.</param>
-/// <param name="Authorization">The values of the <c>Authorization</c> header.</param>
-/// <param name="PaymentSignature">The values of the x402 <c>PAYMENT-SIGNATURE</c> header.</param>
-/// <param name="IdempotencyKeys">The values of the <c>Idempotency-Key</c> header.</param>
-public sealed record SaleRequest(
-    string Tool,
-    string Query,
-    string Parameters,
-    ReadOnlyMemory<byte> Body,
-    IReadOnlyList<string> Authorization,
-    IReadOnlyList<string> PaymentSignature,
-    IReadOnlyList<string> IdempotencyKeys
-)
+/// <summary>The parts of an HTTP request that are needed to sell a tool call or a chat completion.</summary>
+/// <param name="path">The path and query, to which credentials are bound.</param>
+/// <param name="body">The raw request body, to which credentials are bound.</param>
+/// <param name="getHeader">Returns the values of a header.</param>
+public sealed class SaleRequest(string path, ReadOnlyMemory<byte> body, Func<string, IReadOnlyList<string>> getHeader)
 {
-    /// <summary>The values of the <c>X-PAYMENT</c> header, which carries payments in x402 version 1.</summary>
-    public IReadOnlyList<string> XPayment { get; init; } = [];
+    /// <summary>The raw request body.</summary>
+    public ReadOnlyMemory<byte> Body => body;
 
-    /// <summary>The names and values in the URL's query string, in their original order. Null if the tool's parameters are in the request body.</summary>
+    /// <summary>The tool's name, or empty for a chat completion.</summary>
+    public string Tool { get; init; } = "";
+
+    /// <summary>The names and values in the query string of a GET request, in their original order. Null for a POST request.</summary>
     public IReadOnlyList<KeyValuePair<string, IReadOnlyList<string>>>? QueryParameters { get; init; }
 
-    /// <summary>The values of the <c>Payment-Session</c> header, which names the channel that the client wants to pay from.</summary>
-    public IReadOnlyList<string> PaymentSession { get; init; } = [];
+    internal string Path => path;
+    internal IReadOnlyList<string> MppCredentials { get; } = [.. getHeader("Authorization").Where(MppCredential.IsPayment)];
+    internal IReadOnlyList<string> PaymentSignature { get; } = getHeader(X402Headers.Signature);
+    internal IReadOnlyList<string> XPayment { get; } = getHeader("X-PAYMENT");
+    internal IReadOnlyList<string> IdempotencyKeys { get; } = getHeader("Idempotency-Key");
+    internal string? Key => IdempotencyKeys is [var key] ? key : null;
+    internal bool IsUnpaid => this is { MppCredentials: [], PaymentSignature: [], XPayment: [] };
 
-    /// <summary>Whether the request is a POST without a body.</summary>
-    public bool IsBarePost { get; init; }
+    /// <summary>The channel that an MPP client wants to pay from, or null.</summary>
+    internal ChannelId? Channel { get; } = getHeader("Payment-Session") is [var id] && ChannelIds.IsValidId(id) ? new ChannelId(id) : null;
+
+    /// <summary>Whether the request is a POST without a body, which in an MPP session requests no content.</summary>
+    internal bool IsBarePost => QueryParameters is null && body.IsEmpty;
+
+    /// <summary>Returns the request's only payment if its scheme is <c>batch-settlement</c>. Otherwise returns null.</summary>
+    internal JsonObject? FindBatchPayment() =>
+        this is { MppCredentials: [], PaymentSignature: [var header], XPayment: [] } && X402Headers.Read(header) is { } json && BatchPayment.HasScheme(json)
+            ? json
+            : null;
 }
 
 /// <summary>The HTTP response to a request for a priced tool.</summary>
@@ -43,9 +55,9 @@ public sealed record SaleResponse(int Status, IReadOnlyList<(string Name, string
     /// </summary>
     public IAsyncEnumerable<string>? Stream { get; init; }
 
-    /// <summary>
-    /// A handle that counts this response toward the limit on the total size of unsent responses. Dispose the handle after the body has been sent or sending
-    /// has failed.
-    /// </summary>
+    /// <summary>The resources that the response holds. Dispose them after the body has been sent or sending has failed.</summary>
     public IDisposable? ResponseLease { get; init; }
+
+    /// <summary>The failure that the body describes, unless it is about the payment. An endpoint with its own error format encodes this instead.</summary>
+    public Refusal? Refusal { get; init; }
 }

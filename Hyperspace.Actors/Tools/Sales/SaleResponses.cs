@@ -1,9 +1,7 @@
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Micropayments.Charge;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Actors.Tools.Common;
@@ -18,54 +16,38 @@ internal static class SaleResponses
     private const string Json = "application/json";
     private static readonly JsonSerializerOptions RelaxedJsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Creates an HTTP problem details response (RFC 9457, type about:blank) for a failure that is unrelated to payment.</summary>
-    public static SaleResponse Problem(int status, string title, string detail, TimeSpan? retryAfter = null, string? code = null)
+    /// <summary>The refusal for a request that arrives before the tools have started.</summary>
+    public static Refusal Starting { get; } = new(ErrorCodes.PeerUnreachable, "This peer is still starting. Try again shortly.");
+
+    /// <summary>Creates a response that asks for a payment with MPP challenges, x402 options, or both.</summary>
+    public static SaleResponse PaymentRequired(PaymentProblem problem, IEnumerable<string> mpp, X402PaymentRequired? x402)
     {
-        var json = new JsonObject
+        var (body, headers) = (problem.ToJson(), mpp.Select(header => ("WWW-Authenticate", header)).Prepend(NoStore).ToList());
+        if (x402 is not null)
         {
-            ["type"] = "about:blank",
-            ["title"] = title,
-            ["status"] = status,
-            ["detail"] = detail,
-        };
-        if (code is not null)
-        {
-            json["code"] = code;
+            X402Version1.AddTo(body, x402);
+            headers.Add((X402Headers.Required, x402.ToHeader()));
         }
 
-        return new SaleResponse(
-            status,
-            retryAfter is { } wait
-                ? [NoStore, ("Retry-After", ((int)Math.Ceiling(wait.TotalSeconds)).ToString(System.Globalization.CultureInfo.InvariantCulture))]
-                : [NoStore],
-            PaymentProblem.ContentType,
-            Bytes(json)
-        );
+        return new(problem.Status, headers, PaymentProblem.ContentType, Bytes(body));
     }
 
-    /// <summary>Creates a payment-required response that offers all supported payment protocols.</summary>
-    public static SaleResponse PaymentRequired(PaymentProblem problem, ChargeChallenge challenge)
+    /// <summary>Converts a refusal to problem details (RFC 9457) with the matching status code. The response does not ask for payment.</summary>
+    public static SaleResponse Refused(Refusal refusal)
     {
-        var body = problem.ToJson();
-        X402Version1.AddTo(body, challenge.X402);
-        return PaymentRequired(problem.Status, body, [.. Challenges(challenge.Mpp), (X402Headers.Required, challenge.X402.ToHeader())]);
-    }
-
-    /// <summary>Creates a payment-required response that offers only MPP (Machine Payments Protocol).</summary>
-    public static SaleResponse PaymentRequired(PaymentProblem problem, IReadOnlyList<string> challenges) =>
-        PaymentRequired(problem.Status, problem.ToJson(), Challenges(challenges));
-
-    /// <summary>Converts a refusal to an HTTP problem details response with the matching status code. The response does not ask for payment.</summary>
-    public static SaleResponse Refused(Refusal refusal) =>
-        refusal.Code switch
+        var (status, title) = refusal.Code switch
         {
-            ErrorCodes.ToolNotFound => Problem(404, "Not Found", refusal.Message, code: refusal.Code),
-            ErrorCodes.InvalidParams or ErrorCodes.InvalidAmount => Problem(400, "Bad Request", refusal.Message, code: refusal.Code),
-            ErrorCodes.TooLarge => Problem(413, "Content Too Large", refusal.Message, code: refusal.Code),
-            ErrorCodes.Conflict or ErrorCodes.AlreadyServed => Problem(409, "Conflict", refusal.Message, code: refusal.Code),
-            ErrorCodes.RateLimited => Problem(429, "Too Many Requests", refusal.Message, TimeSpan.FromSeconds(10), refusal.Code),
-            _ => Problem(503, "Service Unavailable", refusal.Message, TimeSpan.FromSeconds(10), refusal.Code),
+            ErrorCodes.ToolNotFound => (404, "Not Found"),
+            ErrorCodes.InvalidParams or ErrorCodes.InvalidAmount => (400, "Bad Request"),
+            ErrorCodes.TooLarge => (413, "Content Too Large"),
+            ErrorCodes.Conflict or ErrorCodes.AlreadyServed => (409, "Conflict"),
+            ErrorCodes.RateLimited => (429, "Too Many Requests"),
+            _ => (503, "Service Unavailable"),
         };
+        var json = new PaymentProblem("", title, status, refusal.Message).ToJson();
+        (json["type"], json["code"]) = ("about:blank", refusal.Code);
+        return new(status, status is 429 or 503 ? [NoStore, ("Retry-After", "10")] : [NoStore], PaymentProblem.ContentType, Bytes(json)) { Refusal = refusal };
+    }
 
     /// <summary>
     /// Serializes a tool result as an HTTP response body. The body has the <c>tool.invoke</c> fields <c>{ok, content, structured, blocks, truncated, leftOut,
@@ -87,54 +69,17 @@ internal static class SaleResponses
             }
         );
 
-    /// <summary>Returns the SHA-256 hash of a body as 64 hex digits.</summary>
-    public static string ComputeHash(byte[] body) => Convert.ToHexStringLower(SHA256.HashData(body));
-
-    /// <summary>
-    /// Creates the HTTP response for a paid result. The response includes the receipt header of the payment protocol that was used. The payer and the payee can
-    /// both use the payment's nonce to find the payment on chain.
-    /// </summary>
-    public static SaleResponse Served(byte[] body, VerifiedCharge charge, ulong chargedMicro, string paymentId, DateTimeOffset now)
-    {
-        var authorization = charge.Authorization;
-        var reference = paymentId[(paymentId.LastIndexOf(':') + 1)..];
-        var settled = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), chargedMicro);
-        var receipt = charge.Protocol switch
-        {
-            PaymentProtocol.Mpp => (MppReceipt.Header, new MppReceipt(EvmCharge.Method, reference, now).ToHeader()),
-            PaymentProtocol.X402 => (X402Headers.Response, settled.ToHeader()),
-            _ => (X402Version1.Response, settled.ToHeader(isVersion1: true)),
-        };
-        return new SaleResponse(200, [("Cache-Control", "private"), receipt], Json, body);
-    }
+    /// <summary>Creates the response for a call that ran. The status is 200 if the call was charged.</summary>
+    public static SaleResponse Result(ToolOutcome outcome, params IEnumerable<(string, string)> receipt) =>
+        outcome.Refund.IsEmpty
+            ? new(200, [("Cache-Control", "private"), .. receipt], Json, SerializeBody(outcome))
+            : new(ErrorText.HasCode(outcome.Error, ErrorCodes.Timeout) ? 504 : 502, [NoStore, .. receipt], Json, SerializeBody(outcome));
 
     /// <summary>Creates the response to a session credential that requests no content.</summary>
-    public static SaleResponse Receipt(MppReceipt receipt) =>
-        new(200, [("Cache-Control", "private"), (MppReceipt.Header, receipt.ToHeader())], Json, Bytes(receipt.ToJson()));
+    public static SaleResponse Receipt(MppReceipt receipt) => Receipt((MppReceipt.Header, receipt.ToHeader()), receipt.ToJson());
 
-    /// <summary>Creates the response for a call that failed and was not charged.</summary>
-    public static SaleResponse NotCharged(byte[] body, ToolOutcome outcome, VerifiedCharge charge) =>
-        new(ErrorText.HasCode(outcome.Error, ErrorCodes.Timeout) ? 504 : 502, [NoStore, CreateRefundHeader(charge)], Json, body);
-
-    /// <summary>
-    /// Creates the x402 response header that confirms the refund of a failed call. The MPP payment protocol has no equivalent, so clients that paid with MPP
-    /// also receive the x402 header.
-    /// </summary>
-    public static (string, string) CreateRefundHeader(VerifiedCharge charge)
-    {
-        var authorization = charge.Authorization;
-        var isVersion1 = charge.Protocol == PaymentProtocol.X402Version1;
-        var settlement = new X402Settled(authorization.ChainId, Convert.FromHexString(authorization.From.AsSpan(2)), 0)
-        {
-            ErrorReason = X402Settled.ToolFailed,
-        };
-        return (isVersion1 ? X402Version1.Response : X402Headers.Response, settlement.ToHeader(isVersion1));
-    }
-
-    private static SaleResponse PaymentRequired(int status, JsonObject body, IEnumerable<(string, string)> headers) =>
-        new(status, [NoStore, .. headers], PaymentProblem.ContentType, Bytes(body));
-
-    private static IEnumerable<(string, string)> Challenges(IEnumerable<string> challenges) => challenges.Select(header => ("WWW-Authenticate", header));
+    /// <summary>Creates the response to a request that only manages a channel.</summary>
+    public static SaleResponse Receipt((string, string) header, JsonObject body) => new(200, [("Cache-Control", "private"), header], Json, Bytes(body));
 
     private static (string, string) NoStore => ("Cache-Control", "no-store");
 

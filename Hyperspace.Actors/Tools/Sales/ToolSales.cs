@@ -1,84 +1,119 @@
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
-using Akka.DependencyInjection;
-using Akka.Event;
-using Akka.Hosting;
+using System.Text;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Charge;
-using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Sessions;
-using Hyperspace.Actors.Tools.Invocation;
-using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>The ways in which HTTP clients can pay for usage.</summary>
-internal sealed record HttpPayments(HttpCharges Charges, HttpSessions Sessions);
-
-/// <summary>
-/// Sells this peer's priced tools to HTTP clients. Tools are sold only if <c>PeerOptions.Pay</c> is set, and only after the tool subsystem has started.
-/// </summary>
+/// <summary>Sells this peer's priced public tools to HTTP clients, if <see cref="Configuration.PeerOptions.Pay"/> is set.</summary>
 /// <param name="traffic">The log that counts the responses, or null for none.</param>
 public sealed class ToolSales(IHttpTrafficLog? traffic = null)
 {
-    private volatile HttpToolSeller? _seller;
+    private const int SuggestedTokens = 1000;
 
     /// <summary>The payment methods, which the sales of models share. Null until the tool subsystem has started.</summary>
-    internal HttpPayments? Payments { get; set; }
+    internal HttpShop? Shop { get; set; }
 
-    /// <summary>
-    /// Serves an HTTP request that includes a payment. If the request has no payment, responds with the price. Canceling this method only stops the wait for
-    /// the response. A paid call always runs to completion.
-    /// </summary>
-    public Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken)
+    /// <summary>Serves a request, or responds with the price if it has no payment. Cancellation stops a stream, but only the wait for a paid call.</summary>
+    public async Task<SaleResponse> ServeAsync(SaleRequest request, CancellationToken cancellationToken)
     {
         traffic?.RecordSale();
-        return _seller is { } seller
-            ? seller.ServeAsync(request, cancellationToken)
-            : Task.FromResult(SaleResponses.Problem(503, "Not Ready", "This peer is still starting. Try again shortly."));
+        if (Shop is not { Seller: var seller } shop)
+        {
+            return SaleResponses.Refused(SaleResponses.Starting);
+        }
+
+        using var scope = await seller.TryBeginAsync(cancellationToken).ConfigureAwait(false);
+        var tool = seller.Catalog.State.Tools.GetValueOrDefault(request.Tool)?.Definition is { Audience.IsPublic: true } found ? found : null;
+        var parameters = request.QueryParameters is { } query
+            ? seller.Catalog.Schemas.ConvertQuery(tool?.InputSchema ?? "", query)
+            : Encoding.UTF8.GetString(request.Body.Span);
+        var order = await seller.FindAsync(request.Tool, parameters, tool?.Streams == true, caller: null, cancellationToken).ConfigureAwait(false);
+        tool = order.Tool?.Definition ?? tool;
+        if (scope is null || tool is null || tool.Price.IsZero || !shop.Charges.Accepts(tool.Price.Currency))
+        {
+            var unsold = new Refusal(ErrorCodes.ToolNotFound, $"'{request.Tool}' is not sold over HTTP. Call it from a Hyperspace peer instead.");
+            return SaleResponses.Refused(scope is null ? Seller.ShuttingDown : order.Refusal ?? unsold);
+        }
+
+        if (
+            request.IdempotencyKeys is not ([] or [{ Length: >= 1 and <= ChargeState.MaxIdempotencyKeyLength }])
+            || request.Key.AsSpan().ContainsAnyExceptInRange('!', '~')
+        )
+        {
+            var expected = $"expected a single header with 1 to {ChargeState.MaxIdempotencyKeyLength} visible ASCII characters";
+            return SaleResponses.Refused(new(ErrorCodes.InvalidParams, $"Invalid Idempotency-Key: {expected}."));
+        }
+
+        var digest = request.Body.IsEmpty ? null : $"sha-256=:{Convert.ToBase64String(SHA256.HashData(request.Body.Span))}:";
+        var route = new ChargeRoute(request.Path, tool.Streams ? MeteredCall.GetMaxCost(tool) : tool.Price, tool.Description, digest)
+        {
+            IsMetered = tool.Streams,
+        };
+        var session = tool.Streams ? new SessionRoute(request.Path, tool.GetCost(1), tool.GetCost(SuggestedTokens), tool.Description, request.Channel) : null;
+        var checkout = new Checkout(shop, request, route, session);
+        if (checkout.IsSession)
+        {
+            var unservable = request.IsBarePost ? null : await seller.PrepareAsync(order, caller: null, cancellationToken).ConfigureAwait(false);
+            var (stream, response) = await checkout.OpenSessionAsync(tool.Name, unservable, upfront: null).ConfigureAwait(false);
+            return response
+                ?? new SaleResponse(200, [("Cache-Control", "no-cache, no-transform, private")], StreamEvents.ContentType, default)
+                {
+                    Stream = EncodeAsync(new Sale(seller, order, stream!), stream!, checkout, cancellationToken),
+                    ResponseLease = stream,
+                };
+        }
+
+        return (tool.Streams ? null : await BatchVoucherPayment.TryServeAsync(shop, request, order, route, cancellationToken).ConfigureAwait(false))
+            ?? (
+                order.Refusal is { } refusal
+                    ? SaleResponses.Refused(refusal)
+                    : await SellAsync(seller, order, checkout, request.Key, cancellationToken).ConfigureAwait(false)
+            );
     }
 
-    /// <summary>Creates the sellers for all payment schemes and starts selling. Returns the seller for <c>batch-settlement</c>.</summary>
-    internal HttpBatchSeller Start(
-        PayOptions pay,
-        IDependencyResolver resolver,
-        InboundToolCalls calls,
-        ToolCatalog catalog,
-        ToolInvokeHandler handler,
-        ILoggingAdapter log
-    )
+    private static async Task<SaleResponse> SellAsync(Seller seller, ToolOrder order, Checkout checkout, string? key, CancellationToken cancellationToken)
     {
-        var (options, time) = (resolver.GetService<PeerOptions>(), resolver.GetService<TimeProvider>());
-        var (wallet, registry) = (resolver.GetService<PeerIdentity>().Wallet.Address, resolver.GetService<IReadOnlyActorRegistry>());
-        var key = ChallengeKey.LoadOrCreate(options.DataDirectory);
-        var chains = resolver.GetService<IChains>();
-        var upto = new UptoOffers(chains, resolver.GetService<IEvmNodes>(), wallet, log, time);
-        var chargeVerifier = new ChargeVerifier(pay, chains, wallet, key, time, RandomNumberGenerator.GetBytes);
-        var sessionVerifier = new MppSessionVerifier(pay, options.Chains, wallet, key, RandomNumberGenerator.GetBytes);
-        var funds = new PayerBalanceCache(chains, time);
-        var batch = new HttpBatchSeller(
-            calls,
-            Escrows.Get(resolver),
-            wallet,
-            pay,
-            funds,
-            registry,
-            handler.Results,
-            handler.PaidRuns,
-            handler.ResponseBudget,
-            log,
-            time
-        );
-        var (charges, sessions) = (new HttpCharges(chargeVerifier, upto, funds, registry, time), new HttpSessions(sessionVerifier, registry));
-        var streamSeller = new HttpStreamSeller(calls, sessions, registry, time);
-        Payments = new HttpPayments(charges, sessions);
-        SetSeller(new HttpToolSeller(calls, catalog, charges, streamSeller, batch, handler.Results, handler.PaidRuns, handler.ResponseBudget, time));
-        return batch;
+        var (payment, problem) = checkout.Authorize(order.Name, order.Fingerprint, key);
+        if (payment is null)
+        {
+            return await checkout.ChallengeAsync(problem!).ConfigureAwait(false);
+        }
+
+        var sold = await new Sale(seller, order, payment).RunAsync(cancellationToken).ConfigureAwait(false);
+        if (sold.IsRefused)
+        {
+            var rejection = await checkout.RefuseAsync(sold.Refusal, payment.ToProblem(sold.Refusal)).ConfigureAwait(false);
+            return payment.WasRefunded ? rejection with { Headers = [.. rejection.Headers, payment.CreateReceipt(0)] } : rejection;
+        }
+
+        var cost = order.Tool!.Definition is { Streams: true } tool ? MeteredCall.GetCost(tool, sold.Value) : payment.Authorized;
+        var response = SaleResponses.Result(sold.Value, payment.CreateReceipt(sold.Value.Refund.IsEmpty ? cost.MicroUnits : 0));
+        return response with { ResponseLease = seller.Responses.Track(payment.Account, response.Body.Length) };
     }
 
-    /// <summary>Sets the seller that serves all subsequent requests.</summary>
-    internal void SetSeller(HttpToolSeller seller) => _seller = seller;
+    private static async IAsyncEnumerable<string> EncodeAsync(Sale sale, PaidStream stream, Checkout checkout, [EnumeratorCancellation] CancellationToken stop)
+    {
+        var tokens = 0L;
+        await foreach (var next in sale.StreamAsync(stop).ConfigureAwait(false))
+        {
+            tokens = (next as TokenBatch)?.UsageSoFar.Output ?? tokens;
+            yield return next switch
+            {
+                TokenBatch batch => string.Concat(batch.Texts.Select(StreamEvents.Message)),
+                PaymentDue due => Checkout.Format(due, stream),
+                ChatEvent.Failed { Error: var error } => StreamEvents.Error(error.Code.ToUpperInvariant(), Sale.ToErrorText(error)!),
+                _ => "",
+            };
+        }
+
+        yield return StreamEvents.Receipt(checkout.CreateReceipt(stream.Channel, tokens));
+    }
 }

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Inference.Sales;
 using Hyperspace.Actors.Tools.Sales;
@@ -73,28 +72,19 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
         using var document = body.IsEmpty ? null : ModelRequestBody.Parse(body);
         var (json, headers) = (document?.RootElement, context.Request.Headers);
         var isStream = json?.IsTrue("stream") == true;
-        var request = new ChatSaleRequest(
-            context.Request.Path + context.Request.QueryString,
-            Convert.ToHexStringLower(SHA256.HashData(body.Span)),
-            PayServer.Values(headers.Authorization),
-            PayServer.Values(headers["PAYMENT-SIGNATURE"])
-        )
-        {
-            Chat = json is { } root ? ChatRequestBuilder.Validate(JsonObject.Create(root)!) : null,
-            IsStream = isStream,
-
-            // mppx sends this header when it reads the stream itself. An OpenAI client that only uses its fetch would mistake payment events for chunks.
-            ReadsPaymentEvents = isStream && headers.Accept == EventStream,
-            PaymentSession = PayServer.Values(headers["Payment-Session"]),
-        };
+        var chat = json is { } root ? ChatRequestBuilder.Validate(JsonObject.Create(root)!) : null;
         var includeUsage = json is { } options && ChatCompletionsEncoder.IncludesUsage(options);
-        var (response, error) = await sales.ServeAsync(request, RespondAsync, context.RequestAborted);
+
+        // mppx sends this header when it reads the stream itself. An OpenAI client that only uses its fetch would mistake payment events for chunks.
+        var order = chat is null ? null : new ChatOrder(chat, isStream, isStream && headers.Accept == EventStream, RespondAsync, context.RequestAborted);
+        var request = new SaleRequest(context.Request.Path + context.Request.QueryString, body, name => PayServer.Values(headers[name]));
+        var (response, error) = await sales.ServeAsync(request, order);
         return error is null ? response : throw new ModelRequestException(error);
 
         async Task RespondAsync(IAsyncEnumerable<ChatEvent> events, CancellationToken overdue)
         {
             await using var abort = overdue.Register(context.Abort);
-            var encoder = new ChatCompletionsEncoder(request.Chat?.Model ?? "", Guid.NewGuid().ToString("N"), time.GetUtcNow(), includeUsage);
+            var encoder = new ChatCompletionsEncoder(chat.Model, Guid.NewGuid().ToString("N"), time.GetUtcNow(), includeUsage);
             var responder = new ChatResponder(context, encoder, time);
             await (isStream ? responder.StreamAsync(events, ended.Token) : responder.SendWholeAsync(events, ended.Token));
         }

@@ -266,20 +266,10 @@ internal sealed class PayServer : IAsyncDisposable
             return null;
         }
 
-        return new SaleRequest(
-            tool,
-            context.Request.QueryString.Value ?? "",
-            isGet ? "" : Encoding.UTF8.GetString(body.GetBuffer(), 0, (int)body.Length),
-            body.ToArray(),
-            Values(headers.Authorization),
-            Values(headers["PAYMENT-SIGNATURE"]),
-            Values(headers["Idempotency-Key"])
-        )
+        return new SaleRequest($"/pay/{tool}{context.Request.QueryString.Value}", body.GetBuffer().AsMemory(0, (int)body.Length), name => Values(headers[name]))
         {
-            XPayment = Values(headers["X-PAYMENT"]),
+            Tool = tool,
             QueryParameters = isGet ? [.. context.Request.Query.Select(p => KeyValuePair.Create(p.Key, Values(p.Value)))] : null,
-            PaymentSession = Values(headers["Payment-Session"]),
-            IsBarePost = HttpMethods.IsPost(context.Request.Method) && body.Length == 0,
         };
     }
 

@@ -136,58 +136,17 @@ internal sealed class PayShop : IAsyncDisposable
             ),
             Local = [Tool("local", 1000)],
         };
-        var outcomes = new ToolResultCache(PaidOutcomes.For(_engine.System));
-        var calls = new InboundToolCalls(
+        var seller = new Seller(
             new ProviderServices(null!, options, null!, TimeProvider.System, new Circles.FakePeerDirectory()),
             catalog,
+            PaidStreams.For(_engine.System),
+            new ToolResultCache(PaidOutcomes.For(_engine.System)),
             _ => { },
             new CallLog(NullLogger.Instance, TimeProvider.System),
             quotas: null!
         );
-        var registry = (IReadOnlyActorRegistry)_engine.Services.GetService(typeof(IReadOnlyActorRegistry))!;
         var key = ChallengeKey.LoadOrCreate(options.DataDirectory);
-        var (funds, runs, budget) = (
-            new PayerBalanceCache(Chain, TimeProvider.System),
-            new InFlightToolRuns(outcomes, TimeProvider.System, _ => { }),
-            new UnsentResponseLimiter()
-        );
-        _sales = new ToolSales();
-        _sales.SetSeller(
-            new HttpToolSeller(
-                calls,
-                catalog,
-                new HttpCharges(
-                    new ChargeVerifier(options.Pay!, Chain, PayTo, key, TimeProvider.System, RandomNumberGenerator.GetBytes),
-                    new UptoOffers(Chain, Chain, PayTo, NoLogger.Instance, TimeProvider.System),
-                    funds,
-                    registry,
-                    TimeProvider.System
-                ),
-                new HttpStreamSeller(
-                    calls,
-                    new HttpSessions(new MppSessionVerifier(options.Pay!, options.Chains, PayTo, key, RandomNumberGenerator.GetBytes), registry),
-                    registry,
-                    TimeProvider.System
-                ),
-                new HttpBatchSeller(
-                    calls,
-                    new Escrows(null, null, null!),
-                    PayTo,
-                    options.Pay!,
-                    funds,
-                    registry,
-                    outcomes,
-                    runs,
-                    budget,
-                    NoLogger.Instance,
-                    TimeProvider.System
-                ),
-                outcomes,
-                runs,
-                budget,
-                TimeProvider.System
-            )
-        );
+        _sales = new ToolSales { Shop = new HttpShop(seller, options.Pay!, Chain, Chain, new Escrows(null, null, null!), PayTo, key, NoLogger.Instance) };
         _server = await PayServer.StartAsync(socket, options.Pay!, _sales, models: null!, TimeProvider.System, NullLoggerFactory.Instance, default);
     }
 
@@ -240,9 +199,16 @@ internal sealed class EchoRunner : IToolRunner
 
     public Refusal? Validate(string configuration) => null;
 
-    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, CancellationToken cancellationToken) => new(PrepareRefusal);
+    public ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken) =>
+        new(PrepareRefusal);
 
-    public async Task<ToolRunResult> RunAsync(ToolDefinition definition, string configuration, string parameters, CancellationToken cancellationToken)
+    public async Task<ToolRunResult> RunAsync(
+        ToolDefinition definition,
+        string configuration,
+        string parameters,
+        PricedCall? call,
+        CancellationToken cancellationToken
+    )
     {
         var run = Interlocked.Increment(ref _runs);
         await Gate.Task.WaitAsync(cancellationToken);

@@ -113,6 +113,52 @@ public sealed class HostilePayerTests() : RealTimeTest(usesTcp: true)
         Assert.Equal(OnePayment, await _payee.SumChannelsAsync());
     }
 
+    [Theory]
+    [InlineData(0.001)]
+    [InlineData(0)]
+    public async Task Refunded_result_cannot_be_fetched_with_any_voucher_or_without_one(decimal laterPrice)
+    {
+        await using var payer = await StartAsync();
+        await _payee.TrustAsync(payer.Identity.PeerId.ToString());
+        var (terms, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
+        var (other, _) = await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit);
+        var voucher = payer.Sign(terms, 1_000);
+        await ServedAsync(payer, Request("r", voucher));
+        var claim = new ChannelQuery
+        {
+            ChannelId = voucher.ChannelId,
+            RequestId = "r",
+            Abandoned = true,
+        };
+        Assert.NotEmpty(
+            ChannelStanding.Parser.ParseFrom((await payer.CallAsync(_payee.PeerId, RpcMethods.ChannelStatus, claim.ToByteArray())).Span).RequestRefund
+        );
+
+        await _payee.OfferAsync(_tool.Url, "count", laterPrice);
+        foreach (var retry in new[] { voucher, payer.Sign(other, 1), payer.Sign(terms, 2_000), null! })
+        {
+            Assert.DoesNotContain(await payer.InvokeAsync(_payee.PeerId, Request("r", retry)), frame => frame.Outcome is { Ok: true });
+        }
+    }
+
+    [Theory]
+    [InlineData("count")]
+    [InlineData("missing")]
+    public async Task Direct_payment_neither_buys_a_call_nor_is_refunded_as_one(string tool)
+    {
+        await using var payer = await StartAsync();
+        var voucher = payer.Sign((await payer.OpenAsync(_payee.PeerId, _payee.GetTerms(), Deposit)).Terms, 1_000);
+        var direct = new VoucherPayment
+        {
+            Voucher = voucher,
+            RequestId = "r",
+            AmountMicro = 1_000,
+        };
+        await payer.CallAsync(_payee.PeerId, RpcMethods.ChannelVoucher, direct.ToByteArray());
+        Assert.Equal(ErrorCodes.AlreadyServed, await RefusalAsync(payer, With(Request("r", voucher), r => r.Tool = tool)));
+        Assert.Equal((OnePayment, 0), (await _payee.SumChannelsAsync(), _tool.Served));
+    }
+
     [Fact]
     public async Task Intercepted_voucher_cannot_be_used_by_another_peer()
     {

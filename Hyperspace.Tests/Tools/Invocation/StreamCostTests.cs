@@ -11,6 +11,7 @@ using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Actors.Tools.Registry;
 using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Actors.Tools.Schemas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -62,7 +63,15 @@ public sealed class StreamCostTests : LongTimeoutTestKit
             null!,
             new Circles.FakePeerDirectory()
         );
-        var calls = new InboundToolCalls(services, catalog, _ => { }, new CallLog(NullLogger.Instance, TimeProvider.System), quotas: null!);
+        var seller = new Seller(
+            services,
+            catalog,
+            new PaidStreams(registry, TimeProvider.System),
+            new ToolResultCache(),
+            _ => { },
+            new CallLog(NullLogger.Instance, TimeProvider.System),
+            quotas: null!
+        );
         var request = new ToolStreamRequest
         {
             RequestId = "s",
@@ -74,12 +83,7 @@ public sealed class StreamCostTests : LongTimeoutTestKit
         };
         var call = new RpcCall(ChannelPair.Payer.PeerId, RpcMethods.ToolStream, request.ToByteArray(), DateTimeOffset.MaxValue);
         var frames = new List<ToolStreamFrame>();
-        await foreach (
-            var frame in new ToolStreamHandler(calls, new PaidStreams(registry, TimeProvider.System), registry, TimeProvider.System).StreamAsync(
-                call,
-                CancellationToken.None
-            )
-        )
+        await foreach (var frame in new ToolRpc(seller).StreamAsync(call, CancellationToken.None))
         {
             frames.Add(ToolStreamFrame.Parser.ParseFrom(frame.Span));
         }

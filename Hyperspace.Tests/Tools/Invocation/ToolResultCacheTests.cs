@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Sales;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Tools.Invocation;

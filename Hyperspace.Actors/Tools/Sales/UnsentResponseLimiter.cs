@@ -1,4 +1,4 @@
-namespace Hyperspace.Actors.Tools.Invocation;
+namespace Hyperspace.Actors.Tools.Sales;
 
 /// <summary>
 /// Limits the total size of large responses that are still being sent. Without this limit, slow or stalled callers could exhaust this process's memory. While

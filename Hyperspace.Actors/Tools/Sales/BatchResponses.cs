@@ -1,45 +1,28 @@
 using System.Globalization;
-using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
-using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
-/// <summary>A request with a <c>batch-settlement</c> payment, and the x402 responses to it.</summary>
-/// <param name="Tool">The requested tool.</param>
-/// <param name="Url">The public URL of the request.</param>
-/// <param name="Escrow">The escrow on the payment's chain.</param>
-/// <param name="Offer">The tool's payment option on that chain.</param>
+/// <summary>Creates the x402 responses to a <c>batch-settlement</c> payment.</summary>
+/// <param name="Resource">The requested resource, without payment options.</param>
+/// <param name="Offer">The payment option on the payment's chain.</param>
 /// <param name="Payment">The client's payment.</param>
-internal sealed record BatchSale(RegisteredTool Tool, string Url, BatchEscrow Escrow, BatchOffer Offer, BatchPayment Payment)
+internal sealed record BatchResponses(X402PaymentRequired Resource, BatchOffer Offer, BatchPayment Payment)
 {
     /// <summary>Creates a 402 response that offers only <c>batch-settlement</c>.</summary>
-    /// <param name="url">The public URL of the request.</param>
-    /// <param name="tool">The requested tool.</param>
-    /// <param name="problem">The problem for the body.</param>
-    /// <param name="error">The x402 error.</param>
-    /// <param name="accepts">The payment options.</param>
-    public static SaleResponse PaymentRequired(string url, RegisteredTool tool, PaymentProblem problem, string error, IReadOnlyList<JsonObject> accepts) =>
-        new(
-            problem.Status,
-            [
-                ("Cache-Control", "no-store"),
-                (X402Headers.Required, new X402PaymentRequired(url, tool.Definition.Description, error, []) { OtherAccepts = accepts }.ToHeader()),
-            ],
-            PaymentProblem.ContentType,
-            Encoding.UTF8.GetBytes(problem.ToJson().ToJsonString())
-        );
+    public static SaleResponse PaymentRequired(X402PaymentRequired resource, PaymentProblem problem, string error, IReadOnlyList<JsonObject> accepts) =>
+        SaleResponses.PaymentRequired(problem, [], resource with { Error = error, OtherAccepts = accepts });
 
     /// <summary>Creates the response that rejects the payment. A client reads a failed refund's message from the settlement header.</summary>
     public SaleResponse Reject(BatchProblem problem)
     {
-        var response = PaymentRequired(Url, Tool, PaymentProblem.NotVerified(problem.Detail), problem.Code, [Offer.ToJson()]);
+        var response = PaymentRequired(Resource, PaymentProblem.NotVerified(problem.Detail), problem.Code, [Offer.ToJson()]);
         return Payment.IsRefund ? response with { Headers = [.. response.Headers, CreateFailure(problem.Code, problem.Detail)] } : response;
     }
 
@@ -68,7 +51,7 @@ internal sealed record BatchSale(RegisteredTool Tool, string Url, BatchEscrow Es
                         : $"the amount charged plus {Offer.Price}, and the deposit must cover it. Nothing was charged."
                 )
         );
-        return PaymentRequired(Url, Tool, PaymentProblem.NotVerified(problem.Detail), problem.Code, [accept]);
+        return PaymentRequired(Resource, PaymentProblem.NotVerified(problem.Detail), problem.Code, [accept]);
     }
 
     /// <summary>Creates the <c>PAYMENT-RESPONSE</c> header of a payment that took effect.</summary>

@@ -1,0 +1,138 @@
+namespace Hyperspace.Actors.Access;
+
+/// <summary>The slots of a <see cref="FairQueue"/> that are in use, as seen by a caller that wants one more.</summary>
+/// <param name="Total">The slots of all callers.</param>
+/// <param name="Own">The caller's slots.</param>
+/// <param name="Strangers">The slots of all strangers, or null if the caller is trusted.</param>
+/// <param name="IsShared">Whether another caller holds a slot or waits for one.</param>
+internal readonly record struct SlotUsage(int Total, int Own, int? Strangers, bool IsShared);
+
+/// <summary>
+/// Shares slots between callers. A free slot goes to trusted callers first, then to the caller with the fewest slots, then round-robin. Each caller's requests
+/// start in order. Only active callers use memory. This type is thread-safe.
+/// </summary>
+/// <param name="hasSlot">Returns whether a caller may take a slot.</param>
+/// <param name="maxQueued">The maximum number of waiting requests. Strangers can fill half of the queue.</param>
+internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = int.MaxValue / 2)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Caller> _callers = [];
+    private int _total;
+    private int _strangers;
+    private int _queued;
+    private long _turn;
+
+    /// <summary>Whether no slot is in use.</summary>
+    public bool IsIdle => Volatile.Read(ref _total) == 0;
+
+    /// <summary>Creates slots for <see cref="TryEnter"/>. A caller can take four fifths of the slots that the other callers leave.</summary>
+    public static FairQueue WithHeadroom(int capacity) =>
+        new(used => used.Own < 4 * (StrangerLimits.GetSlots(capacity, used.Strangers is not null) - used.Total));
+
+    /// <summary>Takes a slot until the result is disposed. Returns null if the caller would have to wait.</summary>
+    public IDisposable? TryEnter(string id, bool isStranger)
+    {
+        lock (_gate)
+        {
+            return GetCaller(id, isStranger) is var caller && CanStart(caller) ? Start(caller) : null;
+        }
+    }
+
+    /// <summary>Waits for a slot, and holds it until the result is disposed. Returns null if the caller has the most requests in a full queue.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
+    public async ValueTask<IDisposable?> EnterAsync(string id, bool isStranger, CancellationToken cancellationToken)
+    {
+        Caller caller;
+        TaskCompletionSource<IDisposable?> request;
+        lock (_gate)
+        {
+            if (TryEnter(id, isStranger) is { } slot)
+            {
+                return slot;
+            }
+
+            caller = _callers[id] = GetCaller(id, isStranger);
+            caller.Waiting.Add(request = new(TaskCreationOptions.RunContinuationsAsynchronously));
+            if (++_queued > StrangerLimits.GetSlots(maxQueued, caller.IsStranger))
+            {
+                var greediest = _callers.Values.Where(c => c.Waiting.Count > 0).MaxBy(c => (c.IsStranger, c.Waiting.Count, c == caller))!;
+                Reject(greediest, greediest.Waiting[^1]);
+            }
+        }
+
+        using var canceling = cancellationToken.Register(() => Reject(caller, request));
+        return await request.Task.ConfigureAwait(false)
+            ?? (cancellationToken.IsCancellationRequested ? throw new OperationCanceledException(cancellationToken) : null);
+    }
+
+    private Caller GetCaller(string id, bool isStranger) => _callers.GetValueOrDefault(id) ?? new Caller(id, isStranger) { Turn = ++_turn };
+
+    private bool CanStart(Caller caller) => hasSlot(new(_total, caller.Slots, caller.IsStranger ? _strangers : null, _callers.Count > 1));
+
+    private Slot Start(Caller caller)
+    {
+        Count(_callers[caller.Id] = caller, 1);
+        return new Slot(this, caller);
+    }
+
+    private void Count(Caller caller, int slots)
+    {
+        (caller.Slots, caller.Turn) = (caller.Slots + slots, ++_turn);
+        (_total, _strangers) = (_total + slots, _strangers + (caller.IsStranger ? slots : 0));
+    }
+
+    private void Reject(Caller caller, TaskCompletionSource<IDisposable?> request)
+    {
+        lock (_gate)
+        {
+            if (caller.Waiting.Remove(request))
+            {
+                _queued--;
+                request.SetResult(null);
+                Dispatch(caller);
+            }
+        }
+    }
+
+    private void Dispatch(Caller leaving)
+    {
+        if (leaving is { Slots: 0, Waiting: [] })
+        {
+            _callers.Remove(leaving.Id);
+        }
+
+        while (_queued > 0 && _callers.Values.Where(c => c.Waiting.Count > 0 && CanStart(c)).MinBy(c => (c.IsStranger, c.Slots, c.Turn)) is { } next)
+        {
+            next.Waiting[0].SetResult(Start(next));
+            next.Waiting.RemoveAt(0);
+            _queued--;
+        }
+    }
+
+    private sealed class Caller(string id, bool isStranger)
+    {
+        public string Id => id;
+        public bool IsStranger => isStranger;
+        public List<TaskCompletionSource<IDisposable?>> Waiting { get; } = [];
+        public int Slots { get; set; }
+        public long Turn { get; set; }
+    }
+
+    private sealed class Slot(FairQueue queue, Caller caller) : IDisposable
+    {
+        private bool _isReleased;
+
+        public void Dispose()
+        {
+            lock (queue._gate)
+            {
+                if (!_isReleased)
+                {
+                    _isReleased = true;
+                    queue.Count(caller, -1);
+                    queue.Dispatch(caller);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,313 @@
+using System.Data.Common;
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using System.Threading.Channels;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Metering;
+using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>
+/// The sale of one tool call, as a stored and refundable result or as a metered stream. A payment is accepted only after the call has passed all checks, and
+/// buys one run. A retry receives that run's result or its refund, whatever has happened to the tool, its price or the load since.
+/// </summary>
+internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
+{
+    // A batch is one journal write and one frame. A crash between the two costs the payer one batch.
+    private const int MaxBatchTokens = 64;
+    private const int MaxBatchLength = 256 * 1024;
+
+    private static readonly Refusal Conflict = new(
+        ErrorCodes.Conflict,
+        "This request id, key or payment was already used for a different call. Use a new one."
+    );
+    private static readonly Refusal Full = new(
+        ErrorCodes.RateLimited,
+        "This peer has reached its limit of concurrent paid calls. Nothing was charged. Try again later."
+    );
+    private static readonly Refusal Unreadable = new(ErrorCodes.PaymentPending, "The stored result is temporarily unavailable. Retry with the same payment.");
+
+    private readonly string _fingerprint = order.Fingerprint + payment.ResultScope;
+    private readonly TaskCompletionSource _canceled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Lazy<Task<Reply<ToolOutcome>>> _result = null!;
+
+    /// <summary>Receives the tool's progress reports. A retry that joins a running sale takes them over.</summary>
+    public Action<ToolProgress>? OnProgress { get; set; }
+
+    /// <summary>The result, after <see cref="StartAsync"/> has succeeded.</summary>
+    public Task<Reply<ToolOutcome>> Result => _result.Value;
+
+    private CallKey Key => new(payment.Account, payment.RequestId);
+    private bool IsPaid => !payment.Authorized.IsZero;
+    private RegisteredTool Tool => order.Tool!;
+    private string Parameters => order.Parameters.Length == 0 ? "{}" : order.Parameters;
+    private TimeProvider Time => seller.Peer.Time;
+
+    /// <summary>Starts the sale and waits for its result. Cancellation stops only the wait for a paid run.</summary>
+    public async Task<Reply<ToolOutcome>> RunAsync(CancellationToken cancellationToken) =>
+        await StartAsync(cancellationToken).ConfigureAwait(false) is { } refusal ? refusal : await Result.WaitAsync(cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Checks the call, accepts its payment, and starts or joins the run. Returns a refusal, or null.</summary>
+    public async ValueTask<Refusal?> StartAsync(CancellationToken cancellationToken)
+    {
+        if ((seller.CheckResponses(payment.Account) ?? (seller.Results.Find(Key, _fingerprint).IsConflict ? Conflict : null)) is { } rejected)
+        {
+            return rejected;
+        }
+
+        var isKnown = seller.HasCall(Key);
+        var slot =
+            IsPaid || order.RunsToEnd ? (IsPaid ? seller.PaidRuns : seller.FreeRuns).TryEnter(payment.Account, seller.IsStranger(payment.Account)) : null;
+        try
+        {
+            var refusal = isKnown ? order.Refusal : await ValidateAsync(hasSlot: slot is not null, cancellationToken).ConfigureAwait(false);
+            if (refusal is not null && !isKnown && !await WasPaidAsync().ConfigureAwait(false))
+            {
+                return refusal;
+            }
+
+            if (await payment.AcceptAsync(isRetry: isKnown || refusal is not null).ConfigureAwait(false) is { } unpaid)
+            {
+                return unpaid;
+            }
+
+            // The run starts before anything is sent, so that a broken connection cannot leave a payment without a run.
+            var (held, isDetached) = (slot, IsPaid || isKnown || slot is not null);
+            _result = new(() => CompleteAsync(refusal, held, isDetached ? null : cancellationToken));
+            var running = isDetached ? seller.Running.GetOrAdd(Key, this) : this;
+            if (running == this)
+            {
+                (slot, _) = (null, Result);
+                return null;
+            }
+
+            return Join(running);
+        }
+        catch (DbException)
+        {
+            return Unreadable;
+        }
+        finally
+        {
+            slot?.Dispose();
+        }
+    }
+
+    /// <summary>Runs a streaming tool whose payment is accepted, and meters its tokens.</summary>
+    public IAsyncEnumerable<ChatEvent> StreamAsync(CancellationToken cancellationToken)
+    {
+        var started = Time.GetTimestamp();
+        return new Meter(payment, usage => Tool.Definition.GetCost(usage.Output), Report).RunAsync(ReadBatchesAsync(cancellationToken), cancellationToken);
+
+        void Report(TokenUsage usage, ModelError? error) =>
+            seller.Report(order.Name, order.Parameters, payment, Time.GetElapsedTime(started), ToErrorText(error), usage);
+    }
+
+    /// <summary>Formats the error of a stream as a tool's error. Returns null for null.</summary>
+    public static string? ToErrorText(ModelError? error) => error is null ? null : ErrorText.Format(error.Code.ToUpperInvariant(), error.Message);
+
+    private static ToolOutcome Fail(string code, string message) => new() { Error = ErrorText.Format(code, message) };
+
+    private async ValueTask<Refusal?> ValidateAsync(bool hasSlot, CancellationToken cancellationToken)
+    {
+        if (await payment.ValidateAsync().ConfigureAwait(false) is { } invalid)
+        {
+            return invalid;
+        }
+
+        var refusal = await seller.PrepareAsync(order, payment.Account, cancellationToken).ConfigureAwait(false);
+        refusal ??= IsPaid ? (hasSlot ? null : Full) : await seller.Quotas.AdmitFreeCallAsync(payment.Account).ConfigureAwait(false);
+
+        // An HTTP client must not mistake the tool's state for an error in its request.
+        return refusal is not null && order.Caller is null ? refusal with { Code = ErrorCodes.PeerUnreachable } : refusal;
+    }
+
+    private async Task<bool> WasPaidAsync() =>
+        IsPaid
+        && (
+            await payment.WasAcceptedAsync().ConfigureAwait(false)
+            || (await seller.Results.FindPaidAsync(Key, _fingerprint).ConfigureAwait(false)).Outcome is not null
+        );
+
+    private Refusal? Join(Sale running)
+    {
+        if (running._fingerprint != _fingerprint)
+        {
+            return Conflict;
+        }
+
+        if (order.Cancels && !(IsPaid && order.KeepsChargedRun && !seller.Peer.Options.RefundsFailedCalls))
+        {
+            running._canceled.TrySetResult();
+        }
+
+        (_result, running.OnProgress) = (running._result, OnProgress ?? running.OnProgress);
+        return null;
+    }
+
+    /// <param name="refusal">The reason that the tool cannot run, or null.</param>
+    /// <param name="slot">The slot to release at the end.</param>
+    /// <param name="caller">Cancels a run that ends with its caller. Null if the run is detached.</param>
+    private async Task<Reply<ToolOutcome>> CompleteAsync(Refusal? refusal, IDisposable? slot, CancellationToken? caller)
+    {
+        try
+        {
+            var (stored, isConflict) = payment.IsRetry
+                ? await seller.Results.FindPaidAsync(Key, _fingerprint).ConfigureAwait(false)
+                : seller.Results.Find(Key, _fingerprint);
+            if (isConflict || stored is not null || payment.IsUsed)
+            {
+                return isConflict ? Conflict : await payment.ReplayAsync(stored).ConfigureAwait(false);
+            }
+
+            var outcome =
+                order.Cancels ? ToolRunResult.Canceled.ToOutcome(default)
+                : refusal is not null ? Fail(refusal.Code, refusal.Message)
+                : await ExecuteAsync(caller).ConfigureAwait(false);
+            var cost = order.Tool is { Definition.Streams: true } ? MeteredCall.GetCost(Tool.Definition, outcome) : payment.Authorized;
+            if (!outcome.Ok && seller.Peer.Options.RefundsFailedCalls)
+            {
+                outcome = await payment.RefundAsync(new FailedCall(outcome, cost, order.Cancels || _canceled.Task.IsCompleted, Store)).ConfigureAwait(false);
+            }
+
+            var unpaid = outcome.Refund.IsEmpty ? await payment.SettleAsync(cost, Store(outcome)).ConfigureAwait(false) : null;
+            if (unpaid is null && payment.IsFinal(outcome) && (outcome.Ok || caller is not { IsCancellationRequested: true }))
+            {
+                seller.Results.Add(Key, _fingerprint, outcome, IsPaid);
+            }
+
+            seller.Report(order.Name, order.Parameters, payment, TimeSpan.FromMicroseconds(outcome.DurationUs), outcome.Ok ? null : outcome.Error);
+            return unpaid is null ? outcome : unpaid;
+        }
+        catch (DbException)
+        {
+            return Unreadable;
+        }
+        finally
+        {
+            seller.Running.TryRemove(KeyValuePair.Create(Key, this));
+            slot?.Dispose();
+        }
+    }
+
+    private PaidOutcome? Store(ToolOutcome outcome) => IsPaid && payment.IsFinal(outcome) ? ToolResultCache.ToPaidOutcome(Key, _fingerprint, outcome) : null;
+
+    private async Task<ToolOutcome> ExecuteAsync(CancellationToken? caller)
+    {
+        var maxDuration = payment.GetTimeLeft(seller.GetMaxDuration(order));
+        using var limit = caller is null ? new CancellationTokenSource(maxDuration, Time) : null;
+
+        // The entry point has already decided whether to trace this call.
+        var (started, activity) = (Time.GetTimestamp(), Activity.Current is null ? null : PeerTelemetry.StartTool(order.Name));
+        ToolRunResult run;
+        try
+        {
+            var stop = caller ?? limit!.Token;
+            var running = Tool.Definition.Streams ? MeteredCall.RunAsync(Tool.Definition, ReadTokensAsync, Time, stop) : CallAsync(stop);
+            if (limit is not null && await Task.WhenAny(running, _canceled.Task).ConfigureAwait(false) != running)
+            {
+                await limit.CancelAsync().ConfigureAwait(false);
+            }
+
+            run = await running.ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when ((caller ?? limit!.Token).IsCancellationRequested)
+        {
+            var when = maxDuration < seller.GetMaxDuration(order) ? "before its payment expired" : $"within {maxDuration.TotalMinutes:0} minutes";
+            run =
+                limit is null || _canceled.Task.IsCompleted
+                    ? ToolRunResult.Canceled
+                    : ToolRunResult.Failure(ErrorCodes.Timeout, $"The tool did not finish {when}.");
+        }
+        catch (Exception e)
+        {
+            seller.Log.LogUnhandled(e, order.Name);
+            run = ToolRunResult.Failure(ErrorCodes.Internal, "The tool failed because of an internal error on the provider.");
+        }
+
+        PeerTelemetry.End(activity, run.Error);
+        var incomplete = order.RequiresCompleteResult && run.Ok ? ToolRunResult.CheckComplete(run.Content, run.TruncationNote) : null;
+        return (incomplete is null ? run : ToolRunResult.Failure(incomplete.Code, incomplete.Message)).ToOutcome(Time.GetElapsedTime(started));
+    }
+
+    private async Task<ToolRunResult> CallAsync(CancellationToken stop)
+    {
+        using var turn = await seller.EnterBackendAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
+        var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
+        var call = new PricedCall(Key, ToolPrice.From(Tool.Definition)) { OnProgress = OnProgress is null ? null : progress => OnProgress(progress) };
+        return await runner
+            .RunAsync(Tool.Definition, Tool.Provider.Configuration, runner.WithCaller(Parameters, order.Caller), call, stop)
+            .ConfigureAwait(false);
+    }
+
+    private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)
+    {
+        using var turn = await seller.EnterBackendAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
+        var (runner, call) = (seller.Catalog.Runners.GetRunner(Tool.Provider), new PricedCall(Key, ToolPrice.From(Tool.Definition)));
+        await foreach (var token in runner.StreamAsync(Tool.Definition, Tool.Provider.Configuration, Parameters, call, stop).ConfigureAwait(false))
+        {
+            yield return token;
+        }
+    }
+
+    // Tokens that arrive during a journal write are charged together. The queue is bounded, so a paused stream also pauses the tool.
+    private async IAsyncEnumerable<ChatEvent> ReadBatchesAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var queue = Channel.CreateBounded<string>(ToolLimits.MaxBufferedTokens);
+        var (pump, total) = (PumpAsync(), 0L);
+        try
+        {
+            while (await queue.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+            {
+                var texts = new List<string>();
+                for (var length = 0; texts.Count < MaxBatchTokens && length < MaxBatchLength && queue.Reader.TryRead(out var text); length += text.Length)
+                {
+                    texts.Add(text);
+                }
+
+                total += texts.Count;
+                yield return new TokenBatch(texts.ToArray());
+            }
+
+            yield return await pump.ConfigureAwait(false) is { } error ? Meter.Fail(ErrorText.Parse(error)) : new ChatEvent.Finished("stop", new(0, 0, total));
+        }
+        finally
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+            await ((Task)pump).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task<string?> PumpAsync()
+        {
+            try
+            {
+                await foreach (var token in ReadTokensAsync(stop.Token).ConfigureAwait(false))
+                {
+                    if (token.Error is not null)
+                    {
+                        return token.Error;
+                    }
+
+                    await queue.Writer.WriteAsync(token.Text, stop.Token).ConfigureAwait(false);
+                }
+
+                return null;
+            }
+            finally
+            {
+                queue.Writer.Complete();
+            }
+        }
+    }
+}

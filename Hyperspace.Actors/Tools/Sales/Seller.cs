@@ -1,0 +1,180 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.DependencyInjection;
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Metering;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Actors.Reputation;
+using Hyperspace.Actors.Telemetry;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Actors.Tools.Registry;
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Libp2p;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>The tools, limits and reports that all sales of a process share, whatever their protocol and payment method. This type is thread-safe.</summary>
+internal sealed class Seller(
+    ProviderServices peer,
+    ToolCatalog catalog,
+    PaidStreams channels,
+    ToolResultCache results,
+    Action<CallServed> report,
+    CallLog log,
+    DailyQuotas quotas
+)
+{
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
+    private readonly InFlightCalls _inFlight = new();
+    private readonly ConcurrentDictionary<string, FairQueue> _backends = new();
+
+    public ProviderServices Peer => peer;
+    public ToolCatalog Catalog => catalog;
+    public PaidStreams Channels => channels;
+    public ToolResultCache Results => results;
+    public CallLog Log => log;
+    public DailyQuotas Quotas => quotas;
+    public FairQueue PaidRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxPaidRuns);
+    public FairQueue FreeRuns { get; } = FairQueue.WithHeadroom(ToolLimits.MaxFreeRuns);
+    public UnsentResponseLimiter Responses { get; } = new() { IsStranger = caller => !peer.Directory.IsTrusted(caller) };
+
+    /// <summary>The sales that continue if their buyers disconnect. A retry joins its sale, so one payment never runs a tool twice.</summary>
+    public ConcurrentDictionary<CallKey, Sale> Running { get; } = new();
+
+    /// <summary>The ID of this process in its cluster, or null if there is no cluster.</summary>
+    public long? ProcessId { get; private init; }
+
+    /// <summary>The refusal for a call that arrives while this peer is shutting down. The call has no effect.</summary>
+    public static Refusal ShuttingDown { get; } = new(ErrorCodes.PeerUnreachable, "The peer is shutting down. Try again shortly.");
+
+    /// <summary>Creates the seller of a process.</summary>
+    public static Seller Create(ActorSystem system, IDependencyResolver resolver, ProviderServices peer, ToolCatalog catalog)
+    {
+        var (results, log) = (
+            new ToolResultCache(PaidOutcomes.For(system)),
+            new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time)
+        );
+        return new(peer, catalog, PaidStreams.For(system), results, system.Report, log, resolver.GetService<DailyQuotas>())
+        {
+            ProcessId = PeerCluster.GetProcessId(system),
+        };
+    }
+
+    /// <summary>
+    /// Waits until the tool registry is loaded, then begins a call. The call counts as in flight until the returned object is disposed. Returns null if this
+    /// peer is shutting down.
+    /// </summary>
+    public async ValueTask<IDisposable?> TryBeginAsync(CancellationToken cancellationToken)
+    {
+        await catalog.Loaded.WaitAsync(cancellationToken).ConfigureAwait(false);
+        return _inFlight.TryBegin();
+    }
+
+    /// <summary>Stops accepting calls and waits briefly for in-flight calls to finish.</summary>
+    public Task StopAsync() => _inFlight.StopAsync(DrainTimeout, peer.Time);
+
+    /// <summary>Returns whether this process is running a call or has cached its result.</summary>
+    public bool HasCall(CallKey key) => Running.ContainsKey(key) || results.Find(key, fingerprint: "").IsConflict;
+
+    /// <summary>Returns whether the limits for strangers apply to a caller.</summary>
+    public bool IsStranger(string caller) => !peer.Directory.IsTrusted(caller);
+
+    /// <summary>Returns a refusal if a caller has too many unread responses, or null.</summary>
+    public Refusal? CheckResponses(string caller) =>
+        Responses.IsFullFor(caller)
+            ? new Refusal(ErrorCodes.RateLimited, "Too many large responses are still being sent to you. Finish reading them, then try again.")
+            : null;
+
+    /// <summary>
+    /// Finds a tool and validates a call to it. A caller outside the tool's audience gets the same refusal as for a missing tool. Without a calling peer, as in
+    /// an HTTP sale, only public tools are found.
+    /// </summary>
+    public async ValueTask<ToolOrder> FindAsync(string name, string parameters, bool streams, PeerId? caller, CancellationToken cancellationToken)
+    {
+        var tool =
+            peer.Options.Profile == PeerProfile.Full
+            && catalog.FindRegistered(name) is { Definition.Audience: var audience } found
+            && (audience.IsPublic || (caller is not null && peer.Directory.IsInAudience(caller.ToString(), audience)))
+                ? found
+                : null;
+        var refusal = tool switch
+        {
+            _ when tool is null || !catalog.State.Tools.ContainsKey(name) => new Refusal(
+                ErrorCodes.ToolNotFound,
+                $"This peer offers no tool '{(name.Length <= ToolDefinitionValidation.MaxNameLength ? name : "…")}'. Run discovery again."
+            ),
+            { Definition.Streams: false } when streams => new(ErrorCodes.InvalidParams, $"'{name}' is not a streaming tool. Call it with tool.invoke."),
+            { Definition.Streams: true } when !streams => new(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream."),
+            _ => catalog.Schemas.Validate(tool.Definition.InputSchema, parameters),
+        };
+        refusal = refusal is null ? null : await catalog.FindBlockAsync(tool, caller?.ToString(), cancellationToken).ConfigureAwait(false) ?? refusal;
+        return new ToolOrder(name, parameters, caller, refusal is null ? tool : null, refusal);
+    }
+
+    /// <summary>Checks that an order is valid and its tool can run now, before any payment is accepted. Returns a refusal, or null.</summary>
+    public ValueTask<Refusal?> PrepareAsync(ToolOrder order, string? caller, CancellationToken cancellationToken) =>
+        order is { Refusal: null, Cancels: false, Tool: { } tool }
+            ? catalog.Runners.GetRunner(tool.Provider).PrepareAsync(tool.Definition, tool.Provider.Configuration, caller, cancellationToken)
+            : new(order.Refusal);
+
+    /// <summary>Returns the maximum duration of an order's run.</summary>
+    public TimeSpan GetMaxDuration(ToolOrder order) =>
+        order.Tool is { } tool ? catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration;
+
+    /// <summary>Waits for a caller's turn at a tool's server. A server may handle one call at a time, and its own queue would not be fair.</summary>
+    public ValueTask<IDisposable?> EnterBackendAsync(ToolProvider provider, string caller, CancellationToken cancellationToken) =>
+        provider.Type is McpRunner.TypeName or HttpRunner.TypeName ? GetBackend(provider).EnterAsync(caller, IsStranger(caller), cancellationToken) : default;
+
+    /// <summary>
+    /// Signs the receipt for a paid call. The receipt's timestamp is the system time, because the payer checks the timestamp against its own clock.
+    /// </summary>
+    public SignedEnvelope SealReceipt(PeerId payer, string requestId, ToolDefinition? tool, Amount paid) =>
+        Ratings.SealReceipt(
+            peer.Identity,
+            payer,
+            requestId,
+            tool is { Audience.IsPublic: true } ? tool.Name : Ratings.HiddenToolName,
+            paid,
+            new HybridTime((ulong)peer.Time.GetUtcNow().ToUnixTimeMilliseconds(), 0)
+        );
+
+    /// <summary>Logs a settled request for a tool or model, and reports it to this peer's observers.</summary>
+    public void Report(string name, string arguments, Payment payment, TimeSpan duration, string? error, TokenUsage tokens = default)
+    {
+        log.RecordInbound(name, payment.Payer, payment.Charged, error, duration);
+        report(
+            new CallServed(name, payment.Payer, payment.Charged, error is null, duration, error)
+            {
+                At = peer.Time.GetUtcNow(),
+                Arguments = Truncation.ToBytes(arguments, ToolLimits.MaxLoggedArgumentBytes),
+                InputTokens = tokens.Input,
+                OutputTokens = tokens.Output,
+            }
+        );
+    }
+
+    private FairQueue GetBackend(ToolProvider provider) =>
+        _backends.GetOrAdd(
+            provider.Type == McpRunner.TypeName ? McpToolConfiguration.Parse(provider.Configuration).Server : HttpRunner.GetOrigin(provider.Configuration),
+            _ => new FairQueue(HasBackendSlot)
+        );
+
+    private bool HasBackendSlot(SlotUsage used) =>
+        used.Own < (used.IsShared ? ToolLimits.MaxRunsPerCallerWhenShared : ToolLimits.MaxRunsPerCaller)
+        && (used.Strangers is null or < StrangerLimits.MaxRunsPerBackend || peer.Directory.Circles.Count + peer.Directory.TrustedPeers.Count == 0);
+}

@@ -1,0 +1,32 @@
+using Hyperspace.Actors.Tools.Definitions;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>A call to one of this peer's tools, independent of its protocol and payment method.</summary>
+/// <param name="Name">The tool's name.</param>
+/// <param name="Parameters">The parameters as a JSON object, or empty.</param>
+/// <param name="Caller">The calling peer, or null for an HTTP client.</param>
+/// <param name="Tool">The tool, or null if it was not found or the call is invalid.</param>
+/// <param name="Refusal">The reason that a new call is rejected, or null. A retry still receives its result.</param>
+internal sealed record ToolOrder(string Name, string Parameters, PeerId? Caller, RegisteredTool? Tool, Refusal? Refusal)
+{
+    public string Fingerprint { get; } = ToolResultCache.ComputeFingerprint(Name, Parameters);
+
+    public Amount Price => Tool?.Definition.Price ?? Amount.Zero(Currency.Usdc);
+
+    /// <summary>Whether a free run continues after the caller disconnects. A paid run always does.</summary>
+    public bool RunsToEnd { get; init; }
+
+    /// <summary>Whether the order cancels an earlier call with the same ID.</summary>
+    public bool Cancels { get; init; }
+
+    /// <summary>Whether a canceled run continues if it would be charged anyway.</summary>
+    public bool KeepsChargedRun { get; init; }
+
+    /// <summary>Whether a truncated result counts as a failure.</summary>
+    public bool RequiresCompleteResult { get; init; }
+}

@@ -1,0 +1,230 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Metering;
+using Hyperspace.Actors.Tools.Common;
+using Hyperspace.Actors.Tools.Discovery;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Sales;
+
+/// <summary>Parses the RPC requests for this peer's tools, and encodes their sales as response frames.</summary>
+internal sealed class ToolRpc(Seller seller)
+{
+    private const int MaxRequestBytes = 2 * 1024 * 1024;
+    private const int MaxRequestIdLength = 128;
+
+    /// <summary>Parses an RPC request and validates its size and request id.</summary>
+    /// <exception cref="RpcException">The payload is too large, is malformed, or has an invalid request id.</exception>
+    public static TRequest Parse<TRequest>(
+        ReadOnlyMemory<byte> payload,
+        MessageParser<TRequest> parser,
+        Func<TRequest, string> requestIdOf,
+        int maxBytes = MaxRequestBytes
+    )
+        where TRequest : IMessage<TRequest>
+    {
+        if (payload.Length > maxBytes)
+        {
+            throw new RpcException(RpcStatus.ResourceExhausted, $"The tool invocation exceeds {maxBytes} bytes.");
+        }
+
+        var request = parser.ParsePayload(payload.Span);
+
+        // The id is part of the key of stored outcomes, and PostgreSQL cannot store text that contains NUL.
+        return requestIdOf(request) is { Length: >= 1 and <= MaxRequestIdLength } id && !id.Any(char.IsControl)
+            ? request
+            : throw new RpcException(
+                RpcStatus.InvalidArgument,
+                $"Invalid request id: expected 1 to {MaxRequestIdLength} characters and no control characters."
+            );
+    }
+
+    /// <summary>Encodes a refusal as a frame of <c>tool.invoke</c>.</summary>
+    public static byte[] Refuse(Refusal refusal, ChannelStanding? standing = null) =>
+        refusal.Code == ErrorCodes.PaymentPending
+            ? throw new RpcException(RpcStatus.Unavailable, refusal.Message)
+            : new ToolInvocationFrame { Refused = ToWire(refusal, standing) }.ToByteArray();
+
+    /// <summary>Returns the cost to send in a stream's last frame, in micro-units.</summary>
+    /// <exception cref="RpcException">The cost is unknown. The buyer would record any cost that it receives, so it must query the channel.</exception>
+    public static ulong GetFinalCost(PaidStream stream) =>
+        stream.IsCostUnknown
+            ? throw new RpcException(RpcStatus.Unavailable, "The stream's last charge could not be confirmed. Call channel.status to get its cost.")
+            : stream.Charged.MicroUnits;
+
+    /// <summary>Serves <c>tool.invoke</c>.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
+    {
+        var (request, caller) = (Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId), call.Caller);
+        using var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
+        var order = WithAgreedPrice(
+            await seller.FindAsync(request.Tool, request.Params, streams: false, caller, stop).ConfigureAwait(false),
+            request.Agreed
+        ) with
+        {
+            RunsToEnd = request.ToEnd,
+            Cancels = request.Cancel,
+            KeepsChargedRun = request.KeepIfCharged,
+            RequiresCompleteResult = request.CompleteOnly,
+        };
+        if (scope is null || (!order.Price.IsZero && request.Voucher is null))
+        {
+            yield return scope is null ? Refuse(Seller.ShuttingDown) : new ToolInvocationFrame { PaymentRequired = CreateChallenge(order.Price) }.ToByteArray();
+            yield break;
+        }
+
+        // A call to a tool that is now free or removed may have been paid earlier.
+        var voucher = request.Voucher is null ? null : new PeerPayment(seller, order, request);
+        var isPaid = voucher is not null && (!order.Price.IsZero || await voucher.WasAcceptedAsync().ConfigureAwait(false));
+        var payment = isPaid ? voucher! : new Payment(new(caller.ToString()), request.RequestId, order.Price);
+        var progress = new ProgressReports(seller.Peer.Time);
+        var sale = new Sale(seller, order, payment) { OnProgress = request.WantsProgress ? progress.Report : null };
+        var refusal = await sale.StartAsync(stop).ConfigureAwait(false);
+        if (voucher?.Confirmation is { } confirmation)
+        {
+            yield return new ToolInvocationFrame { PaymentAccepted = confirmation }.ToByteArray();
+        }
+
+        var running = refusal is null ? sale.Result.WaitAsync(stop) : Task.FromResult<Reply<ToolOutcome>>(refusal);
+        while (await progress.ReadAsync(running).ConfigureAwait(false) is { } report)
+        {
+            yield return new ToolInvocationFrame { Progress = ProgressReports.ToWire(report) }.ToByteArray();
+        }
+
+        var result = await running.ConfigureAwait(false);
+        stop.ThrowIfCancellationRequested();
+        var frame = result.IsRefused ? Refuse(result.Refusal, voucher?.Standing) : new ToolInvocationFrame { Outcome = result.Value }.ToByteArray();
+        using var unsent = seller.Responses.Track(payment.Account, frame.Length);
+        yield return frame;
+    }
+
+    /// <summary>Serves <c>tool.stream</c>.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> StreamAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
+    {
+        var request = Parse(call.Payload, ToolStreamRequest.Parser, r => r.RequestId);
+        using var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
+        var order = WithAgreedPrice(
+            await seller.FindAsync(request.Tool, request.Params, streams: true, call.Caller, stop).ConfigureAwait(false),
+            request.Agreed
+        );
+        if (!order.Price.IsZero && request.Voucher is null)
+        {
+            yield return new ToolStreamFrame { PaymentRequired = CreateChallenge(order.Price) }.ToByteArray();
+            yield break;
+        }
+
+        var tool = order.Tool?.Definition;
+        using var stream = CreateStream(call.Caller, request.RequestId, request.Voucher, request.LimitMicro, order.Name, tool);
+        var refusal = scope is null ? Seller.ShuttingDown : await seller.PrepareAsync(order, caller: null, stop).ConfigureAwait(false);
+        if (
+            (refusal ?? await AdmitAsync(stream, request.Opening, order.Price.IsZero ? null : request.Voucher, tool!.GetCost(1)).ConfigureAwait(false)) is
+            { } refused
+        )
+        {
+            yield return new ToolStreamFrame { Refused = ToWire(refused, null) }.ToByteArray();
+            yield break;
+        }
+
+        var (started, total) = (seller.Peer.Time.GetTimestamp(), 0UL);
+        await foreach (var next in new Sale(seller, order, stream).StreamAsync(stop).ConfigureAwait(false))
+        {
+            var frame = new ToolStreamFrame();
+            if (next is TokenBatch batch)
+            {
+                total = (ulong)batch.UsageSoFar.Output;
+                frame.Tokens = new()
+                {
+                    Texts = { batch.Texts },
+                    Total = total,
+                    CostMicro = stream.Charged.MicroUnits,
+                };
+                (frame.Tokens.AcceptedMicro, frame.Tokens.SpentMicro) = stream.Channel;
+            }
+            else if (next is PaymentDue due)
+            {
+                frame.VoucherNeeded =
+                    due.Total > stream.Limit
+                        ? new() { LimitMicro = due.Total.MicroUnits, ServiceReceipt = stream.CreateReceipt() }
+                        : new() { RequiredMicro = due.Cumulative.MicroUnits };
+            }
+            else
+            {
+                frame.Ended = new()
+                {
+                    Ok = next is ChatEvent.Finished,
+                    Error = Sale.ToErrorText((next as ChatEvent.Failed)?.Error) ?? "",
+                    Total = total,
+                    CostMicro = GetFinalCost(stream),
+                    DurationUs = (ulong)seller.Peer.Time.GetElapsedTime(started).TotalMicroseconds,
+                    ServiceReceipt = stream.CreateReceipt(),
+                };
+            }
+
+            yield return frame.ToByteArray();
+        }
+    }
+
+    /// <summary>Serves <c>tool.stream.pay</c> for the streams of tools and models.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> PayAsync(RpcCall call)
+    {
+        var payment = Parse(call.Payload, ToolStreamPayment.Parser, p => p.RequestId);
+        yield return (await seller.Channels.PayAsync(new(call.Caller.ToString()), payment).ConfigureAwait(false)).ToByteArray();
+    }
+
+    /// <summary>Creates the payment of a peer's stream. <paramref name="tool"/> is null for a model.</summary>
+    public PaidStream CreateStream(PeerId buyer, string requestId, Voucher? voucher, ulong limitMicro, string product, ToolDefinition? tool)
+    {
+        var limit = new Amount(Math.Min(limitMicro, Amount.MaxMicroUnits), tool?.Price.Currency ?? Currency.Usdc);
+        return new(seller.Channels, new(buyer.ToString()), requestId, ChannelIds.ToId((voucher?.ChannelId ?? ByteString.Empty).Span), product, limit)
+        {
+            IsInArrears = tool is null,
+            SignReceipt = paid => UnsafeByteOperations.UnsafeWrap(seller.SealReceipt(buyer, requestId, tool, paid).Bytes),
+        };
+    }
+
+    /// <summary>Registers a stream and accepts its first voucher, which is null if the stream is free. Returns a refusal, or null.</summary>
+    public async Task<Refusal?> AdmitAsync(PaidStream stream, OpenChannel? opening, Voucher? voucher, Amount firstCharge) =>
+        seller.Channels.Add(stream, seller.IsStranger(stream.Account))
+        ?? (
+            voucher is null
+                ? await seller.Quotas.AdmitFreeCallAsync(stream.Account).ConfigureAwait(false)
+                : await stream.AdmitAsync(opening, voucher, firstCharge).ConfigureAwait(false)
+        );
+
+    private static ToolRefused ToWire(Refusal refusal, ChannelStanding? standing) =>
+        new()
+        {
+            Code = refusal.Code,
+            Message = refusal.Message,
+            Standing = standing,
+        };
+
+    private static ToolOrder WithAgreedPrice(ToolOrder order, AgreedPrice? agreed)
+    {
+        if (order.Tool?.Definition is not { } tool || ToolDescriptors.MatchesAgreedPrice(tool, agreed))
+        {
+            return order;
+        }
+
+        var changed =
+            $"'{tool.Name}' now costs {ToolPrice.From(tool)}, which differs from the agreed price. The voucher was not accepted. Discover the tool again.";
+        return order with { Refusal = new(ErrorCodes.PriceChanged, changed) };
+    }
+
+    private PaymentRequired CreateChallenge(Amount price) =>
+        new()
+        {
+            PriceMicro = price.MicroUnits,
+            Currency = price.Currency.Code,
+            Terms = CapabilityRecords.GetPaymentTerms(seller.Peer.Identity, seller.Peer.Options),
+            Binding = seller.Peer.Identity.Binding,
+        };
+}
