@@ -17,11 +17,8 @@ public interface IPeerStream : IAsyncDisposable
     /// <summary>The protocol id negotiated by multistream-select.</summary>
     string Protocol { get; }
 
-    /// <summary>The remaining data and time of the limited circuit that carries the stream, or null if the connection has no limits.</summary>
-    CircuitAllowance? Allowance => null;
-
     /// <summary>
-    /// A token that is canceled when the stream's connection has been replaced or is about to expire. A long-lived stream should then be closed and opened
+    /// A token that is canceled when the stream's connection has been replaced. A long-lived stream should then be closed and opened
     /// again, because a replaced connection closes only once it is idle.
     /// </summary>
     CancellationToken MoveRequested => CancellationToken.None;

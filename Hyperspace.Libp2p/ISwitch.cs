@@ -62,7 +62,7 @@ public interface ISwitch
     /// <summary>The peers with at least one open connection. Relayed connections with a data or time limit do not count.</summary>
     IReadOnlyCollection<PeerId> ConnectedPeers { get; }
 
-    /// <summary>The peers that are connected only through limited circuits. Small calls reach them, but gossip and bulk transfers do not.</summary>
+    /// <summary>The peers that are connected only through limited circuits. Calls reach them, but gossip and bulk background transfers do not.</summary>
     IReadOnlyCollection<PeerId> LimitedPeers => [];
 
     /// <summary>
@@ -107,20 +107,6 @@ public interface ISwitch
     /// <exception cref="IOException">The peer is unreachable or supports none of the protocols.</exception>
     Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, bool runOnLimited, CancellationToken cancellationToken = default) =>
         OpenStreamAsync(peer, protocols, cancellationToken);
-
-    /// <summary>
-    /// Opens a stream on the best path that can carry a message of the given size: a direct connection, an unlimited circuit, or a limited circuit. A limited
-    /// circuit with too little data or time left is renewed first.
-    /// </summary>
-    /// <exception cref="PathTooSmallException">Only limited circuits reach the peer, and the message exceeds their limit.</exception>
-    /// <exception cref="IOException">The peer is unreachable or does not support the protocol.</exception>
-    Task<IPeerStream> OpenMessageStreamAsync(PeerId peer, string protocol, int messageBytes, CancellationToken cancellationToken = default) =>
-        OpenStreamAsync(peer, [protocol], runOnLimited: true, cancellationToken);
-
-    /// <summary>
-    /// Tries the peer's other relays, and waits a few seconds for them or for a hole punch. Returns whether a connection without limits exists.
-    /// </summary>
-    Task<bool> WaitForUnlimitedPathAsync(PeerId peer, CancellationToken cancellationToken = default) => Task.FromResult(ConnectedPeers.Contains(peer));
 
     /// <summary>Closes all connections to a peer.</summary>
     Task DisconnectAsync(PeerId peer);

@@ -20,6 +20,9 @@ public static class MessageFraming
     /// <summary>The size above which a message is collected in pooled chunks, so that an unfinished message leaves no garbage.</summary>
     internal const int ChunkSize = 16 * 1024;
 
+    /// <summary>The number of bytes of a message after which progress is reported.</summary>
+    internal const int ProgressBytes = 4 * ChunkSize;
+
     private static readonly ArrayPool<byte> Chunks = ArrayPool<byte>.Create(ChunkSize, maxArraysPerBucket: 768);
 
     /// <summary>
@@ -33,11 +36,11 @@ public static class MessageFraming
     /// <exception cref="IOException">The stream failed, or ended in the middle of a message (<see cref="EndOfStreamException"/>).</exception>
     public static async ValueTask<byte[]?> ReadMessageAsync(this IPeerStream stream, int maxLength, CancellationToken cancellationToken = default) =>
         await stream.ReadLengthAsync(maxLength, cancellationToken).ConfigureAwait(false) is { } length
-            ? await stream.ReadBodyAsync(length, default, cancellationToken).ConfigureAwait(false)
+            ? await stream.ReadBodyAsync(length, default, null, cancellationToken).ConfigureAwait(false)
             : null;
 
     /// <summary>Reads the rest of a message whose length and first bytes were already read, and returns the whole message.</summary>
-    internal static async ValueTask<byte[]> ReadBodyAsync(this IPeerStream stream, int length, ReadOnlyMemory<byte> head, CancellationToken cancellationToken)
+    internal static async ValueTask<byte[]> ReadBodyAsync(this IPeerStream stream, int length, ReadOnlyMemory<byte> head, Action? onProgress, CancellationToken cancellationToken)
     {
         stream.Reserve(length);
         stream.ExpectBytes(length, isSpeculative: false);
@@ -55,6 +58,10 @@ public static class MessageFraming
             {
                 chunks.Add(Chunks.Rent(ChunkSize));
                 await FillAsync(chunks[^1].AsMemory(0, Math.Min(ChunkSize, length - at))).ConfigureAwait(false);
+                if ((at + ChunkSize) % ProgressBytes == 0)
+                {
+                    onProgress?.Invoke();
+                }
             }
 
             var message = new byte[length];

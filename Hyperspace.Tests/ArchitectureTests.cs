@@ -27,7 +27,6 @@ public partial class ArchitectureTests
         "Hyperspace.Actors.Micropayments.Channels.PayerChannelState",
         "Hyperspace.Libp2p.GossipSub.GossipSubRouter",
         "Hyperspace.Libp2p.GossipSub.GossipSubService",
-        "Hyperspace.Libp2p.Switch.Libp2pSwitch",
         "Hyperspace.Libp2p.Switch.PeerConnection",
         "Hyperspace.Tests.Micropayments.Channels.Model.World",
     ];

@@ -15,7 +15,7 @@ internal static class SkillLimits
     /// <summary>The maximum length of a description, in characters.</summary>
     public const int MaxDescriptionLength = 4096;
 
-    /// <summary>The size of the parts in which a file is stored, in bytes. A record of this size crosses a limited relay circuit.</summary>
+    /// <summary>The size of the parts in which a file is stored, in bytes.</summary>
     public const int PartBytes = 15 * 1024;
 
     /// <summary>The number of earlier versions that an author retains for a circle, besides the version that followers use.</summary>

@@ -63,17 +63,24 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         Receive<RoundEnded>(m =>
         {
             _backoff = _backoff.Next(m.AllConnected);
-            Timers.StartSingleTimer(nameof(Check), Check.Instance, _backoff.Delay);
+
+            // The end of a limited connection is not reported.
+            if (!m.AllConnected || (_network.LimitedPeers.Count > 0 && !Timers.IsTimerActive(nameof(Check))))
+            {
+                Timers.StartSingleTimer(nameof(Check), Check.Instance, m.AllConnected ? SaveInterval : _backoff.Delay);
+            }
         });
         Receive<SavedPeerFailed>(m => _knownPeers = _knownPeers.RecordFailure(m.Peer, m.Neighbors));
         Receive<PeerConnected>(m => OnConnected(m.Peer));
         Receive<PeerLost>(_ =>
         {
-            if (GetNeighbors().Count == 0 && _hasNeighbors)
+            if (_options.JoinsNetwork && GetNeighbors().Count == 0 && _hasNeighbors)
             {
                 _hasNeighbors = false;
                 Timers.StartSingleTimer(nameof(Check), Check.Instance, SettleDelay);
             }
+
+            ScheduleCheck();
         });
         Receive<SavePeers>(_ => SaveConnectedPeers());
         Receive<NetworkChanged>(_ =>
@@ -93,10 +100,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
     {
         _knownPeers = _file.Read();
         Self.Tell(Check.Instance);
-        Timers.StartPeriodicTimer(nameof(SavePeers), SavePeers.Instance, SaveInterval);
         var self = Self;
         _network.NetworkChanged += _onNetworkChanged = () => self.Tell(NetworkChanged.Instance);
-        _observation = _network.Observe(new Observer(self, _options.JoinsNetwork));
+        _observation = _network.Observe(new Observer(self));
 
         // A bootstrap peer that is an IPFS node would otherwise be closed when idle, and then redialed.
         foreach (var peer in _options.Bootstrap.Select(address => address.PeerId).OfType<PeerId>())
@@ -128,12 +134,21 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
         }
 
         _hasNeighbors = true;
+        ScheduleCheck();
         _knownPeers = _knownPeers.RecordConnected([SelectAddresses(peer)]);
 
         // Saves early, so that a peer that is killed soon after it joined can rejoin.
-        if (_options.JoinsNetwork && !Timers.IsTimerActive(nameof(OnConnected)))
+        if (!Timers.IsTimerActive(nameof(OnConnected)))
         {
-            Timers.StartSingleTimer(nameof(OnConnected), SavePeers.Instance, EarlySaveDelay);
+            Timers.StartSingleTimer(nameof(OnConnected), SavePeers.Instance, _options.JoinsNetwork ? EarlySaveDelay : SaveInterval);
+        }
+    }
+
+    private void ScheduleCheck()
+    {
+        if (!Timers.IsTimerActive(nameof(Check)))
+        {
+            Timers.StartSingleTimer(nameof(Check), Check.Instance, _backoff.Next(allConnected: true).Delay);
         }
     }
 
@@ -223,7 +238,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     private sealed record SavedPeerFailed(PeerId Peer, IReadOnlySet<PeerId> Neighbors);
 
-    private sealed class Observer(IActorRef actor, bool redialsImmediately) : ISwitchObserver
+    private sealed class Observer(IActorRef actor) : ISwitchObserver
     {
         public void PeerIdentified(PeerRecord peer) => actor.Tell(new PeerConnected(peer));
 
@@ -231,13 +246,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
         public void PeerUpdated(PeerRecord peer) => PeerIdentified(peer);
 
-        public void PeerDisconnected(PeerId peer)
-        {
-            if (redialsImmediately)
-            {
-                actor.Tell(new PeerLost());
-            }
-        }
+        public void PeerDisconnected(PeerId peer) => actor.Tell(new PeerLost());
     }
 
     private sealed record SavePeers
@@ -252,7 +261,7 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
 /// <summary>
 /// The delay between checks of the connections to the bootstrap peers. While any bootstrap peer is unreachable, the delay starts at 1 s and doubles up to 60 s.
-/// After 20 failed rounds, it is 5 minutes. While all are connected, the delay is 10 s.
+/// After 20 failed rounds, it is 5 minutes. Otherwise, a check follows 10 s after a change of connections.
 /// </summary>
 /// <param name="Delay">The delay before the next check.</param>
 /// <param name="Failures">The number of consecutive rounds in which a dial failed.</param>

@@ -83,14 +83,6 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
             ? Task.FromException<IPeerStream>(NotAMember(peer))
             : network.OpenStreamAsync(peer, protocols, runOnLimited, cancellationToken);
 
-    public Task<IPeerStream> OpenMessageStreamAsync(PeerId peer, string protocol, int messageBytes, CancellationToken cancellationToken = default) =>
-        IsRestricted(protocol) && !IsAdmitted(peer)
-            ? Task.FromException<IPeerStream>(NotAMember(peer))
-            : network.OpenMessageStreamAsync(peer, protocol, messageBytes, cancellationToken);
-
-    public Task<bool> WaitForUnlimitedPathAsync(PeerId peer, CancellationToken cancellationToken = default) =>
-        network.WaitForUnlimitedPathAsync(peer, cancellationToken);
-
     public Task DisconnectAsync(PeerId peer) => network.DisconnectAsync(peer);
 
     public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses) => network.AddAddresses(peer, addresses);

@@ -31,7 +31,7 @@ internal sealed record NetworkProtocols(PingService Ping, GossipSubService PubSu
     // Trace only tool and model calls. Synchronization traffic would flood the trace collector.
     private static readonly HashSet<string> UserMethods = [RpcMethods.ToolInvoke, RpcMethods.ToolStream, RpcMethods.ModelRequest];
 
-    // Background synchronization would use up a limited circuit within seconds.
+    // Public relays carry what users wait for, not the replication of notes.
     private static readonly HashSet<string> BulkMethods = [RpcMethods.MemoryDigest, RpcMethods.MemoryMissing, RpcMethods.MemoryOwn, RpcMethods.MemoryPut];
 
     /// <summary>The source that is completed when the actors have registered their RPC handlers.</summary>

@@ -64,8 +64,8 @@ public sealed class AutoNatClient : IAsyncDisposable
         (_ipv4, _ipv6) = (new ReachabilityTracker(_options), new ReachabilityTracker(_options));
         peers.ConnectionIdentified += OnConnectionIdentified;
         peers.Connecting += OnConnecting;
-        peers.ListenAddressesChanged += Wake;
-        peers.ExternalAddressesChanged += Wake;
+        peers.Listeners.AddressesChanged += Wake;
+        peers.External.Changed += Wake;
         peers.NetworkChanged += OnNetworkChanged;
     }
 
@@ -122,8 +122,8 @@ public sealed class AutoNatClient : IAsyncDisposable
     {
         _switch.ConnectionIdentified -= OnConnectionIdentified;
         _switch.Connecting -= OnConnecting;
-        _switch.ListenAddressesChanged -= Wake;
-        _switch.ExternalAddressesChanged -= Wake;
+        _switch.Listeners.AddressesChanged -= Wake;
+        _switch.External.Changed -= Wake;
         _switch.NetworkChanged -= OnNetworkChanged;
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
@@ -194,8 +194,8 @@ public sealed class AutoNatClient : IAsyncDisposable
             _links.Remove(closed);
         }
 
-        var external = _switch.ExternalAddresses.Select(address => address.Ip).ToArray();
-        var own = _switch.GetAddressesToConfirm().ToLookup(address => IpGroup.GetIpAddress(address)?.AddressFamily);
+        var external = _switch.External.Addresses.Select(address => address.Ip).ToArray();
+        var own = _switch.Listeners.GetAddressesToConfirm().ToLookup(address => IpGroup.GetIpAddress(address)?.AddressFamily);
         var now = _time.GetUtcNow();
         _ipv4.SetCandidates(AutoNatMessages.GetCandidateAddresses([.. own[AddressFamily.InterNetwork]], external, _options.PrivateNetwork), now);
         _ipv6.SetCandidates(AutoNatMessages.GetCandidateAddresses([.. own[AddressFamily.InterNetworkV6]], external, _options.PrivateNetwork), now);
@@ -273,7 +273,7 @@ public sealed class AutoNatClient : IAsyncDisposable
                 (_published, confirmed) = ((IPv4, IPv6), [.. _ipv4.Confirmed, .. _ipv6.Confirmed]);
             }
 
-            _switch.AnnounceConfirmedAddresses(confirmed);
+            _switch.Listeners.AnnounceConfirmedAddresses(confirmed);
             if (before != _published)
             {
                 _logger.LogInformation("Reachability changed: {IPv4} over IPv4, {IPv6} over IPv6", _published.IPv4, _published.IPv6);

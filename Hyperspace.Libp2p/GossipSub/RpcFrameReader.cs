@@ -66,7 +66,7 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
         _start = _end;
         try
         {
-            return await stream.ReadBodyAsync(_incompleteFrameSize, head, cancellationToken).ConfigureAwait(false);
+            return await stream.ReadBodyAsync(_incompleteFrameSize, head, null, cancellationToken).ConfigureAwait(false);
         }
         catch (EndOfStreamException e)
         {

@@ -14,7 +14,7 @@ public sealed partial class HolePunchService
     private readonly HashSet<PeerId> _upgrading = [];
 
     // Behind a symmetric NAT, only a peer that accepts connections from any port is reachable. One attempt determines that.
-    private bool IsSymmetric => _switch.ExternalAddresses is [{ Nat: NatType.Symmetric }];
+    private bool IsSymmetric => _switch.External.Addresses is [{ Nat: NatType.Symmetric }];
 
     /// <summary>
     /// Returns the retry delay after a number of failed rounds. The delay grows quickly, because routers remember a failed attempt for about two minutes.

@@ -44,7 +44,7 @@ public sealed partial class HolePunchService : IAsyncDisposable
         _stopped = _stop.Token;
         peers.FindPunchServer = FindServer;
         peers.ConnectionIdentified += OnConnectionIdentified;
-        peers.ExternalAddressesChanged += OnAddressesChanged;
+        peers.External.Changed += OnAddressesChanged;
         peers.NetworkChanged += OnAddressesChanged;
         peers.Handle(HolePunchMessages.Protocol, RespondAsync, HolePunchLimits.MaxInboundStreams, runOnLimited: true);
     }
@@ -59,7 +59,7 @@ public sealed partial class HolePunchService : IAsyncDisposable
 
         _switch.FindPunchServer = null;
         _switch.ConnectionIdentified -= OnConnectionIdentified;
-        _switch.ExternalAddressesChanged -= OnAddressesChanged;
+        _switch.External.Changed -= OnAddressesChanged;
         _switch.NetworkChanged -= OnAddressesChanged;
         await _stop.CancelAsync().ConfigureAwait(false);
         await _tasks.DrainAsync().ConfigureAwait(false);
@@ -255,7 +255,7 @@ public sealed partial class HolePunchService : IAsyncDisposable
     private IPEndPoint[] GetOwnEndpoints() =>
         [
             .. _switch
-                .ObservedAddresses.Select(TcpSockets.ToEndpoint)
+                .External.ObservedAddresses.Select(TcpSockets.ToEndpoint)
                 .OfType<IPEndPoint>()
                 .Union(GetListenEndpoints().Where(e => _switch.IsPublic(e.Address)))
                 .Take(HolePunchLimits.MaxAddresses),

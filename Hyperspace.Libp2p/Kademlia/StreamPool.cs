@@ -21,7 +21,7 @@ internal sealed class StreamPool : IAsyncDisposable
     public StreamPool(int maxStreams, TimeSpan maxIdle, TimeProvider time)
     {
         (_maxStreams, _maxIdle, _time) = (maxStreams, maxIdle, time);
-        _sweep = time.CreateTimer(_ => _ = CloseAsync(RemoveExpired()), null, maxIdle, maxIdle);
+        _sweep = time.CreateTimer(_ => _ = CloseAsync(RemoveExpired()), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Removes and returns the idle stream to a peer, or returns null if there is none.</summary>
@@ -53,6 +53,11 @@ internal sealed class StreamPool : IAsyncDisposable
         {
             if (!_disposed && _idle.Count < _maxStreams && _idle.TryAdd(stream.RemotePeer, idle))
             {
+                if (_idle.Count == 1)
+                {
+                    _sweep.Change(_maxIdle, Timeout.InfiniteTimeSpan);
+                }
+
                 return;
             }
         }
@@ -98,6 +103,7 @@ internal sealed class StreamPool : IAsyncDisposable
         {
             var expired = _idle.Where(i => _time.GetUtcNow() - i.Value.Since >= _maxIdle).ToList();
             expired.ForEach(i => _idle.Remove(i.Key));
+            _sweep.Change(_idle.Count > 0 ? _maxIdle : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             return [.. expired.Select(i => i.Value.Stream)];
         }
     }

@@ -59,6 +59,20 @@ internal sealed class NoiseFrameWriter : IDisposable
         return _buffer.AsMemory(0, _end);
     }
 
+    /// <summary>Returns the appended plaintext in parts of at most <paramref name="maxLength"/> bytes, instead of sealing it.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> GetPlaintext(int maxLength)
+    {
+        CloseFrame();
+        for (int frame = 0, end; frame < _end; frame = end + CipherState.TagLength)
+        {
+            end = frame + PrefixLength + BinaryPrimitives.ReadUInt16BigEndian(_buffer.AsSpan(frame)) - CipherState.TagLength;
+            for (var at = frame + PrefixLength; at < end; at += maxLength)
+            {
+                yield return _buffer.AsMemory(at, Math.Min(maxLength, end - at));
+            }
+        }
+    }
+
     /// <summary>Discards the buffered data and returns the buffer to the pool.</summary>
     public void Clear()
     {

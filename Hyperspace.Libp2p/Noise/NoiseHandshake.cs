@@ -15,6 +15,9 @@ internal sealed record NoiseSession(PeerId RemotePeer, CipherState Send, CipherS
 {
     /// <summary>Whether the remote peer accepts stream data that arrives together with the protocol proposal.</summary>
     public bool AcceptsEarlyData { get; init; }
+
+    /// <summary>Whether the remote peer can continue the connection on other relay circuits.</summary>
+    public bool OffersChain { get; init; }
 }
 
 /// <summary>
@@ -35,13 +38,14 @@ internal sealed class NoiseHandshake : IDisposable
     private readonly byte[] _payload;
     private PeerId? _remote;
     private string? _muxer;
-    private bool _acceptsEarlyData;
+    private NoiseExtensions _extensions = new();
 
     /// <param name="initiator">True on the dialing side.</param>
     /// <param name="identity">This peer's identity key pair.</param>
     /// <param name="muxers">The muxers to offer for early negotiation, in order of preference. May be empty.</param>
     /// <param name="expected">The expected id of the remote peer, or null if unknown.</param>
-    public NoiseHandshake(bool initiator, KeyPair identity, IReadOnlyList<string> muxers, PeerId? expected)
+    /// <param name="offersChain">Whether this peer can continue the connection on other relay circuits.</param>
+    public NoiseHandshake(bool initiator, KeyPair identity, IReadOnlyList<string> muxers, PeerId? expected, bool offersChain = false)
     {
         _initiator = initiator;
         _expected = expected;
@@ -54,7 +58,7 @@ internal sealed class NoiseHandshake : IDisposable
         };
         if (muxers.Count > 0)
         {
-            payload.Extensions = new NoiseExtensions { StreamMuxers = { muxers }, EarlyData = true };
+            payload.Extensions = new NoiseExtensions { StreamMuxers = { muxers }, EarlyData = true, CircuitChain = offersChain };
         }
 
         _payload = payload.ToByteArray();
@@ -93,7 +97,7 @@ internal sealed class NoiseHandshake : IDisposable
     public NoiseSession Finish()
     {
         var (send, receive) = _noise.Split();
-        return new NoiseSession(_remote!, send, receive, _muxer) { AcceptsEarlyData = _acceptsEarlyData };
+        return new NoiseSession(_remote!, send, receive, _muxer) { AcceptsEarlyData = _extensions.EarlyData, OffersChain = _extensions.CircuitChain };
     }
 
     public void Dispose() => _noise.Dispose();
@@ -118,8 +122,8 @@ internal sealed class NoiseHandshake : IDisposable
             throw new NoiseException($"Peer id mismatch: expected {_expected}, but the remote peer is {_remote}.") { ActualPeer = _remote };
         }
 
-        _acceptsEarlyData = payload.Extensions?.EarlyData == true;
-        var remoteMuxers = payload.Extensions?.StreamMuxers ?? [];
+        _extensions = payload.Extensions ?? _extensions;
+        var remoteMuxers = _extensions.StreamMuxers;
         _muxer = _initiator ? _muxers.FirstOrDefault(remoteMuxers.Contains) : remoteMuxers.FirstOrDefault(_muxers.Contains);
     }
 }

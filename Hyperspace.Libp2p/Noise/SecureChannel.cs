@@ -2,11 +2,24 @@ using System.Buffers.Binary;
 
 namespace Hyperspace.Libp2p.Noise;
 
+/// <summary>The authenticated, ordered frames that carry a connection's Yamux session.</summary>
+internal interface IFrameChannel : IDisposable
+{
+    bool TryReadFrame(out ReadOnlySpan<byte> plaintext);
+
+    ValueTask<bool> FillAsync(CancellationToken cancellationToken);
+
+    ValueTask SendAsync(NoiseFrameWriter frames, CancellationToken cancellationToken);
+
+    /// <summary>Keeps the buffers as small as possible from now on, and returns their size in bytes.</summary>
+    int MinimizeBuffers();
+}
+
 /// <summary>
 /// Sends and receives encrypted Noise frames over a stream. Only one read may be in progress at a time, and the caller must not write concurrently. This type
 /// implements <see cref="IByteChannel"/> so that the muxer can be negotiated over it.
 /// </summary>
-internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session) : IByteChannel, IDisposable
+internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session) : IByteChannel, IFrameChannel
 {
     private readonly ReceiveBuffer _received = clear.Received;
     private readonly Stream _transport = clear.Transport;
@@ -14,6 +27,12 @@ internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session
 
     /// <summary>The buffer of received frames.</summary>
     public ReceiveBuffer Received => _received;
+
+    public int MinimizeBuffers()
+    {
+        _received.IsMinimal = true;
+        return _received.Capacity;
+    }
 
     /// <summary>Decrypts the next complete frame in place. Returns false if more bytes are needed. The plaintext is valid until the next call.</summary>
     /// <exception cref="NoiseException">The frame failed authentication.</exception>
@@ -32,6 +51,7 @@ internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session
         plaintext = default;
         if (readable.Length < 2)
         {
+            _received.Trim();
             return false;
         }
 

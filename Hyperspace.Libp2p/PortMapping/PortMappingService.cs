@@ -107,7 +107,7 @@ public sealed class PortMappingService : IAsyncDisposable
         {
             // The previous router is no longer the gateway, so its mapping is left to expire.
             _mapper = null;
-            _switch.Announce(Source, []);
+            _switch.Listeners.Announce(Source, []);
         }
 
         if (gateway is null || port is null)
@@ -134,7 +134,7 @@ public sealed class PortMappingService : IAsyncDisposable
         var outcome = await _mapper.RefreshAsync(_stop.Token).ConfigureAwait(false);
 
         // Hole punching uses the listen port, and an unanswered dial to that port breaks a later punch. Only AutoNAT may announce it, after a dial-back.
-        _switch.Announce(Source, outcome.External is { } external && external.Port != port ? [Multiaddr.FromTcp(external)] : []);
+        _switch.Listeners.Announce(Source, outcome.External is { } external && external.Port != port ? [Multiaddr.FromTcp(external)] : []);
         Record(outcome.External is not null, outcome.Detail);
         return outcome.RefreshAfter;
     }

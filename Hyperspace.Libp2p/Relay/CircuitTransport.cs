@@ -52,7 +52,7 @@ internal sealed class CircuitTransport : ITransport
         var (stream, limit) = await RelayClient.ConnectAsync(relay, target, cancellationToken).ConfigureAwait(false);
         var opened = new CircuitStream(stream);
         _ = ProtectRelayAsync(circuit.Relay, opened, relay.ClosedToken);
-        return new RawConnection(opened, address.WithoutPeer(), limit.Start(_time));
+        return new RawConnection(opened, address.WithoutPeer(), limit);
     }
 
     /// <inheritdoc/>
@@ -64,7 +64,7 @@ internal sealed class CircuitTransport : ITransport
         }
 
         var relay = await ConnectToRelayAsync(circuit, cancellationToken).ConfigureAwait(false);
-        var listener = new CircuitListener(relay, circuit.RelayAddress, ReserveAsync, _switch.NotifyAddressesChanged, _time, _logger);
+        var listener = new CircuitListener(relay, circuit.RelayAddress, ReserveAsync, _switch.Listeners.NotifyAddressesChanged, _time, _logger);
         if (!_listeners.TryAdd(circuit.Relay, listener))
         {
             await listener.DisposeAsync().ConfigureAwait(false);
@@ -158,7 +158,7 @@ internal sealed class CircuitTransport : ITransport
             }
 
             circuit = new CircuitStream(stop);
-            var raw = new RawConnection(circuit, GetCircuitAddress(stop.Connection), limit.Start(_time))
+            var raw = new RawConnection(circuit, GetCircuitAddress(stop.Connection), limit)
             {
                 Handshake = async upgrade =>
                 {

@@ -8,9 +8,6 @@ public readonly record struct RelayLimit(TimeSpan Duration, ulong Bytes)
     /// <summary>Whether the circuit has a limit. Only protocols that opt in can run over a limited connection.</summary>
     public bool IsLimited => Duration > TimeSpan.Zero || Bytes > 0;
 
-    /// <summary>Starts tracking the use of a circuit that has just opened. Returns null if there are no limits.</summary>
-    internal CircuitAllowance? Start(TimeProvider time) => IsLimited ? new CircuitAllowance(Duration, Bytes, time) : null;
-
     internal static RelayLimit FromWire(Wire.Limit? limit) => limit is null ? default : new RelayLimit(TimeSpan.FromSeconds(limit.Duration), limit.Data);
 
     /// <summary>Returns the protobuf form, or null if there are no limits.</summary>

@@ -102,12 +102,14 @@ public sealed class RelayReservationManager : IAsyncDisposable
         using var observing = _switch.Observe(new Observer(this));
         using var ticks = _time.CreateTimer(_ => Wake(), null, CheckInterval, CheckInterval);
         _switch.NetworkChanged += Refresh;
+        _switch.Recovery.SentinelSilent += Wake;
         try
         {
             while (true)
             {
                 await UpdateEntriesAsync().ConfigureAwait(false);
                 Reconcile();
+                ticks.Change(_entries.Values.Min(GetCheckDelay) ?? Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
                 await _wake.Reader.ReadAsync(_stop.Token).ConfigureAwait(false);
             }
         }
@@ -118,8 +120,18 @@ public sealed class RelayReservationManager : IAsyncDisposable
         finally
         {
             _switch.NetworkChanged -= Refresh;
+            _switch.Recovery.SentinelSilent -= Wake;
         }
     }
+
+    // Events report everything except the end of a backoff, a request or a handover.
+    private TimeSpan? GetCheckDelay(Entry entry) =>
+        entry.Attempt switch
+        {
+            null when entry.RetryAt + CheckInterval - _time.GetUtcNow() is var wait && wait > TimeSpan.Zero => wait > 2 * CheckInterval ? wait - CheckInterval : CheckInterval,
+            null or { Listener: not null, ReplacedAt: null } => null,
+            _ => CheckInterval,
+        };
 
     private async Task UpdateEntriesAsync()
     {
@@ -387,6 +399,6 @@ public sealed class RelayReservationManager : IAsyncDisposable
             }
         }
 
-        public void PeerDisconnected(PeerId peer) { }
+        public void PeerDisconnected(PeerId peer) => owner.Wake();
     }
 }

@@ -58,7 +58,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
     /// <summary>Starts connecting to the DHT in the background.</summary>
     public void Start()
     {
-        _switch.ListenAddressesChanged += Wake;
+        _switch.Listeners.AddressesChanged += Wake;
         _switch.NetworkChanged += OnNetworkChanged;
         _switch.ConnectionIdentified += OnIdentified;
         _observation = _switch.Observe(this);
@@ -100,7 +100,7 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
             return;
         }
 
-        _switch.ListenAddressesChanged -= Wake;
+        _switch.Listeners.AddressesChanged -= Wake;
         _switch.NetworkChanged -= OnNetworkChanged;
         _switch.ConnectionIdentified -= OnIdentified;
         _observation?.Dispose();

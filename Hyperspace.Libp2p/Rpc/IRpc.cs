@@ -9,16 +9,7 @@ namespace Hyperspace.Libp2p.Rpc;
 /// <param name="Deadline">
 /// The time at which the caller stops waiting. The handler's token is canceled at this time, or earlier if the caller cancels or disconnects.
 /// </param>
-public sealed record RpcCall(PeerId Caller, string Method, ReadOnlyMemory<byte> Payload, DateTimeOffset Deadline)
-{
-    /// <summary>The limits of the relay that the call arrived through, or null if the path has no limits.</summary>
-    public LimitedPath? LimitedPath { get; init; }
-}
-
-/// <summary>A path to a caller through a relay with a data limit.</summary>
-/// <param name="MaxFrameBytes">The size of the largest response frame that the path can carry.</param>
-/// <param name="WaitForUpgradeAsync">Waits a few seconds for a path without limits, and returns whether one exists.</param>
-public sealed record LimitedPath(int MaxFrameBytes, Func<CancellationToken, Task<bool>> WaitForUpgradeAsync);
+public sealed record RpcCall(PeerId Caller, string Method, ReadOnlyMemory<byte> Payload, DateTimeOffset Deadline);
 
 /// <summary>
 /// Handles an RPC method by yielding one frame (unary) or several frames (server streaming). Throw <see cref="RpcException"/> to return an error status.
@@ -51,9 +42,6 @@ public enum RpcStatus
 
     /// <summary>The remote peer denied the call.</summary>
     PermissionDenied = 8,
-
-    /// <summary>The request or a response frame exceeds the data limit of the only relay that connects the peers.</summary>
-    PathTooSmall = 9,
 }
 
 /// <summary>Thrown when an RPC fails. <see cref="Status"/> identifies the cause.</summary>

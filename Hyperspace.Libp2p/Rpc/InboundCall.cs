@@ -10,7 +10,6 @@ namespace Hyperspace.Libp2p.Rpc;
 internal sealed class InboundCall(
     IPeerStream stream,
     ISwitch @switch,
-    MovingCalls moves,
     ReceivedCalls received,
     RpcOptions options,
     TraceBudget traces,
@@ -18,10 +17,8 @@ internal sealed class InboundCall(
     ILogger logger
 )
 {
-    private const int EndFrameBytes = 3;
     private const int LargeFrameBytes = 64 * 1024;
     private static readonly TimeSpan ErrorTimeout = TimeSpan.FromSeconds(5);
-    private MovableResponse? _movable;
     private bool _insideFrame;
 
     // Set when the call completes or the caller aborts it, whichever happens first.
@@ -37,36 +34,12 @@ internal sealed class InboundCall(
     /// <summary>Handles the call. If the stream fails or stalls, this method throws and the switch resets the stream.</summary>
     public async Task ServeAsync(ConcurrentDictionary<string, RpcHandler> handlers, CancellationToken stopping, CancellationToken cancellationToken)
     {
-        try
-        {
-            await RespondAsync(handlers, stopping, cancellationToken).ConfigureAwait(false);
-        }
-        catch when (_movable is not null)
-        {
-            // The switch resets only the stream on which the call arrived.
-            _movable.Reset();
-            throw;
-        }
-        finally
-        {
-            await (_movable?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
-        }
-    }
-
-    private async Task RespondAsync(ConcurrentDictionary<string, RpcHandler> handlers, CancellationToken stopping, CancellationToken cancellationToken)
-    {
         RpcException failure;
         try
         {
             var request = await ReadRequestAsync(handlers, stopping, cancellationToken).ConfigureAwait(false);
             var kind = options.GetTrafficKind(stream.RemotePeer, request.Method, true);
             stream.CountAs(@switch.Traffic, request.Method, kind);
-            if (request.Resume != 0)
-            {
-                await moves.ResumeAsync(stream, request.Resume).ConfigureAwait(false);
-                return;
-            }
-
             if (request.CallId != 0 && !received.TryAdd(stream.RemotePeer, request.CallId, TimeSpan.FromMilliseconds(request.RepeatedAfterMs)))
             {
                 await stream.WriteLastAsync(RpcFrames.EncodeDuplicate(), cancellationToken).ConfigureAwait(false);
@@ -76,13 +49,6 @@ internal sealed class InboundCall(
             if (kind == TrafficKind.Served && @switch.Traffic?.Budget.State.IsServingPaused == true)
             {
                 throw new RpcException(RpcStatus.ResourceExhausted, "The peer has reached its cap on background traffic. Use another peer, or retry later.");
-            }
-
-            if (stream.Allowance is not null)
-            {
-                // The call can outlive this connection, so the connection's token must not cancel it.
-                stream = _movable = new MovableResponse(stream, @switch, moves, time);
-                cancellationToken = CancellationToken.None;
             }
 
             await RunAsync(request, handlers[request.Method], stopping, cancellationToken).ConfigureAwait(false);
@@ -145,7 +111,7 @@ internal sealed class InboundCall(
             method ??= request?.Method
                 ?? throw new RpcException(RpcStatus.InvalidArgument, "Invalid RPC request: it must start with version 1 and the method.");
             await AuthorizeAsync(handlers, method, length, timer.Token).ConfigureAwait(false);
-            request ??= RpcFrames.ParseRequest(await stream.ReadBodyAsync(length, head.AsMemory(0, read), timer.Token).ConfigureAwait(false), options);
+            request ??= RpcFrames.ParseRequest(await stream.ReadBodyAsync(length, head.AsMemory(0, read), () => timer.Restart(options.RequestTimeout), timer.Token).ConfigureAwait(false), options);
 
             // In protobuf, the last occurrence of a field wins.
             return request.Method == method ? request : throw new RpcException(RpcStatus.InvalidArgument, "Invalid RPC request: it names two methods.");
@@ -209,7 +175,7 @@ internal sealed class InboundCall(
     {
         var allowed = RpcFrames.GetTimeout(request, options);
         using var timer = new TimedCancellation(allowed, time, stopping, cancellationToken);
-        var call = new RpcCall(stream.RemotePeer, request.Method, request.Payload.Memory, time.GetUtcNow() + allowed) { LimitedPath = _movable?.Path };
+        var call = new RpcCall(stream.RemotePeer, request.Method, request.Payload.Memory, time.GetUtcNow() + allowed);
         var callerWatch = WatchCallerAsync(timer);
         try
         {
@@ -275,10 +241,6 @@ internal sealed class InboundCall(
                 }
 
                 last = RpcFrames.EncodePayload(frame);
-                if (_movable is not null)
-                {
-                    await _movable.EnsureFitsAsync(last.Length + EndFrameBytes, timer.Token).ConfigureAwait(false);
-                }
 
                 // A handler counts a large frame against its memory budget until it is resumed, so send the frame first.
                 if (last.Length >= LargeFrameBytes)

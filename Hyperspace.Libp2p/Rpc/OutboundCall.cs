@@ -8,7 +8,7 @@ namespace Hyperspace.Libp2p.Rpc;
 /// An outbound RPC. Opens the stream, sends the request, and can read response frames while the request is still being sent. If the connection fails before the
 /// callee has accepted the stream, the request is repeated once on another connection. The callee serves only the copy that arrives first.
 /// </summary>
-internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProvider time, PeerId peer, string method) : IAsyncDisposable
+internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProvider time, PeerId peer, string method, TimeSpan idleTimeout) : IAsyncDisposable
 {
     private const string Ok = RpcMeasurement.Ok;
     private IPeerStream? _stream;
@@ -22,10 +22,14 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private CancellationToken _stopping;
     private CancellationToken _callerToken;
     private bool _ended;
+    private TimeSpan _deadline;
+    private bool _isConsuming;
 
     // The copy of a repeated request whose response is not being read.
     private (IPeerStream Stream, Task Sending)? _otherCopy;
     private bool _hasSwitchedCopy;
+
+    private TimeSpan Remaining => TimeSpan.FromTicks(Math.Max(1, (_deadline - time.GetElapsedTime(_startedAt)).Ticks));
 
     /// <summary>Opens the stream and starts sending the request.</summary>
     /// <exception cref="RpcException">The call could not be started.</exception>
@@ -64,16 +68,16 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
             throw new RpcException(RpcStatus.DeadlineExceeded, "The deadline passed before the call started. The request was not sent.") { IsUnsent = true };
         }
 
-        deadline = deadline < options.GetMaxDeadline(method) ? deadline : options.GetMaxDeadline(method);
+        _deadline = deadline = deadline < options.GetMaxDeadline(method) ? deadline : options.GetMaxDeadline(method);
 
         // Background calls that synchronize peers are frequent and belong to no trace, so they get no activity.
         _activity = Activity.Current is null ? null : Libp2pTelemetry.Activities.StartActivity(method, ActivityKind.Client);
         _activity?.SetTag("rpc.system.name", Libp2pTelemetry.RpcSystem).SetTag("rpc.method", method).SetTag("hyperspace.peer.id", peer.ToString());
-        _timer = new TimedCancellation(deadline, time, stopping, cancellationToken);
+        _timer = new TimedCancellation(idleTimeout < deadline ? idleTimeout : deadline, time, stopping, cancellationToken);
         var (callId, isSent) = ((ulong)Random.Shared.NextInt64(1, long.MaxValue), false);
         try
         {
-            var stream = await OpenAsync(payload.Length).ConfigureAwait(false);
+            var stream = await OpenAsync().ConfigureAwait(false);
             Send(stream, RpcFrames.EncodeRequest(method, payload, deadline, TraceContext.Current, callId));
             (isSent, var sentAt) = (true, time.GetTimestamp());
             if (await stream.WaitForAcceptanceAsync(_timer.Token).ConfigureAwait(false))
@@ -83,10 +87,9 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
 
             // The connection has failed without a response. The first copy stays open, because it may have arrived.
             (_otherCopy, _stream) = ((stream, _sending), null);
-            stream = await OpenAsync(payload.Length).ConfigureAwait(false);
-            var remaining = TimeSpan.FromTicks(Math.Max(1, (deadline - time.GetElapsedTime(_startedAt)).Ticks));
+            stream = await OpenAsync().ConfigureAwait(false);
             var repeatedAfterMs = (uint)time.GetElapsedTime(sentAt).TotalMilliseconds + 1;
-            Send(stream, RpcFrames.EncodeRequest(method, payload, remaining, TraceContext.Current, callId, repeatedAfterMs));
+            Send(stream, RpcFrames.EncodeRequest(method, payload, Remaining, TraceContext.Current, callId, repeatedAfterMs));
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
@@ -99,10 +102,7 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         }
     }
 
-    private Task<IPeerStream> OpenAsync(int payloadBytes) =>
-        options.BulkMethods.Contains(method)
-            ? @switch.OpenStreamAsync(peer, [RpcService.ProtocolId], _timer!.Token)
-            : @switch.OpenMessageStreamAsync(peer, RpcService.ProtocolId, payloadBytes + method.Length, _timer!.Token);
+    private Task<IPeerStream> OpenAsync() => @switch.OpenStreamAsync(peer, [RpcService.ProtocolId], !options.BulkMethods.Contains(method), _timer!.Token);
 
     private void Send(IPeerStream stream, byte[] request)
     {
@@ -116,7 +116,27 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         stream.ExpectBytes(options.MaxFrameBytes + RpcFrames.Overhead, isSpeculative: true);
 
         // Not awaited, because the callee may reject the request before reading all of it and then stop opening its window.
-        _sending = stream.WriteAsync(request, _timer!.Token).AsTask();
+        _sending = WriteAsync(stream, request);
+    }
+
+    private async Task WriteAsync(IPeerStream stream, ReadOnlyMemory<byte> request)
+    {
+        for (; idleTimeout < _deadline && request.Length > RpcLimits.ProgressBytes; request = request[RpcLimits.ProgressBytes..])
+        {
+            await stream.WriteAsync(request[..RpcLimits.ProgressBytes], _timer!.Token).ConfigureAwait(false);
+            OnProgress();
+        }
+
+        await stream.WriteAsync(request, _timer!.Token).ConfigureAwait(false);
+    }
+
+    // The time that the caller spends on a frame is not the callee's delay.
+    private void OnProgress()
+    {
+        if (idleTimeout < _deadline)
+        {
+            _timer!.Restart(_isConsuming || Remaining < idleTimeout ? Remaining : idleTimeout);
+        }
     }
 
     /// <summary>Reads the next response frame, or returns null when the call is complete.</summary>
@@ -125,12 +145,20 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     {
         try
         {
-            while (await _stream!.ReadMessageAsync(options.MaxFrameBytes + RpcFrames.Overhead, _timer!.Token).ConfigureAwait(false) is { } bytes)
+            if (_isConsuming)
             {
-                var response = Response.Parser.ParseFrom(bytes);
+                _isConsuming = false;
+                OnProgress();
+            }
+
+            while (await _stream!.ReadLengthAsync(options.MaxFrameBytes + RpcFrames.Overhead, _timer!.Token).ConfigureAwait(false) is { } length)
+            {
+                var response = Response.Parser.ParseFrom(await _stream!.ReadBodyAsync(length, default, OnProgress, _timer.Token).ConfigureAwait(false));
                 switch (response.FrameCase)
                 {
                     case Response.FrameOneofCase.Payload:
+                        _isConsuming = true;
+                        OnProgress();
                         return response.Payload.Length <= options.MaxFrameBytes
                             ? response.Payload.Memory
                             : throw new RpcException(
@@ -143,9 +171,6 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
                     case Response.FrameOneofCase.Error:
                         _ended = true;
                         throw RpcFrames.ToException(response.Error);
-                    case Response.FrameOneofCase.Move:
-                        await ResumeAsync(response.Move).ConfigureAwait(false);
-                        break;
                     case Response.FrameOneofCase.Duplicate when _otherCopy is { } first && !_hasSwitchedCopy:
                         (_otherCopy, _hasSwitchedCopy) = ((_stream!, _sending), true);
                         (_stream, _sending) = first;
@@ -170,23 +195,6 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
             _status = (failure as RpcException)?.Status.ToString() ?? _status;
             throw failure;
         }
-    }
-
-    /// <summary>Continues reading the response on a new stream, because the callee has left a limited circuit.</summary>
-    private async Task ResumeAsync(Move move)
-    {
-        if (_stream is not { Allowance: not null } old || move.NextFrameBytes > options.MaxFrameBytes + RpcFrames.Overhead)
-        {
-            throw new RpcException(RpcStatus.Internal, "The peer sent an invalid request to move the call to another connection.");
-        }
-
-        await _sending.ConfigureAwait(false);
-
-        // Close the old stream first, because its circuit may have to close before a new one can open.
-        _stream = null;
-        await old.DisposeAsync().ConfigureAwait(false);
-        var stream = await @switch.OpenMessageStreamAsync(peer, RpcService.ProtocolId, (int)move.NextFrameBytes, _timer!.Token).ConfigureAwait(false);
-        Send(stream, RpcFrames.EncodeResume(method, move.Token));
     }
 
     /// <summary>Closes the stream if the call is complete. Otherwise resets the stream, which cancels the call on the remote peer.</summary>
@@ -219,7 +227,6 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     private Exception TranslateException(Exception e) =>
         e switch
         {
-            PathTooSmallException => new RpcException(RpcStatus.PathTooSmall, e.Message, e),
             MessageTooLargeException => new RpcException(RpcStatus.ResourceExhausted, $"The peer's response is too large: {e.Message}", e),
             MessageFramingException or InvalidProtocolBufferException => new RpcException(
                 RpcStatus.Internal,
@@ -229,6 +236,6 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
             IOException or ObjectDisposedException => new RpcException(RpcStatus.Unavailable, $"The call to '{method}' failed: {e.Message}", e),
             _ when _callerToken.IsCancellationRequested => new OperationCanceledException($"The call to '{method}' was canceled.", e, _callerToken),
             _ when _stopping.IsCancellationRequested => new RpcException(RpcStatus.Unavailable, "This peer is shutting down.", e),
-            _ => new RpcException(RpcStatus.DeadlineExceeded, $"The call to '{method}' exceeded its deadline. The outcome is unknown.", e),
+            _ => new RpcException(RpcStatus.DeadlineExceeded, $"The call to '{method}' {(Remaining.TotalSeconds > 1 ? "made no progress" : "exceeded its deadline")}. The outcome is unknown.", e),
         };
 }

@@ -39,20 +39,6 @@ internal static class RpcFrames
             RepeatedAfterMs = repeatedAfterMs,
         }.ToLengthPrefixed();
 
-    public static byte[] EncodeResume(string method, ulong token) =>
-        new Request
-        {
-            Version = Version,
-            Method = method,
-            Resume = token,
-        }.ToLengthPrefixed();
-
-    public static byte[] EncodeMove(ulong token, int nextFrameBytes) =>
-        new Response
-        {
-            Move = new Move { Token = token, NextFrameBytes = (uint)nextFrameBytes },
-        }.ToLengthPrefixed();
-
     public static byte[] EncodePayload(ReadOnlyMemory<byte> payload) => new Response { Payload = UnsafeByteOperations.UnsafeWrap(payload) }.ToLengthPrefixed();
 
     public static byte[] EncodeError(RpcStatus status, string message) =>

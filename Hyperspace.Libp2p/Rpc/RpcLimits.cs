@@ -30,20 +30,17 @@ public static class RpcLimits
     /// <summary>The maximum time allowed for a call of a method in <see cref="RpcOptions.LongRunningMethods"/>.</summary>
     public static readonly TimeSpan MaxLongRunningDeadline = TimeSpan.FromHours(1);
 
-    /// <summary>The timeout for receiving the complete request after the caller opens the stream.</summary>
-    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
+    /// <summary>The number of transferred bytes that restart an idle timeout. With a timeout of 30 s, the minimum rate is about 2 kB per second.</summary>
+    public const int ProgressBytes = MessageFraming.ProgressBytes;
 
-    /// <summary>The time that a callee waits for the caller to resume a call that has left a limited circuit.</summary>
-    public static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(30);
+    /// <summary>The timeout for receiving a request, or its next <see cref="ProgressBytes"/> bytes.</summary>
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The maximum number of call ids that a callee remembers in order to serve a repeated request only once.</summary>
     public const int MaxRememberedCalls = 16_384;
 
     /// <summary>The time for which a callee remembers a call id.</summary>
     public static readonly TimeSpan CallIdRetention = TimeSpan.FromMinutes(2);
-
-    /// <summary>The maximum number of times that a call moves to a new relay circuit because a response frame does not fit in the current one.</summary>
-    public const int MaxMovesPerFrame = 8;
 
     /// <summary>
     /// The maximum number of inbound calls per minute that are traced for one calling peer. Without this limit, the caller alone would decide how many calls

@@ -23,7 +23,6 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly TraceBudget _traces;
-    private readonly MovingCalls _moves = new();
     private readonly ReceivedCalls _received;
     private readonly ReceivedCalls _receivedFromStrangers;
     private readonly ConcurrentDictionary<string, RpcHandler> _handlers = new(StringComparer.Ordinal);
@@ -82,15 +81,25 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     /// <inheritdoc/>
     /// <exception cref="RpcException">The call failed. <see cref="RpcException.Status"/> identifies the cause.</exception>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
+        PeerId peer,
+        string method,
+        ReadOnlyMemory<byte> payload,
+        TimeSpan deadline,
+        CancellationToken cancellationToken = default
+    ) => CallAsync(peer, method, payload, deadline, deadline, cancellationToken);
+
+    /// <inheritdoc/>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> CallAsync(
         PeerId peer,
         string method,
         ReadOnlyMemory<byte> payload,
         TimeSpan deadline,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
+        TimeSpan idleTimeout,
+        [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var call = new OutboundCall(_switch, _options, _time, peer, method);
+        var call = new OutboundCall(_switch, _options, _time, peer, method, idleTimeout);
         await using (call.ConfigureAwait(false))
         {
             await call.StartAsync(payload, deadline, _stopping.Token, cancellationToken).ConfigureAwait(false);
@@ -134,7 +143,7 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         var isStranger = _switch.IsStranger(stream.RemotePeer);
-        var call = new InboundCall(stream, _switch, _moves, isStranger ? _receivedFromStrangers : _received, _options, _traces, _time, _logger);
+        var call = new InboundCall(stream, _switch, isStranger ? _receivedFromStrangers : _received, _options, _traces, _time, _logger);
         var refusal = Admit(stream.RemotePeer, isStranger);
         if (refusal is not null)
         {

@@ -102,10 +102,22 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
                 _inboundByIp[group] = _inboundByIp.GetValueOrDefault(group) + 1;
             }
 
-            entry.Epoch = entry.Epoch == 0 && !connection.Limited ? ++_lastEpoch : entry.Epoch;
             _count++;
-            _connected = null;
+            Refresh(connection.RemotePeer);
             return true;
+        }
+    }
+
+    /// <summary>Updates a peer's epoch after its connections, or their limits, have changed.</summary>
+    public void Refresh(PeerId peer)
+    {
+        lock (_gate)
+        {
+            _connected = null;
+            if (_peers.TryGetValue(peer, out var entry) && entry.Connections.TrueForAll(c => c.Limited) != (entry.Epoch == 0))
+            {
+                entry.Epoch = entry.Epoch == 0 ? ++_lastEpoch : 0;
+            }
         }
     }
 
@@ -117,7 +129,6 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
             if (_peers.TryGetValue(connection.RemotePeer, out var entry) && entry.Connections.Remove(connection))
             {
                 _count--;
-                _connected = null;
                 if (_groups.Remove(connection, out var group) && --_inboundByIp[group] == 0)
                 {
                     _inboundByIp.Remove(group);
@@ -127,10 +138,8 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
                 {
                     _peers.Remove(connection.RemotePeer);
                 }
-                else if (entry.Connections.TrueForAll(c => c.Limited))
-                {
-                    entry.Epoch = 0;
-                }
+
+                Refresh(connection.RemotePeer);
             }
         }
     }
@@ -140,7 +149,7 @@ internal sealed class ConnectionTable(int maxConnections, int maxPerPeer, int ma
 
     /// <summary>
     /// Returns the best usable connection to a peer that matches the filter. Connections that answer pings are preferred, then those with the better
-    /// <see cref="PeerConnection.Rank"/>. Among limited circuits, the newest is preferred, because it has the most data and time left. Among other
+    /// <see cref="PeerConnection.Rank"/>. Among limited circuits, the newest is preferred, because it replaces the older ones. Among other
     /// connections, the oldest is preferred. However, while a ping is unanswered, some connections may be dead, so the one that most recently received data
     /// is preferred.
     /// </summary>

@@ -1,5 +1,6 @@
 using Hyperspace.Libp2p.Multistream;
 using Hyperspace.Libp2p.Noise;
+using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Transports;
 using Hyperspace.Libp2p.Yamux;
 
@@ -53,7 +54,8 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
                 await SelectAsync(plaintext, inbound, NoiseHandshake.Protocol, cancellationToken).ConfigureAwait(false);
             }
 
-            using var handshake = new NoiseHandshake(!inbound, options.KeyPair, options.EarlyMuxer ? Muxers : [], expected);
+            var offersChain = raw.Stream is CircuitStream && options is { NeighborProtocol: not null, EarlyMuxer: true } && CircuitChain.CanUse(raw.Limit);
+            using var handshake = new NoiseHandshake(!inbound, options.KeyPair, options.EarlyMuxer ? Muxers : [], expected, offersChain);
             var startedAt = options.TimeProvider.GetTimestamp();
             if (!inbound)
             {
@@ -78,11 +80,14 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
                 await SelectAsync(secure, inbound, YamuxSession.Protocol, cancellationToken).ConfigureAwait(false);
             }
 
-            return new UpgradedConnection(raw.Stream, secure, session.RemotePeer, raw.RemoteAddress, inbound, session.Muxer is not null, raw.Allowance)
+            var isChained = offersChain && session.OffersChain;
+            return new UpgradedConnection(raw.Stream, secure, session.RemotePeer, raw.RemoteAddress, inbound, session.Muxer is not null, raw.Limit)
             {
                 Endpoints = raw.Endpoints,
                 HandshakeRoundTrip = roundTrip,
                 AcceptsEarlyData = session.AcceptsEarlyData,
+                IsChained = isChained,
+                FirstFrame = isChained && inbound ? await CircuitChain.ReadFrameAsync(secure, cancellationToken).ConfigureAwait(false) : null,
             };
         }
         catch

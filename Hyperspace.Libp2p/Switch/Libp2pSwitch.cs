@@ -1,7 +1,8 @@
 using System.Net;
-using System.Net.NetworkInformation;
+using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Identify;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Libp2p.Transports;
 using Microsoft.Extensions.Logging;
@@ -13,27 +14,29 @@ namespace Hyperspace.Libp2p.Switch;
 /// call <see cref="StartAsync"/>. If two peers dial each other simultaneously, they may have two connections. New streams are then opened on the older
 /// connection, and a direct connection is preferred over a relayed one. A peer counts as disconnected when its last connection closes.
 /// </summary>
-public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
+public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
 {
+    private const int NoConnectionYet = -1;
+
+    // Some implementations use nanoseconds as the record sequence number, and some use a counter.
+    private const ulong MaxUnixMilliseconds = 253_402_300_799_999;
+
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SwitchOptions _options;
-    private readonly ILogger _logger;
-    private readonly ConnectionTable _connections;
-    private readonly PeerStore _store;
     private readonly SwitchObservers _observers;
     private readonly ProtocolHandlers _handlers;
     private readonly ConnectionUpgrader _upgrader;
-    private readonly Dialer _dialer;
-    private readonly InboundConnectionLimiter _inboundLimiter;
     private readonly IdentifyService _identify;
-    private readonly BackgroundTasks _tasks;
     private readonly PeerConnectionLogger _peerLog;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly CancellationToken _stopped;
     private readonly Lock _gate = new();
     private readonly TcpTransport _tcp;
-    private ITransport[] _transports;
+    private readonly HostResolver _hosts;
+    private readonly ConnectionManager _trimming;
+    private volatile int _networkScope = NoConnectionYet;
+    private bool _pushRequested;
+    private bool _pushing;
     private int _disposed;
 
     /// <summary>Creates the switch. Listening does not start until <see cref="StartAsync"/> is called.</summary>
@@ -41,35 +44,36 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
-        _stopped = _stopping.Token;
+        Stopped = _stopping.Token;
         Traffic = new TrafficMeter(options.TimeProvider);
         Libp2pTelemetry.EnsureCreated();
         _hosts = new HostResolver(options.LookUpHost);
         _tcp = new TcpTransport(options.IsPublic, _hosts) { OnConnecting = ip => Connecting?.Invoke(ip) };
-        _transports = [_tcp, new WebSocketTransport(_hosts, options.Proxy, options.TimeProvider) { OnConnecting = _tcp.OnConnecting }];
-        _logger = options.LoggerFactory.CreateLogger("Hyperspace.Libp2p.Switch");
+        Transports = [_tcp, new WebSocketTransport(_hosts, options.Proxy, options.TimeProvider) { OnConnecting = _tcp.OnConnecting }];
+        Logger = options.LoggerFactory.CreateLogger("Hyperspace.Libp2p.Switch");
         LocalPeer = options.KeyPair.PeerId;
-        Strangers = new StrangerPool(peer => !IsStranger(peer), _tags);
-        _connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
-        _store = new PeerStore(options.MaxKnownPeers, options.MaxAddressesPerPeer, options.AddressTtl, options.TimeProvider, _connections.Contains);
-        _peerLog = new PeerConnectionLogger(_logger, options.TimeProvider, options.IsLogged);
+        Strangers = new StrangerPool(peer => !IsStranger(peer), Tags);
+        Table = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
+        Store = new PeerStore(options.MaxKnownPeers, options.MaxAddressesPerPeer, options.AddressTtl, options.TimeProvider, Table.Contains);
+        _peerLog = new PeerConnectionLogger(Logger, options.TimeProvider, options.IsLogged);
         _observers = new SwitchObservers(
-            _connections.GetEpoch,
-            _store.Find,
+            Table.GetEpoch,
+            Store.Find,
             record => _peerLog.OnConnected(record, GetRemoteAddress(record.Peer), !HasDialed(record.Peer)),
             _peerLog.OnDisconnected,
-            _logger
+            Logger
         );
-        _handlers = new ProtocolHandlers(options.NegotiationTimeout, options.TimeProvider, _logger);
+        _handlers = new ProtocolHandlers(options.NegotiationTimeout, options.TimeProvider, Logger);
         _upgrader = new ConnectionUpgrader(options);
-        _responsiveness = new PeerResponsiveness(SwitchLimits.MaxMeasuredPeers, options.TimeProvider);
-        _dialer = new Dialer(options, FindDialTransport, _upgrader, IsBehindRelay, IsListeningAt, _stopped);
-        _inboundLimiter = new InboundConnectionLimiter(
-            new InboundLimits(options.InboundUpgradesPerSecond, options.MaxInboundUpgrades),
-            new InboundLimits(options.InboundUpgradesPerSecondPerIp, options.MaxInboundUpgradesPerIp),
-            options.TimeProvider
-        );
-        _tasks = new BackgroundTasks(_logger);
+        Responsiveness = new PeerResponsiveness(SwitchLimits.MaxMeasuredPeers, options.TimeProvider);
+        Listeners = new SwitchListeners(this, options, _upgrader);
+        Dialer = new Dialer(options, FindDialTransport, _upgrader, IsBehindRelay, Listeners.IsListeningAt, Stopped);
+        Dials = new PeerDialer(this, options, _hosts, _peerLog);
+        External = new ExternalAddressTracker(this, options, _tcp);
+        Liveness = new LivenessMonitor(this, options);
+        Recovery = new PathRecovery(this, options, () => NetworkChanged?.Invoke());
+        Relayed = new RelayedPaths(this, options, _observers);
+        Tasks = new BackgroundTasks(Logger);
         _identify = new IdentifyService(
             options.KeyPair,
             options.AgentVersion,
@@ -77,18 +81,33 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             GetAddressesFor,
             () => _handlers.Names,
             OnIdentifyReceived,
-            _logger
+            Logger
         );
-        _trimming = options.TimeProvider.CreateTimer(_ => Trim(), null, options.TrimInterval, options.TrimInterval);
+        _trimming = new ConnectionManager(this, options);
         Handle(IdentifyService.Protocol, _identify.ServeAsync, SwitchLimits.MaxIdentifyStreams, runOnLimited: true);
         Handle(IdentifyService.PushProtocol, _identify.ServePushAsync, SwitchLimits.MaxIdentifyStreams, runOnLimited: true);
     }
+
+    /// <summary>
+    /// Raised when this machine's addresses change, when it wakes from sleep, and when all connections to the internet fail together. Services should discard
+    /// their backoff and retry. Handlers must not block.
+    /// </summary>
+    public event Action? NetworkChanged;
+
+    /// <summary>
+    /// Raised when an Identify message arrives on any connection, including a limited relay connection. Handlers are called by the code that reads the message,
+    /// so they must not block.
+    /// </summary>
+    internal event Action<PeerConnection, IdentifyMessage>? ConnectionIdentified;
+
+    /// <summary>Raised before each dial or hole punch, with the resolved IP address. Handlers must not block.</summary>
+    internal event Action<IPAddress>? Connecting;
 
     /// <inheritdoc/>
     public PeerId LocalPeer { get; }
 
     /// <inheritdoc/>
-    public IReadOnlyCollection<PeerId> ConnectedPeers => _connections.Peers;
+    public IReadOnlyCollection<PeerId> ConnectedPeers => Table.Peers;
 
     /// <inheritdoc/>
     public TrafficMeter Traffic { get; }
@@ -103,11 +122,101 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         set => Strangers.Scale = value ? SwitchLimits.PublicServerScale : 1;
     }
 
+    // The components of the switch, and the state that they share.
+    internal SwitchListeners Listeners { get; }
+    internal ExternalAddressTracker External { get; }
+    internal PeerDialer Dials { get; }
+    internal Dialer Dialer { get; }
+    internal LivenessMonitor Liveness { get; }
+    internal PathRecovery Recovery { get; }
+    internal RelayedPaths Relayed { get; }
     internal StrangerPool Strangers { get; }
+    internal ConnectionTable Table { get; }
+    internal PeerStore Store { get; }
+    internal PeerResponsiveness Responsiveness { get; }
+    internal BackgroundTasks Tasks { get; }
+    internal ILogger Logger { get; }
+    internal CancellationToken Stopped { get; }
+    internal PeerTags Tags { get; } = new();
+    internal ITransport[] Transports { get; private set; }
+    internal bool IsDisposed => _disposed != 0;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<Multiaddr> ListenAddresses => Listeners.ListenAddresses;
 
     /// <summary>A snapshot of the open connections.</summary>
     public IReadOnlyList<ConnectionInfo> Connections =>
-        [.. _connections.All.Select(c => new ConnectionInfo(c.RemotePeer, c.RemoteAddress, c.Inbound, c.StreamCount, c.Limited))];
+        [.. Table.All.Select(c => new ConnectionInfo(c.RemotePeer, c.RemoteAddress, c.Inbound, c.StreamCount, c.Limited))];
+
+    /// <inheritdoc/>
+    public IReadOnlyCollection<PeerId> LimitedPeers => Table.LimitedPeers;
+
+    /// <inheritdoc/>
+    public TimeSpan? GetRoundTripTime(PeerId peer) => Table.SelectBest(peer, allowLimited: true)?.RoundTrip ?? Responsiveness.GetRoundTrip(peer);
+
+    /// <inheritdoc/>
+    public bool IsUnresponsive(PeerId peer)
+    {
+        if (Table.GetConnections(peer) is { Count: > 0 } connections)
+        {
+            return connections.All(c => c.IsUnresponsive);
+        }
+
+        if (Responsiveness.TryStartProbe(peer))
+        {
+            // The probes have their own backoff.
+            Dialer.Backoff.RecordSuccess(peer);
+            Tasks.Run(() => Dials.RedialAsync(peer));
+        }
+
+        return Responsiveness.IsUnresponsive(peer);
+    }
+
+    /// <summary>
+    /// Returns whether a connected peer announced in the handshake that it accepts optimistic streams. Only this library announces that, so the result
+    /// identifies such a peer one round trip before Identify completes.
+    /// </summary>
+    public bool AcceptsEarlyData(PeerId peer) => Table.SelectBest(peer, allowLimited: true)?.AcceptsEarlyData == true;
+
+    /// <summary>
+    /// Whether this peer keeps only <see cref="SwitchLimits.ClientLowWater"/> to <see cref="SwitchLimits.ClientHighWater"/> connections, instead of the
+    /// numbers in its options. The value can be changed at any time.
+    /// </summary>
+    public bool HasClientLimits { get; set; }
+
+    /// <inheritdoc/>
+    public void Tag(PeerId peer, string tag, int value) => Tags.Set(peer, tag, value);
+
+    /// <inheritdoc/>
+    public void Protect(PeerId peer, string tag, bool needed) => Tags.Protect(peer, tag, needed);
+
+    /// <inheritdoc/>
+    public bool IsTransient(PeerId peer) =>
+        !IsProtected(peer)
+        && GetConnections(peer)
+            .All(c => !c.IsLoopback && !c.IsInCall && !c.IsProviderInUse && _options.TimeProvider.GetElapsedTime(c.StartedAt) < SwitchLimits.TransientFor);
+
+    /// <inheritdoc/>
+    public Task<PeerId> DialAsync(Multiaddr address, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        TrustIfSupplied(address.WithoutPeer(), address.PeerId);
+        return DialLearnedAsync(address, cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken) => Dials.DialLearnedAsync(address, cancellationToken);
+
+    /// <inheritdoc cref="PeerDialer.ResolveAsync"/>
+    public Task<IReadOnlyList<Multiaddr>> ResolveAsync(Multiaddr address, CancellationToken cancellationToken = default) =>
+        Dials.ResolveAsync(address, cancellationToken);
+
+    /// <inheritdoc cref="SwitchListeners.StartAsync"/>
+    public Task StartAsync(CancellationToken cancellationToken = default) => Listeners.StartAsync(cancellationToken);
+
+    /// <inheritdoc cref="SwitchListeners.ListenAsync"/>
+    internal Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken = default) =>
+        Listeners.ListenAsync(address, cancellationToken);
 
     /// <inheritdoc/>
     public void Handle(string protocol, StreamHandler handler, int maxInboundPerPeer = 32) => Handle(protocol, handler, maxInboundPerPeer, runOnLimited: false);
@@ -138,16 +247,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         OpenStreamAsync(peer, protocols, runOnLimited: false, cancellationToken);
 
     /// <inheritdoc/>
-    public Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, bool runOnLimited, CancellationToken cancellationToken = default) =>
-        OpenStreamAsync(peer, protocols, runOnLimited, messageBytes: null, cancellationToken);
-
-    private async Task<IPeerStream> OpenStreamAsync(
-        PeerId peer,
-        IReadOnlyList<string> protocols,
-        bool runOnLimited,
-        int? messageBytes,
-        CancellationToken cancellationToken
-    )
+    public async Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, bool runOnLimited, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(peer);
         ArgumentNullException.ThrowIfNull(protocols);
@@ -159,9 +259,8 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
 
         for (var retry = false; ; )
         {
-            var connection = messageBytes is { } bytes
-                ? await SelectForMessageAsync(peer, bytes, cancellationToken).ConfigureAwait(false)
-                : _connections.SelectBest(peer, runOnLimited) ?? await DialPeerAsync(peer, cancellationToken).ConfigureAwait(false);
+            var connection = Table.SelectBest(peer, runOnLimited)
+                ?? await (runOnLimited ? Dials.DialOrRecoverAsync(peer, cancellationToken) : Dials.DialPeerAsync(peer, cancellationToken)).ConfigureAwait(false);
             if (connection.Limited && !runOnLimited)
             {
                 throw new IOException(
@@ -172,7 +271,7 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             connection.LastUsedAt = _options.TimeProvider.GetTimestamp();
             try
             {
-                if (await OpenAsync(connection, protocols, runOnLimited, cancellationToken).ConfigureAwait(false) is { } stream)
+                if (await Liveness.OpenAsync(connection, protocols, runOnLimited, cancellationToken).ConfigureAwait(false) is { } stream)
                 {
                     return stream;
                 }
@@ -180,13 +279,13 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             catch (IOException e) when (!retry && !connection.IsUsable)
             {
                 retry = true;
-                _logger.LogDebug("Connection to {Peer} failed while opening a stream: {Reason}", peer, e.Message);
+                Logger.LogDebug("Connection to {Peer} failed while opening a stream: {Reason}", peer, e.Message);
             }
         }
     }
 
     /// <inheritdoc/>
-    public Task DisconnectAsync(PeerId peer) => Task.WhenAll(_connections.GetConnections(peer).Select(c => c.CloseAsync()));
+    public Task DisconnectAsync(PeerId peer) => Task.WhenAll(Table.GetConnections(peer).Select(c => c.CloseAsync()));
 
     /// <inheritdoc/>
     public bool IsStranger(PeerId peer) => _options.IsTrusted?.Invoke(peer) == false;
@@ -206,16 +305,16 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
         ];
 
     /// <inheritdoc/>
-    public Multiaddr? GetRemoteAddress(PeerId peer) => _connections.SelectBest(peer, allowLimited: true)?.RemoteAddress;
+    public Multiaddr? GetRemoteAddress(PeerId peer) => Table.SelectBest(peer, allowLimited: true)?.RemoteAddress;
 
     /// <inheritdoc/>
-    public PeerRecord? Find(PeerId peer) => _store.Find(peer);
+    public PeerRecord? Find(PeerId peer) => Store.Find(peer);
 
     /// <summary>
     /// Returns up to <paramref name="max"/> peers with known addresses, most recently seen first. Persist the result and pass it to <c>AddAddresses</c>
     /// after a restart.
     /// </summary>
-    public IReadOnlyList<PeerRecord> GetKnownPeers(int max) => _store.Snapshot(max);
+    public IReadOnlyList<PeerRecord> GetKnownPeers(int max) => Store.Snapshot(max);
 
     /// <inheritdoc/>
     public IDisposable Observe(ISwitchObserver observer) => _observers.Add(observer);
@@ -228,25 +327,24 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             return;
         }
 
-        NetworkChange.NetworkAddressChanged -= OnAddressChanged;
-        NetworkChange.NetworkAvailabilityChanged -= OnAvailabilityChanged;
-
         // Cancel first, so that the accept loops treat the closing listeners as a shutdown and not as a fault.
         await _stopping.CancelAsync().ConfigureAwait(false);
-        StopPathChecks();
-        await _trimming.DisposeAsync().ConfigureAwait(false);
-        await CloseListenersAsync().ConfigureAwait(false);
-        await Task.WhenAll(_connections.All.Select(c => c.CloseAsync())).ConfigureAwait(false);
+        Recovery.Dispose();
+        await Listeners.CloseListenersAsync().ConfigureAwait(false);
+
+        // A relayed connection needs the connection to its relay to send its GoAway.
+        await Task.WhenAll(Table.All.Where(c => c.IsRelayed).Select(c => c.CloseAsync())).ConfigureAwait(false);
+        await Task.WhenAll(Table.All.Select(c => c.CloseAsync())).ConfigureAwait(false);
         try
         {
-            await _tasks.DrainAsync().WaitAsync(DrainTimeout, _options.TimeProvider).ConfigureAwait(false);
+            await Tasks.DrainAsync().WaitAsync(DrainTimeout, _options.TimeProvider).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
-            _logger.LogWarning("Shutdown timed out waiting for stream handlers that ignore cancellation");
+            Logger.LogWarning("Shutdown timed out waiting for stream handlers that ignore cancellation");
         }
 
-        _dialer.Dispose();
+        Dialer.Dispose();
         _stopping.Dispose();
     }
 
@@ -258,18 +356,18 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     {
         lock (_gate)
         {
-            _transports = [transport, .. _transports];
+            Transports = [transport, .. Transports];
         }
     }
 
     /// <summary>Returns the open connections to a peer.</summary>
-    internal IReadOnlyList<PeerConnection> GetConnections(PeerId peer) => _connections.GetConnections(peer);
+    internal IReadOnlyList<PeerConnection> GetConnections(PeerId peer) => Table.GetConnections(peer);
 
     /// <summary>Returns the best direct (not relayed) connection to a peer, or null if there is none.</summary>
-    internal PeerConnection? FindDirectConnection(PeerId peer) => _connections.SelectBest(peer, c => !c.RemoteAddress.IsRelayed);
+    internal PeerConnection? FindDirectConnection(PeerId peer) => Table.SelectBest(peer, c => !c.RemoteAddress.IsRelayed);
 
     /// <summary>Adds an upgraded connection to the connection table and starts it.</summary>
-    private PeerConnection AddConnection(UpgradedConnection upgraded)
+    internal PeerConnection AddConnection(UpgradedConnection upgraded)
     {
         if (_options.IsBlocked?.Invoke(upgraded.RemotePeer) == true)
         {
@@ -277,21 +375,10 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             throw new IOException($"The connection with {upgraded.RemotePeer} was rejected because that peer is blocked.");
         }
 
-        var connection = new PeerConnection(
-            upgraded,
-            _options,
-            _logger,
-            OnInboundStream,
-            c => StartLivenessCheck(c.RemotePeer),
-            (c, response) => WaitForResponseAsync(c, response, runOnLimited: true)
-        )
-        {
-            Meter = Traffic,
-            Strangers = Strangers,
-        };
+        var connection = new PeerConnection(upgraded, _options, this);
         Traffic.CountHandshake(upgraded.Inbound);
-        var isExempt = RememberIfTrusted(connection) || IsExempt(upgraded.RemoteAddress);
-        if (_disposed != 0 || !_connections.TryAdd(connection, isExempt ? null : IpGroup.From(upgraded.RemoteAddress)))
+        var isExempt = Listeners.RememberIfTrusted(connection) || Listeners.IsExempt(upgraded.RemoteAddress);
+        if (_disposed != 0 || !Table.TryAdd(connection, isExempt ? null : IpGroup.From(upgraded.RemoteAddress)))
         {
             Dialer.Discard(upgraded);
             throw new IOException(
@@ -305,22 +392,19 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
             WidenNetworkScope(GetDistance(connection));
         }
 
-        _dialer.Backoff.RecordSuccess(upgraded.RemotePeer);
-        _responsiveness.OnMeasured(connection.RemotePeer, connection.RoundTrip);
-        WatchPath(connection);
-        if (connection.Limited)
-        {
-            RecordLimitedRelay(connection);
-        }
-
-        if (_connections.GetConnections(connection.RemotePeer).Count > 1)
+        Dialer.Backoff.RecordSuccess(upgraded.RemotePeer);
+        Responsiveness.OnMeasured(connection.RemotePeer, connection.RoundTrip);
+        Recovery.WatchPath(connection);
+        Relayed.Start(connection, upgraded);
+        _ = _trimming.RunAsync();
+        if (Table.GetConnections(connection.RemotePeer).Count > 1)
         {
             // The peer may have changed networks and silently lost its other connections.
-            StartLivenessCheck(connection.RemotePeer);
+            Liveness.StartCheck(connection.RemotePeer);
         }
 
-        _tasks.Run(() => RunAsync(connection));
-        _tasks.Run(() => IdentifyAsync(connection));
+        Tasks.Run(() => RunAsync(connection));
+        Tasks.Run(() => IdentifyAsync(connection));
         if (_disposed != 0)
         {
             // Shutdown started concurrently and may have missed this connection.
@@ -333,38 +417,303 @@ public sealed partial class Libp2pSwitch : ISwitch, IAsyncDisposable
     private async Task RunAsync(PeerConnection connection)
     {
         await connection.RunAsync().ConfigureAwait(false);
-        _responsiveness.OnMeasured(connection.RemotePeer, connection.RoundTrip);
+        Responsiveness.OnMeasured(connection.RemotePeer, connection.RoundTrip);
         if (connection.WasUnresponsive)
         {
-            _responsiveness.OnTimedOut(connection.RemotePeer);
+            Responsiveness.OnTimedOut(connection.RemotePeer);
         }
 
-        _connections.Remove(connection);
+        Table.Remove(connection);
         Strangers.Remove(connection);
-        RememberIfTrusted(connection);
-        if (connection.IsLost && !_stopped.IsCancellationRequested)
+        Listeners.RememberIfTrusted(connection);
+        if (connection.IsLost && !Stopped.IsCancellationRequested)
         {
-            OnConnectionLost(connection);
+            Recovery.OnConnectionLost(connection);
         }
 
         _observers.Refresh(connection.RemotePeer, connection.CloseReason);
     }
 
-    /// <summary>Gives the address of a trusted peer priority in later handshakes. Returns whether the peer is trusted.</summary>
-    private bool RememberIfTrusted(PeerConnection connection)
-    {
-        var isTrusted = _options.IsTrusted?.Invoke(connection.RemotePeer) == true;
-        if (isTrusted && IpGroup.GetIpAddress(connection.RemoteAddress) is { } ip)
-        {
-            _inboundLimiter.Prefer(ip);
-        }
-
-        return isTrusted;
-    }
-
-    private void OnInboundStream(PeerStream stream)
+    internal void OnInboundStream(PeerStream stream)
     {
         stream.Connection.LastUsedAt = _options.TimeProvider.GetTimestamp();
-        _tasks.Run(() => _handlers.ServeAsync(stream));
+        Tasks.Run(() => _handlers.ServeAsync(stream));
+    }
+
+    internal ITransport? FindDialTransport(Multiaddr address) => Array.Find(Transports, t => t.CanDial(address));
+
+    internal bool IsNeighbor(PeerId peer) => _options.NeighborProtocol is { } protocol && Store.Find(peer)?.Protocols.Contains(protocol) == true;
+
+    /// <summary>
+    /// Connects to a peer at the given addresses or its other known addresses, without waiting for the dial backoff. Any existing connection is sufficient,
+    /// including a limited relay connection. Returns the peer's id.
+    /// </summary>
+    /// <exception cref="IOException">The peer is unreachable.</exception>
+    public async Task<PeerId> ConnectAsync(PeerAddresses peer, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(peer);
+        AddAddresses(peer.Peer, peer.Addresses);
+        if (Table.SelectBest(peer.Peer, allowLimited: true) is null)
+        {
+            Dialer.Backoff.RecordSuccess(peer.Peer);
+            await Dials.DialPeerAsync(peer.Peer, cancellationToken).ConfigureAwait(false);
+        }
+
+        return peer.Peer;
+    }
+
+    /// <summary>Returns whether a peer has a protection tag.</summary>
+    internal bool IsProtected(PeerId peer) => Tags.Get(peer).Protected;
+
+    /// <inheritdoc/>
+    public AddressScope NetworkScope =>
+        _options.JoinsPublicNetwork ? AddressScope.Public
+        : _networkScope != NoConnectionYet ? (AddressScope)_networkScope
+        : _options.ListenAddresses.All(PublicAddress.IsLoopback) ? AddressScope.Loopback
+        : AddressScope.Public;
+
+    /// <inheritdoc/>
+    public AddressScope GetDistance(PeerId peer) => GetConnections(peer).Select(GetDistance).DefaultIfEmpty(AddressScope.Public).Min();
+
+    /// <inheritdoc/>
+    public bool IsUsable(Multiaddr address, AddressScope distance) => !address.IsOversized && _hosts.GetScope(address) >= distance && IsDialable(address);
+
+    /// <inheritdoc/>
+    public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses) => AddAddresses(peer, addresses, NetworkScope);
+
+    /// <inheritdoc/>
+    public void AddAddresses(PeerId peer, IEnumerable<Multiaddr> addresses, AddressScope source)
+    {
+        if (peer != LocalPeer)
+        {
+            Store.AddAddresses(peer, Accept(addresses, source));
+        }
+    }
+
+    internal AddressScope GetDistance(PeerConnection connection) =>
+        connection.RemoteAddress.IsRelayed ? AddressScope.Public : _hosts.GetScope(connection.RemoteAddress);
+
+    // The peer's nearest connection counts, because each signed record replaces the previous one. The given connection may have closed already.
+    private AddressScope GetPeerDistance(PeerConnection connection) => GetConnections(connection.RemotePeer).Append(connection).Min(GetDistance);
+
+    private List<Multiaddr> Accept(IEnumerable<Multiaddr> addresses, AddressScope source)
+    {
+        var accepted = addresses.Where(a => IsUsable(a, source) || IsThroughKnownRelay(a)).ToList();
+        accepted.ForEach(a => _hosts.Trust(a, source));
+        return accepted;
+    }
+
+    /// <summary>Returns this peer's addresses for a connection's Identify message.</summary>
+    private IReadOnlyList<Multiaddr> GetAddressesFor(PeerConnection connection)
+    {
+        var distance = GetPeerDistance(connection);
+
+        // A peer that uses a private relay may know the other relays on that network. Their addresses are not this peer's own.
+        var relayScope = connection.RemoteAddress.GetScope();
+        return [.. ListenAddresses.Where(a => a.GetScope() >= distance || (a.IsRelayed && a.GetScope() >= relayScope))];
+    }
+
+    /// <summary>
+    /// Trusts the host name of an explicitly dialed address. The name is not trusted if the address is already in the peer store, because the caller may
+    /// have taken it from there.
+    /// </summary>
+    internal void TrustIfSupplied(Multiaddr address, PeerId? peer)
+    {
+        if (peer is null || Store.Find(peer)?.Addresses.Contains(address) != true)
+        {
+            _hosts.Trust(address, AddressScope.Loopback);
+        }
+    }
+
+    private void WidenNetworkScope(AddressScope scope)
+    {
+        lock (_gate)
+        {
+            _networkScope = Math.Max(_networkScope, (int)scope);
+        }
+    }
+
+    // A relay's own address is checked, because the relay transport accepts any.
+    private bool IsDialable(Multiaddr address) =>
+        address.IsRelayed
+            ? CircuitAddress.TryParse(address, out var circuit) && (circuit.RelayAddress is null || FindDialTransport(circuit.RelayAddress) is not null)
+            : FindDialTransport(address) is not null;
+
+    // Such an address names no new host, so peers that share a relay on a private network can still reach each other.
+    private bool IsThroughKnownRelay(Multiaddr address) =>
+        address.IsRelayed
+        && CircuitAddress.TryParse(address, out var circuit)
+        && circuit.RelayAddress is { } relay
+        && Store.Find(circuit.Relay)?.Addresses.Contains(relay.WithoutPeer()) == true;
+
+    private async Task IdentifyAsync(PeerConnection connection)
+    {
+        using var timeout = new CancellationTokenSource(_options.IdentifyTimeout, _options.TimeProvider);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, connection.ClosedToken);
+        if (!await _identify.IdentifyAsync(connection, linked.Token).ConfigureAwait(false) && !connection.ClosedToken.IsCancellationRequested)
+        {
+            // Report the peer even though Identify failed, so that observers do not wait forever.
+            _observers.OnIdentified(
+                Store.GetOrAdd(connection.RemotePeer),
+                connection.Limited ? 0 : Table.GetEpoch(connection.RemotePeer),
+                changed: false
+            );
+        }
+    }
+
+    private void OnIdentifyReceived(PeerConnection connection, IdentifyMessage message)
+    {
+        connection.RemoteProtocols = message.Protocols;
+        connection.Clock = ReadRemoteClock(message) ?? connection.Clock;
+        External.RecordObservedAddress(connection, message.ObservedAddress);
+        if (message.ListenAddresses.Any(PublicAddress.IsPublic))
+        {
+            // A nearby peer with a public address forwards records from and to distant peers.
+            WidenNetworkScope(AddressScope.Public);
+        }
+
+        var accepted = message with { ListenAddresses = Accept(message.ListenAddresses, GetPeerDistance(connection)) };
+        var (record, changed) = Store.ApplyIdentify(connection.RemotePeer, accepted);
+        _observers.OnIdentified(record, connection.Limited ? 0 : Table.GetEpoch(connection.RemotePeer), changed);
+        var isFirst = !connection.IsIdentified;
+        connection.IsIdentified = true;
+        if (connection.Limited && (isFirst || changed))
+        {
+            Relayed.OnLimitedIdentified(record);
+        }
+
+        ConnectionIdentified?.Invoke(connection, message);
+    }
+
+    /// <summary>Sends an Identify push to every connected peer. If this method is called again during a push, one more push is sent afterward.</summary>
+    internal void PushIdentify()
+    {
+        // A peer that connects later receives the current state through Identify.
+        if (Table.All.Count == 0)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _pushRequested = true;
+            if (_pushing)
+            {
+                return;
+            }
+
+            _pushing = true;
+        }
+
+        Tasks.Run(PushIdentifyAsync);
+    }
+
+    private async Task PushIdentifyAsync()
+    {
+        while (true)
+        {
+            lock (_gate)
+            {
+                if (!_pushRequested)
+                {
+                    _pushing = false;
+                    return;
+                }
+
+                _pushRequested = false;
+            }
+
+            // A peer that is not identified yet may already have received the old state.
+            var targets = Table
+                .All.Select(c => c.RemotePeer)
+                .Distinct()
+                .Where(p => Store.Find(p)?.Protocols is not { Count: > 0 } known || known.Contains(IdentifyService.PushProtocol))
+                .Select(p => Table.SelectBest(p, allowLimited: true))
+                .OfType<PeerConnection>();
+            await Task.WhenAll(targets.Select(c => _identify.PushAsync(c, Stopped))).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// A function that identifies hole-punched connections. Given a remote address, it returns the peer that will act as the server, or null if no such
+    /// connection is expected.
+    /// </summary>
+    internal Func<Multiaddr, PeerId?>? FindPunchServer { get; set; }
+
+    /// <inheritdoc cref="SwitchOptions.IsPublic"/>
+    internal bool IsPublic(IPAddress ip) => _options.IsPublic(ip);
+
+    /// <inheritdoc cref="TcpTransport.PunchAsync"/>
+    internal Task<RawConnection> PunchAsync(IPEndPoint remote, CancellationToken cancellationToken) => _tcp.PunchAsync(remote, cancellationToken);
+
+    /// <summary>Upgrades and adds a punched connection. Its address is not stored, because an ordinary dial cannot reach it.</summary>
+    /// <exception cref="IOException">The upgrade failed, or a connection limit was reached.</exception>
+    internal async Task AddPunchedAsync(RawConnection raw, PeerId peer, bool isServer, CancellationToken cancellationToken) =>
+        AddConnection(await _upgrader.UpgradeAsync(raw, inbound: isServer, peer, cancellationToken).ConfigureAwait(false));
+
+    internal bool IsBehindRelay(PeerId peer) =>
+        GetConnections(peer).Any(c => c.RemoteAddress.IsRelayed) || Store.Find(peer)?.Addresses.Any(a => a.IsRelayed) == true;
+
+    /// <summary>
+    /// Checks whether a peer is reachable at an address. Opens a new connection even if one already exists, authenticates the peer, and then closes the new
+    /// connection.
+    /// </summary>
+    /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
+    internal async Task ProbeAsync(Multiaddr address, PeerId expected, CancellationToken cancellationToken)
+    {
+        var transport = FindDialTransport(address) ?? throw new IOException($"Cannot dial '{address}': unsupported transport.");
+        var raw = await transport.DialAsync(address.WithPeer(expected), cancellationToken).ConfigureAwait(false);
+        var upgraded = await _upgrader.UpgradeAsync(raw, inbound: false, expected, cancellationToken).ConfigureAwait(false);
+        await upgraded.Transport.DisposeAsync().ConfigureAwait(false);
+        upgraded.Channel.Dispose();
+    }
+
+    /// <summary>The latest result of each step in joining the network and becoming reachable.</summary>
+    public ConnectivityReport Connectivity { get; } = new();
+
+    /// <summary>Returns the path of the connection that new streams to a peer use, or null if there is no connection.</summary>
+    public ConnectionPath? GetPath(PeerId peer) =>
+        Table.SelectBest(peer, allowLimited: true) is { } best ? ConnectionPath.Classify(best.RemoteAddress, best.Limited, LocalAddresses.All) : null;
+
+    /// <summary>
+    /// Returns the latest dial failure for an address (with or without <c>/p2p</c>). Returns null if the latest dial succeeded or the failure is no longer
+    /// cached.
+    /// </summary>
+    public DialFailure? GetLastDialFailure(Multiaddr address)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        return Dialer.Failures.Find(address.WithoutPeer());
+    }
+
+    /// <summary>
+    /// Returns how far each connected peer's clock is ahead of the local clock. The remote time comes from the signed peer record in an Identify message. This
+    /// software uses the current time as that record's sequence number. Other libp2p software may not, so peers that run other software are omitted.
+    /// </summary>
+    public IReadOnlyDictionary<PeerId, TimeSpan> GetClockSkews()
+    {
+        var now = _options.TimeProvider.GetUtcNow();
+        var differences = new Dictionary<PeerId, TimeSpan>();
+        foreach (var connection in Table.All)
+        {
+            if (connection.Clock is { } clock)
+            {
+                differences[connection.RemotePeer] = clock.Time + _options.TimeProvider.GetElapsedTime(clock.LocalTimestamp) - now;
+            }
+        }
+
+        return differences;
+    }
+
+    private RemoteClock? ReadRemoteClock(IdentifyMessage message)
+    {
+        var program = _options.AgentVersion.Split('/')[0] + "/";
+        return message.RecordSequence is { } sequence and <= MaxUnixMilliseconds && message.AgentVersion?.StartsWith(program, StringComparison.Ordinal) == true
+            ? new RemoteClock(DateTimeOffset.FromUnixTimeMilliseconds((long)sequence), _options.TimeProvider.GetTimestamp())
+            : null;
     }
 }
+
+/// <summary>A reading of a remote peer's clock.</summary>
+/// <param name="Time">The time on the remote clock.</param>
+/// <param name="LocalTimestamp">The local monotonic timestamp of the reading, which is unaffected by changes to the system clock.</param>
+internal sealed record RemoteClock(DateTimeOffset Time, long LocalTimestamp);

@@ -16,9 +16,8 @@ internal sealed partial class PeerConnection : IYamuxHost
     {
         while (true)
         {
-            while (_upgraded.Channel.TryReadFrame(out var plaintext))
+            while (_channel.TryReadFrame(out var plaintext))
             {
-                Allowance?.OnReceived(plaintext.Length);
                 lock (_gate)
                 {
                     _hasReceived = true;
@@ -37,13 +36,12 @@ internal sealed partial class PeerConnection : IYamuxHost
             lock (_gate)
             {
                 OnDataReceived();
-                _upgraded.Channel.Received.Trim();
                 CountBuffers();
                 flush = BeginFlush();
             }
 
             StartFlush(flush);
-            if (!await _upgraded.Channel.FillAsync(ClosedToken).ConfigureAwait(false))
+            if (!await _channel.FillAsync(ClosedToken).ConfigureAwait(false))
             {
                 return new IOException("The remote peer closed the connection.");
             }
@@ -91,7 +89,6 @@ internal sealed partial class PeerConnection : IYamuxHost
             Meter.ChargePing(Inbound || ping.Flags == YamuxFlags.Ack);
         }
 
-        Allowance?.OnSent(header.Length + payload.Length);
         _pending.Append(header);
         _pending.Append(payload);
     }
@@ -105,7 +102,7 @@ internal sealed partial class PeerConnection : IYamuxHost
         }
         else
         {
-            _onInboundStream(opened);
+            _host.OnInboundStream(opened);
         }
     }
 
@@ -127,6 +124,7 @@ internal sealed partial class PeerConnection : IYamuxHost
         }
 
         target.Receive(data);
+        _host.Recovery.OnActivity();
         _receivedDataBytes += data.Length;
         CountData(target, 0, data.Length);
         if (_touched.Count == 0 || _touched[^1] != target)
@@ -158,6 +156,7 @@ internal sealed partial class PeerConnection : IYamuxHost
     void IYamuxHost.RemoteGoingAway(uint reason)
     {
         _logger.LogDebug("Received GoAway from {Peer} with reason {Reason}", RemotePeer, reason);
+        OnActivity();
         if (reason != (uint)YamuxGoAway.Normal)
         {
             throw new IOException($"The remote peer closed the connection with GoAway({reason}).");

@@ -72,6 +72,11 @@ internal sealed partial class PeerConnection
                 return Task.CompletedTask;
             }
 
+            if (_pendingProbe is not null)
+            {
+                OnActivity();
+            }
+
             _probeGraceTicks = IsLoopback ? 0 : 2 * RoundTrip.Ticks;
             _probedAt = _pendingProbe is null ? _time.GetTimestamp() : _probedAt;
             response = (_pendingProbe ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
@@ -127,7 +132,11 @@ internal sealed partial class PeerConnection
         _pendingProbe = null;
     }
 
-    private void OnDataSent() => _awaitingResponseSince = _awaitingResponseSince == 0 ? _time.GetTimestamp() : _awaitingResponseSince;
+    private void OnDataSent()
+    {
+        _awaitingResponseSince = _awaitingResponseSince == 0 ? _time.GetTimestamp() : _awaitingResponseSince;
+        OnActivity();
+    }
 
     private bool IsResponseOverdue() => _awaitingResponseSince != 0 && _pendingProbe is null && _time.GetElapsedTime(_awaitingResponseSince) >= ResponseTimeout;
 }

@@ -76,7 +76,7 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>Waits for a task that needs a response. Returns false if this connection is silent while another connection to the peer responds.</summary>
-    public ValueTask<bool> WaitForResponseAsync(Task response) => _waitForResponse(this, response);
+    public ValueTask<bool> WaitForResponseAsync(Task response) => _host.Liveness.WaitForResponseAsync(this, response, runOnLimited: true);
 
     // If the connection may be dead or the protocol unsupported, waiting for the negotiation proves that a failed request was never sent.
     private bool CanOpenOptimistically(string protocol) =>

@@ -39,6 +39,9 @@ internal sealed partial class PeerConnection
     // The pending bytes that do not start a flush. They are sent with the next frame, path check or tick.
     private int _deferredBytes;
 
+    // Large writes take turns with small slices, so that a small call does not wait behind them. On loopback, even a full buffer leaves immediately.
+    private int SliceBytes => IsLoopback ? MaxPendingBytes : 16 * 1024;
+
     /// <summary>
     /// Writes all data, waiting as needed for the remote peer's receive window and for space in the send buffer. If this is the last write, sends FIN
     /// afterward.
@@ -46,8 +49,8 @@ internal sealed partial class PeerConnection
     public async ValueTask WriteAsync(PeerStream stream, ReadOnlyMemory<byte> data, bool isLast, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var size = data.Length;
-        while (true)
+        var (size, maxPending) = (data.Length, data.Length < SliceBytes / 2 ? MaxPendingBytes : SliceBytes);
+        for (var hasTurn = false; ; hasTurn = true)
         {
             Task? wait = null;
             TaskCompletionSource? turn = null;
@@ -60,9 +63,9 @@ internal sealed partial class PeerConnection
                     throw stream.CreateClosedException();
                 }
 
-                while (data.Length > 0 && _pending.Length < MaxPendingBytes)
+                for (; data.Length > 0 && _pending.Length < (hasTurn ? MaxPendingBytes : maxPending); hasTurn = false)
                 {
-                    var written = _session.Write(stream.State, data.Span);
+                    var written = _session.Write(stream.State, data.Span[..Math.Min(data.Length, SliceBytes)]);
                     if (written == 0)
                     {
                         wait = stream.WaitForWindowAsync();
@@ -200,7 +203,7 @@ internal sealed partial class PeerConnection
                     }
                 }
 
-                await _upgraded.Channel.SendAsync(batch, ClosedToken).ConfigureAwait(false);
+                await _channel.SendAsync(batch, ClosedToken).ConfigureAwait(false);
                 batch.Clear();
             }
         }
@@ -233,10 +236,8 @@ internal sealed partial class PeerConnection
 
     private void WakeNextWriter()
     {
-        if (_pending.Length < MaxPendingBytes && _waitingWriters.TryDequeue(out var next))
-        {
-            next.TrySetResult();
-        }
+        // A writer that has canceled its wait is skipped.
+        while (_pending.Length < SliceBytes && _waitingWriters.TryDequeue(out var next) && !next.TrySetResult()) { }
     }
 
     /// <summary>Cancels a writer's wait for buffer space. If that writer was already woken, the next waiting writer is woken in its place.</summary>

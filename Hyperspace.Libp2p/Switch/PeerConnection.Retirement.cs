@@ -71,6 +71,7 @@ internal sealed partial class PeerConnection
             {
                 _retiredAt = _time.GetTimestamp();
                 _session.Drain();
+                OnActivity();
                 flush = BeginFlush();
             }
         }

@@ -17,7 +17,10 @@ internal sealed partial class PeerConnection
     public bool IsProviderInUse => LastOutboundCallAt is not 0 and var at && _time.GetElapsedTime(at) < SwitchLimits.ProviderInUseFor;
 
     /// <summary>Whether a user-facing call is in flight in either direction, or ended within the last two seconds.</summary>
-    public bool IsInCall => Volatile.Read(ref _openCalls) > 0 || (LastCallAt is not 0 and var at && _time.GetElapsedTime(at) < TimeSpan.FromSeconds(2));
+    public bool IsInCall => HasOpenCalls || (LastCallAt is not 0 and var at && _time.GetElapsedTime(at) < TimeSpan.FromSeconds(2));
+
+    /// <summary>Whether a user-facing call is in flight in either direction.</summary>
+    public bool HasOpenCalls => Volatile.Read(ref _openCalls) > 0;
 
     private long LastCallAt { get; set; }
 

@@ -1,6 +1,8 @@
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Multistream;
 using Hyperspace.Libp2p.Noise;
+using Hyperspace.Libp2p.Relay;
+using Hyperspace.Libp2p.Relay.Wire;
 using Hyperspace.Libp2p.Traffic;
 using Hyperspace.Libp2p.Transports;
 using Hyperspace.Libp2p.Yamux;
@@ -15,7 +17,7 @@ namespace Hyperspace.Libp2p.Switch;
 /// <param name="RemoteAddress">The remote address, without <c>/p2p</c>.</param>
 /// <param name="Inbound">Whether the remote peer dialed the connection.</param>
 /// <param name="EarlyMuxer">Whether the muxer was negotiated in the Noise handshake.</param>
-/// <param name="Allowance">The data and time that a relay allows, or null if the connection has no limits.</param>
+/// <param name="Limit">The data and time that a relay allows.</param>
 internal sealed record UpgradedConnection(
     Stream Transport,
     SecureChannel Channel,
@@ -23,7 +25,7 @@ internal sealed record UpgradedConnection(
     Multiaddr RemoteAddress,
     bool Inbound,
     bool EarlyMuxer,
-    CircuitAllowance? Allowance
+    RelayLimit Limit
 )
 {
     /// <inheritdoc cref="RawConnection.Endpoints"/>
@@ -34,6 +36,12 @@ internal sealed record UpgradedConnection(
 
     /// <inheritdoc cref="NoiseSession.AcceptsEarlyData"/>
     public bool AcceptsEarlyData { get; init; }
+
+    /// <summary>Whether this is a circuit of a <see cref="CircuitChain"/>.</summary>
+    public bool IsChained { get; init; }
+
+    /// <summary>The frame that assigns an inbound circuit to its chain.</summary>
+    public ChainFrame? FirstFrame { get; init; }
 }
 
 /// <summary>
@@ -50,41 +58,27 @@ internal sealed partial class PeerConnection
     private readonly YamuxSession _session;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly Action<PeerStream> _onInboundStream;
-    private readonly Action<PeerConnection> _onUnresponsive;
-    private readonly Func<PeerConnection, Task, ValueTask<bool>> _waitForResponse;
+    private readonly Libp2pSwitch _host;
+    private readonly IFrameChannel _channel;
     private readonly CancellationTokenSource _closed = new();
     private readonly SemaphoreSlim _backlog;
     private readonly SwitchOptions _options;
     private readonly long _startedAt;
     private ITimer? _ticks;
+    private bool _isTickDueSoon = true;
     private IOException? _fault;
     private StrangerPool.Lease? _buffers;
     private int _exemptStreams;
 
-    /// <param name="upgraded">The upgraded transport connection.</param>
-    /// <param name="options">The switch options.</param>
-    /// <param name="logger">The logger for the reason that the connection closed.</param>
-    /// <param name="onInboundStream">Called for each inbound stream. Runs under the lock and must not block.</param>
-    /// <param name="onUnresponsive">Called when the remote peer has been unresponsive for too long.</param>
-    /// <param name="waitForResponse">Implements <see cref="WaitForResponseAsync"/>.</param>
-    public PeerConnection(
-        UpgradedConnection upgraded,
-        SwitchOptions options,
-        ILogger logger,
-        Action<PeerStream> onInboundStream,
-        Action<PeerConnection> onUnresponsive,
-        Func<PeerConnection, Task, ValueTask<bool>> waitForResponse
-    )
+    public PeerConnection(UpgradedConnection upgraded, SwitchOptions options, Libp2pSwitch host)
     {
         _upgraded = upgraded;
         _session = new YamuxSession(!upgraded.Inbound, options.Yamux, this);
         _options = options;
         _time = options.TimeProvider;
-        _logger = logger;
-        _onInboundStream = onInboundStream;
-        _onUnresponsive = onUnresponsive;
-        _waitForResponse = waitForResponse;
+        (_host, _logger, RemoteAddress, Limited) = (host, host.Logger, upgraded.RemoteAddress, upgraded.Limit.IsLimited);
+        Chain = upgraded.IsChained ? new CircuitChain(upgraded.FirstFrame?.Id ?? Random.Shared.NextInt64(), _time) : null;
+        _channel = Chain ?? (IFrameChannel)upgraded.Channel;
         _backlog = new SemaphoreSlim(options.Yamux.AckBacklog);
         _startedAt = LastUsedAt = _lastReceivedAt = _time.GetTimestamp();
         ClosedToken = _closed.Token;
@@ -92,10 +86,13 @@ internal sealed partial class PeerConnection
     }
 
     /// <summary>The switch's traffic meter.</summary>
-    public required TrafficMeter Meter { get; init; }
+    public TrafficMeter Meter => _host.Traffic;
 
     /// <summary>The switch's pool for strangers.</summary>
-    public required StrangerPool Strangers { get; init; }
+    public StrangerPool Strangers => _host.Strangers;
+
+    /// <summary>The circuits of a relayed connection, or null if the connection ends with its transport.</summary>
+    public CircuitChain? Chain { get; }
 
     /// <summary>Whether the connection was closed to make room in the strangers' pool.</summary>
     public bool IsEvicted { get; private set; }
@@ -108,7 +105,7 @@ internal sealed partial class PeerConnection
     /// <summary>The latest reading of the remote peer's clock, or null if it has not reported one.</summary>
     public RemoteClock? Clock { get; set; }
 
-    public Multiaddr RemoteAddress => _upgraded.RemoteAddress;
+    public Multiaddr RemoteAddress { get; set; }
 
     public bool Inbound => _upgraded.Inbound;
 
@@ -121,10 +118,7 @@ internal sealed partial class PeerConnection
     public bool EarlyMuxer => _upgraded.EarlyMuxer;
 
     /// <summary>Whether a relay limits the connection's data and duration. Only protocols that opt in can run over a limited connection.</summary>
-    public bool Limited => Allowance is not null;
-
-    /// <summary>The remaining data and time of a limited connection, or null if the connection has no limits.</summary>
-    public CircuitAllowance? Allowance => _upgraded.Allowance;
+    public bool Limited { get; set; }
 
     /// <summary>The timestamp at which the connection was established.</summary>
     public long StartedAt => _startedAt;
@@ -169,16 +163,14 @@ internal sealed partial class PeerConnection
         bool flush;
         lock (_gate)
         {
+            _ticks = _time.CreateTimer(_ => Tick(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            ScheduleTick(TickPeriod);
             CountBuffers();
             _session.Ping(Now);
             flush = BeginFlush();
         }
 
         StartFlush(flush);
-
-        // Align ticks to whole seconds, so that 1,000 connections wake the process once per second instead of 200 times.
-        var pastSecond = TimeSpan.FromTicks(_time.GetElapsedTime(0).Ticks % TimeSpan.TicksPerSecond);
-        _ticks = _time.CreateTimer(_ => Tick(), null, TickPeriod - pastSecond, TickPeriod);
         IOException reason;
         try
         {
@@ -203,7 +195,7 @@ internal sealed partial class PeerConnection
         Abort(reason, isByRemote: true);
         await WaitForDrainAsync().ConfigureAwait(false);
         await _ticks.DisposeAsync().ConfigureAwait(false);
-        _upgraded.Channel.Dispose();
+        _channel.Dispose();
         _pending.Dispose();
         _spare.Dispose();
     }
@@ -331,8 +323,8 @@ internal sealed partial class PeerConnection
 
     public void GrowWindow(PeerStream stream, uint size, bool isSpeculative)
     {
-        // On loopback a window update costs no time, and a limited circuit cannot carry even the initial window.
-        if (isSpeculative && (IsLoopback || Limited))
+        // On loopback a window update costs no time.
+        if (isSpeculative && IsLoopback)
         {
             return;
         }
@@ -366,11 +358,8 @@ internal sealed partial class PeerConnection
     {
         if (_fault is null)
         {
-            (_buffers ??= Strangers.CreateLease(this))?.TryHold(
-                _upgraded.Channel.Received.Capacity + (_flushing ? _pending.Length + _spare.Length : 0),
-                isAllocated: true
-            );
-            _upgraded.Channel.Received.IsMinimal = _buffers is not null;
+            _buffers ??= Strangers.CreateLease(this);
+            _buffers?.TryHold(_channel.MinimizeBuffers() + (_flushing ? _pending.Length + _spare.Length : 0), isAllocated: true);
         }
     }
 
@@ -380,10 +369,28 @@ internal sealed partial class PeerConnection
         lock (_gate)
         {
             action(this, stream);
+            OnActivity();
             flush = BeginFlush();
         }
 
         StartFlush(flush);
+    }
+
+    // Ticks are aligned to whole seconds, so that 1,000 connections wake the process once per second instead of 200 times.
+    private void ScheduleTick(TimeSpan delay)
+    {
+        _isTickDueSoon = delay <= TickPeriod;
+        _ticks?.Change(delay - TimeSpan.FromTicks((_time.GetElapsedTime(0) + delay).Ticks % TimeSpan.TicksPerSecond), Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Resumes the frequent checks, which an idle connection does not need. Called under the lock.</summary>
+    private void OnActivity()
+    {
+        _host.Recovery.OnActivity();
+        if (!_isTickDueSoon && _fault is null)
+        {
+            ScheduleTick(TickPeriod);
+        }
     }
 
     private void Tick()
@@ -399,12 +406,13 @@ internal sealed partial class PeerConnection
 
             try
             {
-                _session.Tick(
+                var due = _session.Tick(
                     Now,
                     IsLoopback ? null
                         : Inbound ? SwitchLimits.KeepAliveInterval + 3 * TickPeriod
                         : SwitchLimits.KeepAliveInterval
                 );
+                ScheduleTick(_awaitingResponseSince != 0 || _session.GoingAway || due - Now < TickPeriod ? TickPeriod : due - Now + TimeSpan.FromSeconds(1));
                 isUnresponsive = IsResponseOverdue();
                 _deferredBytes = 0;
                 flush = BeginFlush();
@@ -426,7 +434,7 @@ internal sealed partial class PeerConnection
         }
         else if (isUnresponsive)
         {
-            _onUnresponsive(this);
+            _host.Liveness.StartCheck(RemotePeer);
         }
     }
 
@@ -456,7 +464,7 @@ internal sealed partial class PeerConnection
         }
 
         _logger.LogDebug("Connection with {Peer} closed: {Reason}", RemotePeer, reason.Message);
-        _upgraded.Transport.Dispose();
+        (Chain ?? (IDisposable)_upgraded.Transport).Dispose();
         _closed.Cancel();
     }
 

@@ -24,6 +24,11 @@ internal sealed class PeerResponsiveness(int capacity, TimeProvider time)
             )
         );
 
+    /// <summary>Returns the time without a response after which a new call to a peer fails.</summary>
+    public static TimeSpan GetLostTimeout(TimeSpan roundTrip) => TimeSpan.FromTicks(Math.Max(12 * roundTrip.Ticks, SwitchLimits.MinLostPeerTimeout.Ticks));
+
+    public static IOException CreateLostException(PeerId peer, TimeSpan waited) => new($"Peer {peer} has not responded for {waited.TotalSeconds:0.#} s.");
+
     /// <summary>Returns the round-trip time of the peer's last connection, or null if it is unknown.</summary>
     public TimeSpan? GetRoundTrip(PeerId peer)
     {

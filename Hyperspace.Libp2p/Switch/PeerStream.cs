@@ -53,8 +53,6 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
 
     public string Protocol { get; internal set; } = "";
 
-    public CircuitAllowance? Allowance => _connection.Allowance;
-
     public CancellationToken MoveRequested => _connection.MoveRequested;
 
     public PeerConnection Connection => _connection;

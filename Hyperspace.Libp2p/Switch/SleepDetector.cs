@@ -12,11 +12,11 @@ internal sealed class SleepDetector(TimeProvider time)
     private long _timestamp = time.GetTimestamp();
     private DateTimeOffset _wallTime = time.GetUtcNow();
 
-    /// <summary>Returns whether either clock advanced by <see cref="MinSleep"/> since the previous call.</summary>
-    public bool HasSlept()
+    /// <summary>Returns whether either clock advanced by <see cref="MinSleep"/> more than expected since the previous call.</summary>
+    public bool HasSlept(TimeSpan expected = default)
     {
         var (timestamp, wallTime) = (_timestamp, _wallTime);
         (_timestamp, _wallTime) = (time.GetTimestamp(), time.GetUtcNow());
-        return time.GetElapsedTime(timestamp, _timestamp) >= MinSleep || _wallTime - wallTime >= MinSleep;
+        return time.GetElapsedTime(timestamp, _timestamp) >= expected + MinSleep || _wallTime - wallTime >= expected + MinSleep;
     }
 }

@@ -103,9 +103,6 @@ public static class SwitchLimits
     /// <summary>The timeout for Identify on a new connection.</summary>
     public static readonly TimeSpan IdentifyTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long to wait for a hole punch or an unlimited relay when a message is too large for a limited circuit.</summary>
-    public static readonly TimeSpan UnlimitedPathTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>How long a relay that holds this peer's reservation may leave pings unanswered before it is disconnected. Loopback is exempt.</summary>
     public static readonly TimeSpan RelaySilenceTimeout = TimeSpan.FromSeconds(5);
 
@@ -141,10 +138,14 @@ public static class SwitchLimits
     /// </summary>
     public const int MaxRenewedPeers = 8;
 
-    /// <summary>
-    /// The maximum number of times that a message waits for a new relay circuit. Other messages can exhaust a new circuit's data limit first.
-    /// </summary>
-    public const int MaxRenewalsPerMessage = 16;
+    /// <summary>The maximum number of circuits that carry one relayed connection at a time. A further circuit replaces the oldest.</summary>
+    public const int MaxCircuitsPerConnection = 4;
+
+    /// <summary>The maximum number of unacknowledged bytes in each direction of a relayed connection.</summary>
+    public const int MaxCircuitWindow = 512 * 1024;
+
+    /// <summary>The minimum time for which a new call waits for a silent peer. On slow links, the time is twelve round trips.</summary>
+    public static readonly TimeSpan MinLostPeerTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The maximum number of circuits opened in one search for a relay without limits.</summary>
     public const int MaxRelaysPerUpgrade = 3;

@@ -58,11 +58,8 @@ public sealed record SwitchOptions
     /// </summary>
     public string? NeighborProtocol { get; init; }
 
-    /// <summary>The interval between the checks that <see cref="NeighborProtocol"/> enables. Direct loopback connections do not start the checks.</summary>
+    /// <summary>The interval between the checks that <see cref="NeighborProtocol"/> enables. An idle peer checks less often.</summary>
     public TimeSpan PathCheckInterval { get; init; } = TimeSpan.FromSeconds(1);
-
-    /// <inheritdoc cref="SwitchLimits.UnlimitedPathTimeout"/>
-    public TimeSpan UnlimitedPathTimeout { get; init; } = SwitchLimits.UnlimitedPathTimeout;
 
     /// <summary>Whether this peer is going to connect to distant peers, so that <see cref="ISwitch.NetworkScope"/> is public from the start.</summary>
     public bool JoinsPublicNetwork { get; init; }
@@ -167,7 +164,7 @@ public sealed record SwitchOptions
     public bool EarlyMuxer { get; init; } = true;
 
     /// <summary>The limits and timeouts of each connection's Yamux session. Tests replace them.</summary>
-    internal YamuxOptions Yamux { get; init; } = new();
+    internal YamuxOptions Yamux { get; init; } = new() { KeepAliveInterval = SwitchLimits.KeepAliveInterval };
 
     /// <summary>Returns whether NAT traversal treats an IP address as public. Tests replace it to run on loopback.</summary>
     internal Func<IPAddress, bool> IsPublic { get; init; } = PublicAddress.IsPublic;

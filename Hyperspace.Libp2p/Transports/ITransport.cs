@@ -1,13 +1,14 @@
 using System.Net;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Relay;
 
 namespace Hyperspace.Libp2p.Transports;
 
 /// <summary>A transport connection to another host, before the security upgrade.</summary>
 /// <param name="Stream">The byte stream. The owner of the connection must dispose it.</param>
 /// <param name="RemoteAddress">The remote address, without a trailing <c>/p2p</c>.</param>
-/// <param name="Allowance">The data and time that a relay allows, or null for no limits. Only protocols that opt in can run over a limited connection.</param>
-internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, CircuitAllowance? Allowance = null)
+/// <param name="Limit">The data and time that a relay allows. Only protocols that opt in can run over a limited connection.</param>
+internal sealed record RawConnection(Stream Stream, Multiaddr RemoteAddress, RelayLimit Limit = default)
 {
     /// <summary>
     /// A function that runs the transport's own handshake, or null if the transport has none. The handshake must finish before <see cref="Stream"/> can carry
@@ -30,7 +31,7 @@ internal interface ITransportListener : IAsyncDisposable
 {
     /// <summary>
     /// The listener's current addresses, with the ports that were actually bound and without a trailing <c>/p2p</c>. Implementations call
-    /// <see cref="Switch.Libp2pSwitch.NotifyAddressesChanged"/> when the addresses change.
+    /// <see cref="Switch.SwitchListeners.NotifyAddressesChanged"/> when the addresses change.
     /// </summary>
     IReadOnlyList<Multiaddr> Addresses { get; }
 

@@ -81,7 +81,7 @@ internal static class TcpSockets
         var socket = new Socket(remote.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            socket.NoDelay = true;
+            ReduceLatency(socket, remote);
             if (sourcePort is { } port)
             {
                 // The wildcard lets the routing table choose the interface.
@@ -155,7 +155,7 @@ internal static class TcpSockets
 
             try
             {
-                accepted.NoDelay = true;
+                ReduceLatency(accepted, (IPEndPoint)accepted.RemoteEndPoint!);
                 return (accepted, (IPEndPoint)accepted.RemoteEndPoint!);
             }
             catch (SocketException)
@@ -171,6 +171,23 @@ internal static class TcpSockets
         endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any)
             ? LocalAddresses.All.Where(a => a.AddressFamily == endpoint.AddressFamily && !a.IsIPv6LinkLocal).Select(a => new IPEndPoint(a, endpoint.Port))
             : [endpoint];
+
+    // Without TCP_NOTSENT_LOWAT, the kernel queues megabytes of a large transfer ahead of a small call.
+    private static void ReduceLatency(Socket socket, IPEndPoint remote)
+    {
+        socket.NoDelay = true;
+        try
+        {
+            if (!IPAddress.IsLoopback(remote.Address) && (OperatingSystem.IsLinux() || OperatingSystem.IsMacOS()))
+            {
+                socket.SetRawSocketOption((int)ProtocolType.Tcp, OperatingSystem.IsLinux() ? 25 : 0x201, BitConverter.GetBytes(16 * 1024));
+            }
+        }
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.ProtocolOption or SocketError.OperationNotSupported or SocketError.InvalidArgument)
+        {
+            // Emulated kernels lack the option, and the connection works without it.
+        }
+    }
 
     private static async Task<Socket> ConnectPreferringPortAsync(IPEndPoint remote, int? sourcePort, CancellationToken cancellationToken)
     {

@@ -208,7 +208,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     /// <summary>
-    /// Sends keep-alive pings, and resets locally closed streams that have waited too long for the remote peer's FIN. Call this periodically.
+    /// Sends keep-alive pings, and resets locally closed streams that have waited too long for the remote peer's FIN. Returns the next due time.
     /// </summary>
     /// <param name="now">The current time.</param>
     /// <param name="maxSilence">
@@ -216,7 +216,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// count as data, so only the side with the shorter time pings.
     /// </param>
     /// <exception cref="YamuxException">A ping timed out.</exception>
-    public void Tick(TimeSpan now, TimeSpan? maxSilence = null)
+    public TimeSpan Tick(TimeSpan now, TimeSpan? maxSilence = null)
     {
         // On a slow link, the response can be queued behind megabytes of data.
         if (_pingInFlight is not null && now - _pingSentAt >= options.PingTimeout && now - _receivedAt >= options.PingTimeout)
@@ -224,29 +224,20 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             throw new YamuxException($"The remote peer did not respond to a ping within {options.PingTimeout.TotalSeconds} s.");
         }
 
-        if (
-            maxSilence is { } silence
-                ? now - _receivedAt >= silence || now - _pingSentAt >= YamuxLimits.MaxRoundTripAge
-                : now - _pingSentAt >= options.KeepAliveInterval
-        )
+        TimeSpan GetPingTime() => maxSilence is { } silence ? _receivedAt + silence : _pingSentAt + options.KeepAliveInterval;
+        if (now >= GetPingTime() || (maxSilence is not null && now - _pingSentAt >= YamuxLimits.MaxRoundTripAge))
         {
             Ping(now);
         }
 
-        List<YamuxStream>? expired = null;
-        foreach (var stream in _streams.Values)
-        {
-            if (stream.Discarding && now >= stream.DiscardUntil)
-            {
-                (expired ??= []).Add(stream);
-            }
-        }
-
-        foreach (var stream in expired ?? [])
+        var lingering = _streams.Values.Where(stream => stream.Discarding);
+        foreach (var stream in lingering.Where(stream => now >= stream.DiscardUntil).ToList())
         {
             Reset(stream);
             host.StreamReset(stream);
         }
+
+        return lingering.Select(stream => stream.DiscardUntil).Append(_pingInFlight is null ? GetPingTime() : _pingSentAt + options.PingTimeout).Min();
     }
 
     // Queues and busy processes only ever add to a sample, so the average follows shorter samples faster than longer ones.

@@ -120,9 +120,8 @@ public sealed class HolePunchTests : IAsyncLifetime
         await requests.ReadAsync().AsTask().WaitAsync(TestSwitch.Timeout);
 
         // An ordinary dial would reuse the first circuit.
-        var (circuit, _) = await RelayClient.ConnectAsync(alice.ConnectionTo(_relay.PeerId), bob.PeerId, default);
-        var allowance = new CircuitAllowance(TimeSpan.FromMinutes(2), 128 * 1024, TimeProvider.System);
-        var raw = new RawConnection(new CircuitStream(circuit), Multiaddr.Parse($"{_relay.Address}/p2p-circuit"), allowance);
+        var (circuit, limit) = await RelayClient.ConnectAsync(alice.ConnectionTo(_relay.PeerId), bob.PeerId, default);
+        var raw = new RawConnection(new CircuitStream(circuit), Multiaddr.Parse($"{_relay.Address}/p2p-circuit"), limit);
         await alice.Switch.AddPunchedAsync(raw, bob.PeerId, isServer: false, default);
 
         await using var stream = await OpenAsync(bob, alice);

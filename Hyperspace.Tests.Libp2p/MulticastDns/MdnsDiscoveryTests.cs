@@ -49,12 +49,12 @@ public class MdnsDiscoveryTests
         await Eventually.TrueAsync(() => first.Switch.Connectivity.Find(ConnectivityStep.Mdns) is { Succeeded: false });
 
         Volatile.Write(ref interfaces, MdnsInterface.GetAll());
-        first.Switch.OnNetworkChanged();
+        first.Switch.Recovery.OnNetworkChanged();
         await Eventually.TrueAsync(() => first.Switch.ConnectedPeers.Contains(second.PeerId));
         await Eventually.TrueAsync(() => first.Switch.Connectivity.Find(ConnectivityStep.Mdns) is { Succeeded: true });
 
         Volatile.Write(ref interfaces, []);
-        first.Switch.OnNetworkChanged();
+        first.Switch.Recovery.OnNetworkChanged();
         await Eventually.TrueAsync(() => first.Switch.Connectivity.Find(ConnectivityStep.Mdns) is { Succeeded: false });
     }
 

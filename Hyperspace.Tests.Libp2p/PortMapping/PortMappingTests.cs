@@ -115,12 +115,12 @@ public class PortMappingTests
         });
 
         Volatile.Write(ref router, new FakeGateway("none") { Route = router.Route with { Router = IPAddress.Parse("10.0.0.1") } });
-        peer.Switch.OnNetworkChanged();
+        peer.Switch.Recovery.OnNetworkChanged();
         await Eventually.TrueAsync(() => peer.Switch.Connectivity.Find(ConnectivityStep.PortMapping) is { Succeeded: false });
         Assert.Single(peer.Switch.ListenAddresses);
 
         router.Protocol = "UPnP";
-        peer.Switch.OnNetworkChanged();
+        peer.Switch.Recovery.OnNetworkChanged();
         await Eventually.TrueAsync(() => peer.Switch.ListenAddresses.Count == 2);
         await service.DisposeAsync();
         Assert.Empty(router.Mappings);

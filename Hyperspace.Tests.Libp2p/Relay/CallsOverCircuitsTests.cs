@@ -1,16 +1,20 @@
 using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using System.Threading.Channels;
+using Google.Protobuf;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.GossipSub;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
+using Hyperspace.Libp2p.Relay.Wire;
 using Hyperspace.Libp2p.Rpc;
+using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Libp2p.Switch;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Hyperspace.Tests.Libp2p.Relay;
 
-/// <summary>Tests RPC between two peers that are connected only through a relay with go-libp2p's limits. The age of circuits follows a fake clock.</summary>
+/// <summary>Tests RPC between two peers that are connected only through a relay with go-libp2p's limits. The relay follows a fake clock.</summary>
 public sealed class CallsOverCircuitsTests : IAsyncLifetime
 {
     private readonly FakeTimeProvider _circuitTime = new(DateTimeOffset.UtcNow);
@@ -48,21 +52,26 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         Assert.Equal([_callee.PeerId], _caller.Switch.LimitedPeers);
     }
 
+    [Theory]
+    [InlineData(128 * 1024, 1, RpcLimits.MaxRequestBytes)]
+    [InlineData(32 * 1024, 4, 150_000)]
+    public async Task Requests_and_responses_larger_than_a_circuit_arrive_intact(uint circuitBytes, int calls, int bytes)
+    {
+        await StartAsync(new RelayLimit(TimeSpan.FromMinutes(2), circuitBytes));
+        await Task.WhenAll(Enumerable.Range(0, calls).Select(_ => EchoAsync(bytes)));
+    }
+
     [Fact]
-    public async Task Call_in_flight_outlives_two_circuits()
+    public async Task Stream_of_small_frames_continues_in_order_when_the_relay_ends_its_circuits()
     {
         await StartAsync();
         await using var frames = await StartStreamAsync();
-        for (byte round = 1; round <= 2; round++)
+        for (var i = 0; i < 1000; i++)
         {
-            var old = _caller.Switch.GetConnections(_callee.PeerId);
-            var next = frames.MoveNextAsync();
-            _circuitTime.Advance(TimeSpan.FromSeconds(95));
-            await Eventually.TrueAsync(() => old.All(circuit => circuit.ClosedToken.IsCancellationRequested));
-            Assert.All(old, circuit => Assert.False(circuit.IsLost));
-            _frames.Writer.TryWrite([round]);
-            Assert.True(await next);
-            Assert.Equal([round], frames.Current.ToArray());
+            _frames.Writer.TryWrite([.. BitConverter.GetBytes(i), .. new byte[500]]);
+            _circuitTime.Advance(TimeSpan.FromMinutes(i % 300 == 0 ? 2 : 0));
+            Assert.True(await frames.MoveNextAsync());
+            Assert.Equal(i, BitConverter.ToInt32(frames.Current.Span));
         }
 
         _frames.Writer.Complete();
@@ -70,15 +79,26 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Call_in_flight_moves_to_a_direct_connection_and_can_still_be_canceled()
+    public async Task Call_continues_as_limited_when_the_daily_budget_of_the_relay_ends()
+    {
+        await StartAsync(budget: 300_000 * RelayServiceLimits.BudgetShares);
+        Assert.Contains(_callee.PeerId, _caller.Switch.ConnectedPeers);
+        await EchoAsync(400_000);
+        Assert.Equal([_callee.PeerId], _caller.Switch.LimitedPeers);
+        Assert.Contains($"disconnected {_callee.PeerId}", _caller.Events);
+    }
+
+    [Fact]
+    public async Task Call_in_flight_survives_its_relay_and_can_still_be_canceled()
     {
         await StartAsync();
         await using (var frames = await StartStreamAsync())
         {
-            var next = frames.MoveNextAsync();
-            await ConnectDirectlyAsync();
+            await ListenAtAnotherRelayAsync(await StartRelayAsync(limit: default(RelayLimit)));
+            await Eventually.TrueAsync(() => _caller.Switch.ConnectedPeers.Contains(_callee.PeerId));
+            await _relay.Switch.DisposeAsync();
             _frames.Writer.TryWrite(new byte[1_000_000]);
-            Assert.True(await next);
+            Assert.True(await frames.MoveNextAsync());
             Assert.Equal(1_000_000, frames.Current.Length);
         }
 
@@ -86,16 +106,30 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Message_larger_than_a_circuit_fails_with_a_remedy_and_leaves_the_path_usable()
+    public async Task Another_peer_cannot_continue_a_connection_whose_id_it_knows()
     {
-        await StartAsync(unlimitedPathTimeout: TimeSpan.Zero);
-        var request = await Assert.ThrowsAsync<RpcException>(() => CallAsync(requestBytes: 200_000, responseBytes: 1));
-        Assert.Equal((RpcStatus.PathTooSmall, true, 0), (request.Status, request.IsUnsent, _executions));
+        await StartAsync();
+        var connection = _caller.Switch.GetConnections(_callee.PeerId)[0];
+        var circuit = await DialAsStrangerAsync(new ChainFrame { Kind = ChainFrameKind.Replace, Id = connection.Chain!.Id });
+        Assert.Equal(new ChainFrame { Kind = ChainFrameKind.Close }, await CircuitChain.ReadFrameAsync(circuit.Channel, default));
+        await EchoAsync(10);
+        Assert.True(connection.IsUsable);
+    }
 
-        var response = await Assert.ThrowsAsync<RpcException>(() => CallAsync(requestBytes: 4, responseBytes: 200_000));
-        Assert.Equal(RpcStatus.PathTooSmall, response.Status);
-        Assert.All([request, response], error => Assert.EndsWith("(--relay).", error.Message, StringComparison.Ordinal));
-        await CallAsync(requestBytes: 4, responseBytes: 1);
+    [Fact]
+    public async Task Peer_that_sends_more_than_the_window_after_a_gap_is_disconnected()
+    {
+        await StartAsync(limit: default(RelayLimit));
+        var circuit = await DialAsStrangerAsync(new ChainFrame { Kind = ChainFrameKind.Open });
+        var data = ByteString.CopyFrom(new byte[SwitchLimits.MaxCircuitWindow / 16]);
+        for (var sequence = 1ul; sequence <= 18; sequence++)
+        {
+            await circuit.Channel.WriteAsync(new ChainFrame { Sequence = sequence, Data = data }.ToByteArray(), default);
+        }
+
+        // Without the bound, the unanswered ping would close the connection later.
+        using var timeout = new CancellationTokenSource(Hyperspace.Libp2p.Yamux.YamuxLimits.PingTimeout * 0.9);
+        while ((await CircuitChain.ReadFrameAsync(circuit.Channel, timeout.Token)).Kind != ChainFrameKind.Close) { }
     }
 
     [Fact]
@@ -104,18 +138,6 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         await StartAsync();
         var error = await Assert.ThrowsAsync<RpcException>(() => _rpc.CallUnaryAsync(_callee.PeerId, "bulk", new byte[4], TestSwitch.Timeout));
         Assert.Equal((RpcStatus.Unavailable, true), (error.Status, error.IsUnsent));
-    }
-
-    [Fact]
-    public async Task Large_response_waits_for_an_unlimited_relay_that_the_callee_gains_later()
-    {
-        await StartAsync();
-        var call = CallAsync(requestBytes: 4, responseBytes: 1_000_000);
-        await Eventually.TrueAsync(() => Volatile.Read(ref _executions) == 1);
-        await ListenAtAnotherRelayAsync(await StartRelayAsync(limit: default(RelayLimit)));
-        await call;
-        await Eventually.TrueAsync(() => !_caller.Switch.GetConnections(_callee.PeerId).Any(c => c.Limited));
-        Assert.Equal(1, _executions);
     }
 
     [Fact]
@@ -153,23 +175,14 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         await CallAsync(requestBytes: 4, responseBytes: 1);
     }
 
-    [Fact]
-    public async Task Resume_with_an_unknown_token_is_rejected()
+    private async Task StartAsync(RelayLimit? limit = null, long budget = 0)
     {
-        await StartAsync();
-        await using var stream = await _caller.Switch.OpenMessageStreamAsync(_callee.PeerId, RpcService.ProtocolId, 0);
-        await stream.WriteAsync(RpcFrames.EncodeResume("sized", 7));
-        var response = Hyperspace.Libp2p.Rpc.Wire.Response.Parser.ParseFrom(await stream.ReadMessageAsync(1024, CancellationToken.None));
-        Assert.Equal(((uint)RpcStatus.Unavailable, 0), (response.Error.Status, _executions));
-    }
-
-    private async Task StartAsync(RelayLimit? limit = null, TimeSpan? unlimitedPathTimeout = null)
-    {
-        _relay = await StartRelayAsync(limit);
+        _relay = await StartRelayAsync(limit, budget);
         (_caller, _callee) = (await StartPeerAsync(), await StartPeerAsync());
         _rpc = Own(new RpcService(_caller.Switch, new RpcOptions { BulkMethods = new HashSet<string> { "bulk" } }));
         var server = Own(new RpcService(_callee.Switch));
         server.Handle("sized", ServeSizedAsync);
+        server.Handle("echo", (call, _) => new[] { call.Payload }.ToAsyncEnumerable());
         server.Handle("bulk", ServeSizedAsync);
         server.Handle("stream", (_, stop) => ServeStreamAsync(stop));
         await _caller.Switch.DialAsync(await _callee.ListenAtAsync(_relay.Address));
@@ -184,7 +197,6 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
                         ListenAddresses = [],
                         NeighborProtocol = RpcService.ProtocolId,
                         PathCheckInterval = TimeSpan.FromMilliseconds(20),
-                        UnlimitedPathTimeout = unlimitedPathTimeout ?? HangGuard.Never,
                     }
                 )
             );
@@ -193,9 +205,9 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         }
     }
 
-    private async Task<TestSwitch> StartRelayAsync(RelayLimit? limit)
+    private async Task<TestSwitch> StartRelayAsync(RelayLimit? limit, long budget = 0)
     {
-        var options = RelayPeer.HighLimits with { CircuitLimit = limit ?? new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024) };
+        var options = RelayPeer.HighLimits with { CircuitLimit = limit ?? new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024), DailyBudget = budget };
         return Own((await RelayPeer.StartRelayAsync(options, _circuitTime)).Peer);
     }
 
@@ -212,6 +224,20 @@ public sealed class CallsOverCircuitsTests : IAsyncLifetime
         var listener = await _callee.Switch.ListenAsync(Multiaddr.Parse("/ip4/127.0.0.1/tcp/0"));
         await _caller.Switch.DialAsync(listener.Addresses[0]);
         await Eventually.TrueAsync(() => !_caller.Switch.GetConnections(_callee.PeerId).Any(c => c.IsRelayed));
+    }
+
+    private async Task<UpgradedConnection> DialAsStrangerAsync(ChainFrame first)
+    {
+        var stranger = Own(await TestSwitch.StartAsync(o => o with { NeighborProtocol = RpcService.ProtocolId })).Switch.UseRelays();
+        var circuit = await stranger.Dialer.DialAsync(Multiaddr.Parse($"{_relay.Address}/p2p-circuit"), _callee.PeerId, default);
+        await circuit.Channel.WriteAsync(first.ToByteArray(), default);
+        return circuit;
+    }
+
+    private async Task EchoAsync(int bytes)
+    {
+        var request = RandomNumberGenerator.GetBytes(bytes);
+        Assert.True((await _rpc.CallUnaryAsync(_callee.PeerId, "echo", request, TestSwitch.Timeout)).Span.SequenceEqual(request));
     }
 
     private async Task CallAsync(int requestBytes, int responseBytes)

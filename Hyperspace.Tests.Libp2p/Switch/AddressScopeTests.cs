@@ -45,7 +45,7 @@ public class AddressScopeTests
     {
         await using var alice = await StartAsync();
         await using var bob = await StartAsync(All);
-        alice.Switch.Announce("test", All);
+        alice.Switch.Listeners.Announce("test", All);
 
         await ConnectAsync(alice, bob, All[(int)distance]);
 
@@ -160,7 +160,7 @@ public class AddressScopeTests
         await using var bob = await StartAsync(All);
         await using var aliceDht = new KademliaService(alice.Switch);
         await using var bobDht = new KademliaService(bob.Switch);
-        alice.Switch.Announce("test", All);
+        alice.Switch.Listeners.Announce("test", All);
         bob.Switch.AddAddresses(Stranger, [Private, Multiaddr.Parse("/ip4/11.9.0.2/udp/1")], AddressScope.Loopback);
         await ConnectAsync(alice, bob, Public);
         byte[] key = [0x12, 0x20, .. SHA256.HashData("key"u8)];

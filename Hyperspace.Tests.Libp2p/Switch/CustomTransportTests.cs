@@ -34,7 +34,7 @@ public class CustomTransportTests
         var listener = await bob.Switch.ListenAsync(Memory);
         await Eventually.TrueAsync(() => alice.Switch.Find(bob.PeerId)!.Addresses.Contains(Memory));
         var outside = Multiaddr.Parse("/ip4/203.0.113.7/tcp/4001");
-        bob.Switch.Announce("test", [outside]);
+        bob.Switch.Listeners.Announce("test", [outside]);
         await Eventually.TrueAsync(() => alice.Switch.Find(bob.PeerId)!.Addresses.Contains(outside));
         Assert.Equal([bob.Address.WithoutPeer(), Memory, outside], bob.Switch.ListenAddresses);
 

@@ -22,7 +22,7 @@ public class ListenPortTests
         await alice.Switch.DialAsync(bob.Address);
         await alice.UntilIdentifiedAsync(bob.PeerId);
         Assert.Equal(isPublic, LeftFromListenPort(alice, bob));
-        Assert.Equal(isPublic ? [alice.Address.WithoutPeer()] : [], alice.Switch.ObservedAddresses);
+        Assert.Equal(isPublic ? [alice.Address.WithoutPeer()] : [], alice.Switch.External.ObservedAddresses);
     }
 
     [Fact]

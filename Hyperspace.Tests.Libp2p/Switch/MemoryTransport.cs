@@ -46,8 +46,8 @@ internal sealed class MemoryTransport(MemoryTransport.Network network) : ITransp
         var limit = target.IsRelayed ? new RelayLimit(TimeSpan.FromMinutes(2), 128 * 1024) : default;
         var (dialed, accepted) = network.Connect();
         var source = Multiaddr.Parse("/ip4/127.0.0.1/udp/1");
-        return listener.Writer.TryWrite(new RawConnection(accepted, source, limit.Start(TimeProvider.System)))
-            ? new RawConnection(dialed, target, limit.Start(TimeProvider.System))
+        return listener.Writer.TryWrite(new RawConnection(accepted, source, limit))
+            ? new RawConnection(dialed, target, limit)
             : throw new IOException($"The listener at {target} has closed.");
     }
 

@@ -93,7 +93,7 @@ public class MovedPeerTests(ITestOutputHelper output)
         var old = Assert.Single(consumer.Network.Switch.GetConnections(provider.Network.PeerId));
 
         path.Close();
-        provider.Network.Switch.OnNetworkChanged();
+        provider.Network.Switch.Recovery.OnNetworkChanged();
         var since = Stopwatch.StartNew();
         await Eventually.TrueAsync(() => consumer.Network.Switch.GetConnections(provider.Network.PeerId).Count > 1);
         await Eventually.TrueAsync(() => !consumer.Network.Switch.GetConnections(provider.Network.PeerId).Contains(old));

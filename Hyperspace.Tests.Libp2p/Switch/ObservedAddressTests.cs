@@ -127,25 +127,25 @@ public class ObservedAddressTests
         );
         var changes = 0;
         peer.Switch.NetworkChanged += () => changes++;
-        peer.Switch.RecordObservation(Report(1, "10.0.0.1:7421"));
-        peer.Switch.RecordObservation(Report(1, $"{Home}:7421") with { Observer = IPAddress.Parse("192.168.1.11") });
-        Assert.Empty(peer.Switch.ExternalAddresses);
+        peer.Switch.External.RecordObservation(Report(1, "10.0.0.1:7421"));
+        peer.Switch.External.RecordObservation(Report(1, $"{Home}:7421") with { Observer = IPAddress.Parse("192.168.1.11") });
+        Assert.Empty(peer.Switch.External.Addresses);
 
-        peer.Switch.RecordObservation(Report(1, $"{Home}:3000"));
-        peer.Switch.RecordObservation(Report(2, $"{Home}:4000"));
+        peer.Switch.External.RecordObservation(Report(1, $"{Home}:3000"));
+        peer.Switch.External.RecordObservation(Report(2, $"{Home}:4000"));
         Assert.Equal(0, changes);
         Assert.Equal(
             new ConnectivityResult(ConnectivityStep.ExternalAddress, true, $"{Home}"),
             peer.Switch.Connectivity.Find(ConnectivityStep.ExternalAddress)
         );
         Assert.False(peer.Switch.Connectivity.Find(ConnectivityStep.NatType)!.Succeeded);
-        Assert.Equal([Multiaddr.Parse($"/ip4/{Home}/tcp/{peer.Address.GetValue("tcp")}")], peer.Switch.ObservedAddresses);
+        Assert.Equal([Multiaddr.Parse($"/ip4/{Home}/tcp/{peer.Address.GetValue("tcp")}")], peer.Switch.External.ObservedAddresses);
         Assert.Single(peer.Switch.ListenAddresses);
 
         for (var host = 1; host < 10; host++)
         {
-            peer.Switch.RecordObservation(Report(1, $"13.0.0.{host}:7421"));
-            peer.Switch.RecordObservation(Report(2, $"13.0.0.{host}:7421"));
+            peer.Switch.External.RecordObservation(Report(1, $"13.0.0.{host}:7421"));
+            peer.Switch.External.RecordObservation(Report(2, $"13.0.0.{host}:7421"));
         }
 
         Assert.Equal(SwitchLimits.ExternalAddressChangesPerMinute, changes);

@@ -79,7 +79,7 @@ public class WebSocketTransportTests
         await Assert.ThrowsAnyAsync<IOException>(() => alice.Switch.DialAsync(Multiaddr.Parse($"/ip4/127.0.0.1/tcp/{Port(bob)}/ws")));
         await alice.Switch.DialAsync(bob.Address);
 
-        bob.Switch.Announce("test", [Multiaddr.Parse("/ip4/11.1.0.2/tcp/7421"), Multiaddr.Parse("/ip4/10.0.0.2/tcp/7421")]);
+        bob.Switch.Listeners.Announce("test", [Multiaddr.Parse("/ip4/11.1.0.2/tcp/7421"), Multiaddr.Parse("/ip4/10.0.0.2/tcp/7421")]);
         Assert.Equal(
             [$"/ip4/127.0.0.1/tcp/{Port(bob)}/tls/ws", $"/ip4/11.1.0.2/tcp/{Port(bob)}/tls/ws"],
             bob.Switch.ListenAddresses.Select(a => a.ToString()).Where(a => a.EndsWith("/ws", StringComparison.Ordinal))

@@ -63,8 +63,6 @@ internal sealed class Wiretap
 
         public string Protocol => inner.Protocol;
 
-        public CircuitAllowance? Allowance => inner.Allowance;
-
         public CancellationToken MoveRequested => inner.MoveRequested;
 
         public async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

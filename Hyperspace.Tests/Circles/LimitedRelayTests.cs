@@ -1,12 +1,7 @@
 using System.Text.Json.Nodes;
-using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Tools.Discovery;
-using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Libp2p;
-using Hyperspace.Libp2p.Multiformats;
-using Hyperspace.Libp2p.Relay;
-using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Libp2p.Relay;
 using Hyperspace.Tests.Libp2p.Switch;
 using Hyperspace.Tests.Loop;
@@ -20,11 +15,11 @@ public class LimitedRelayTests() : RealTimeTest(usesTcp: true)
     private const decimal Price = 0.001m;
 
     [ThoroughFact]
-    public async Task Peers_trade_and_form_a_circle_and_a_result_that_does_not_fit_is_refunded()
+    public async Task Peers_trade_and_form_a_circle_and_a_result_larger_than_a_circuit_is_delivered()
     {
         await using var relay = (await RelayPeer.StartRelayAsync()).Peer;
         await using var tool = await CountingTool.StartAsync();
-        var ada = Network.Add("ada", o => o with { Listen = [], Relays = [relay.Address], RefundsFailedCalls = false });
+        var ada = Network.Add("ada", o => o with { Listen = [], Relays = [relay.Address] });
         var bob = Network.Add("bob", o => o with { Listen = [], Relays = [relay.Address] });
         var sessionId = await ConnectAsync(relay, ada, bob);
         var toolId = await RegisterAsync(ada, bob, tool, "counter", "public");
@@ -35,8 +30,7 @@ public class LimitedRelayTests() : RealTimeTest(usesTcp: true)
 
         tool.Padding = 200_000;
         var large = await InvokeAsync(bob, toolId, sessionId, "large", new { });
-        Assert.Equal((false, 0m, Price), (large["ok"]!.GetValue<bool>(), large["cost"]!.GetValue<decimal>(), large["refunded"]!.GetValue<decimal>()));
-        Assert.Contains(ErrorCodes.TooLarge, large["error"]!.ToString(), StringComparison.Ordinal);
+        Assert.Equal((true, Price, 2), (large["ok"]!.GetValue<bool>(), large["cost"]!.GetValue<decimal>(), tool.Served));
 
         await Network.CreateCircleAsync([ada, bob]);
         await RegisterAsync(ada, bob, tool, "team-counter", TestNetwork.CircleName);
@@ -49,35 +43,6 @@ public class LimitedRelayTests() : RealTimeTest(usesTcp: true)
             await ada.CallAsync("tool.price", new { name = "counter", price });
             await Eventually.TrueAsync(() => bob.Get<CachedTools>().Find(toolId, ProjectScope.Unrestricted)?.Definition.Price.MicroUnits == price * 1_000_000);
         }
-    }
-
-    [ThoroughTheory]
-    [InlineData(128 * 1024, 200_000, ChannelLimits.RefundsPerWindow)]
-    [InlineData(64 * 1024, 60_000, 0)]
-    public async Task Result_that_does_not_fit_and_is_not_refunded_can_be_fetched_over_a_better_path(int relayBytes, int resultBytes, int earlierRefunds)
-    {
-        var limits = RelayPeer.HighLimits with { CircuitLimit = new RelayLimit(TimeSpan.FromMinutes(2), (ulong)relayBytes) };
-        await using var relay = (await RelayPeer.StartRelayAsync(limits)).Peer;
-        await using var tool = await CountingTool.StartAsync();
-        var ada = Network.Add("ada", o => o with { Listen = [], Relays = [relay.Address] });
-        var bob = Network.Add("bob", o => o with { Listen = [], Relays = [relay.Address] });
-        var sessionId = await ConnectAsync(relay, ada, bob);
-        var toolId = await RegisterAsync(ada, bob, tool, "counter", "public");
-        for (var i = 0; i < earlierRefunds; i++)
-        {
-            var failed = await InvokeAsync(bob, toolId, sessionId, $"failure-{i}", new { fail = "yes", number = i });
-            Assert.Equal(Price, failed["refunded"]!.GetValue<decimal>());
-        }
-
-        tool.Padding = resultBytes;
-        var lost = await InvokeAsync(bob, toolId, sessionId, "large", new { });
-        Assert.Equal((false, Price), (lost["ok"]!.GetValue<bool>(), lost["cost"]!.GetValue<decimal>()));
-        Assert.Contains(ErrorCodes.TooLarge, lost["error"]!.ToString(), StringComparison.Ordinal);
-
-        var listener = await ada.Get<Libp2pSwitch>().ListenAsync(Multiaddr.Parse("/ip4/127.0.0.1/tcp/0"));
-        await bob.Get<Libp2pSwitch>().DialAsync(listener.Addresses[0]);
-        var fetched = await InvokeAsync(bob, toolId, sessionId, "large", new { });
-        Assert.Equal((true, 1), (fetched["ok"]!.GetValue<bool>(), tool.Served));
     }
 
     /// <summary>Starts both peers, connects them through the relay, and returns the id of the buyer's session.</summary>

@@ -35,10 +35,8 @@ internal sealed partial class CircleRecords(
     // These lists fit into one message, and name over 100,000 records.
     private const int MaxOwnLists = 240;
 
-    // A backlog crosses limited circuits in small portions, one per sync. Larger records wait for a path without limits.
-    private const int MaxLimitedSyncRecords = 256;
-    private const int MaxLimitedSyncBytes = 32 * 1024;
-    private const int MaxLimitedRecordBytes = 16 * 1024;
+    // A reply must arrive within the timeout of a sync request, also through a slow public relay.
+    private const int MaxRelayedReplyBytes = 64 * 1024;
     private static readonly TimeSpan PushTimeout = TimeSpan.FromSeconds(3);
     private readonly ConcurrentDictionary<string, SyncState> _states = new();
     private int _activePushes;
@@ -46,17 +44,12 @@ internal sealed partial class CircleRecords(
     /// <summary>Raised when a connected member must be synced in both directions, with the circle's ID and the member.</summary>
     public event Action<string, PeerId>? PushFailed;
 
-    /// <summary>
-    /// Raised when a pull over a limited relay connection fetched records and more may remain. The arguments are the circle's ID and the member.
-    /// </summary>
-    public event Action<string, PeerId>? PortionPulled;
-
     /// <summary>Registers the RPC handlers.</summary>
     public void Serve()
     {
         store.Committed += OnCommitted;
         rpc.Handle(RpcMethods.CirclePush, (call, _) => ServeEncrypted(call, (circle, record) => Ingest(circle.Id, [record]) == 1 ? [] : throw Denied()));
-        rpc.Handle(RpcMethods.CircleSync, (call, _) => ServeEncrypted(call, (circle, request) => CreateSyncReply(circle, request, call.LimitedPath)));
+        rpc.Handle(RpcMethods.CircleSync, (call, _) => ServeEncrypted(call, (circle, request) => CreateSyncReply(circle, request, call.Caller)));
     }
 
     /// <summary>Returns the time at which this peer last had all of a member's records, or null if that has not happened since it started.</summary>
@@ -78,7 +71,7 @@ internal sealed partial class CircleRecords(
     /// <summary>Sends stored records to the connected members, and returns the number of members that confirmed all of them.</summary>
     public async Task<int> SendAsync(string circleId, IReadOnlyList<SignedEnvelope> records)
     {
-        var members = GetConnectedMembers(circleId, includesLimited: records.All(record => record.Bytes.Length <= MaxLimitedRecordBytes));
+        var members = GetConnectedMembers(circleId);
         return (await Task.WhenAll(members.Select(peer => PushAsync(circleId, peer, records))).ConfigureAwait(false)).Count(isStored => isStored);
     }
 
@@ -90,26 +83,20 @@ internal sealed partial class CircleRecords(
         await state.Pulling.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            var isLimited = network.LimitedPeers.Contains(member);
             for (var round = 1; ; round++)
             {
-                var (stored, bytes, skipped) = (0, 0L, state.Skipped);
+                var (stored, skipped) = (0, state.Skipped);
                 bool Store(IReadOnlyList<ReadOnlyMemory<byte>> records)
                 {
                     var count = Ingest(circleId, records);
-                    (stored, bytes) = (stored + (count ?? 0), bytes + records.Sum(record => record.Length));
-                    return count is not null && !(isLimited && bytes >= MaxLimitedSyncBytes);
+                    stored += count ?? 0;
+                    return count is not null;
                 }
 
-                var limit = isLimited ? MaxLimitedSyncRecords : SetReconciliation.MaxEnvelopes;
+                var limit = SetReconciliation.MaxEnvelopes;
                 var error = await new SyncClient(new EncryptedRpc(this, circleId), RpcMethods.CircleSync, time)
                     .PullAsync(member, new SetReconciliation("", GetIds(circleId).Union(skipped.GetAll()), limit), Store, cancellationToken)
                     .ConfigureAwait(false);
-                if (isLimited && bytes > 0)
-                {
-                    PortionPulled?.Invoke(circleId, member);
-                    return bytes < MaxLimitedSyncBytes ? error : null;
-                }
 
                 // A round ends at a limit of size or time, and a former author's records are accepted only once their list has arrived.
                 var mayHaveMore = skipped != state.Skipped || stored > (error is null ? limit / 2 : SetReconciliation.MaxIdsPerRequest);
@@ -138,9 +125,9 @@ internal sealed partial class CircleRecords(
     // A commit replaces the box, so a set that was read before the commit is never used after it.
     private IdSet GetIds(string circleId) => GetState(circleId).Ids.Value ??= IdSet.Create(store.GetServedIds(circleId));
 
-    private List<PeerId> GetConnectedMembers(string circleId, bool includesLimited) =>
+    private List<PeerId> GetConnectedMembers(string circleId) =>
         circles.State.Active.FirstOrDefault(circle => circle.Id == circleId) is { } circle
-            ? [.. network.ConnectedPeers.Union(includesLimited ? network.LimitedPeers : []).Where(peer => circles.IsMember(circle, peer.ToString()))]
+            ? [.. network.ConnectedPeers.Union(network.LimitedPeers).Where(peer => circles.IsMember(circle, peer.ToString()))]
             : [];
 
     private void OnCommitted(RecordCommit commit)
@@ -160,7 +147,7 @@ internal sealed partial class CircleRecords(
             )
             {
                 (state.Skipped, state.HasRejected) = (new SkippedIds(), false);
-                GetConnectedMembers(circleId, includesLimited: true).ForEach(member => PushFailed?.Invoke(circleId, member));
+                GetConnectedMembers(circleId).ForEach(member => PushFailed?.Invoke(circleId, member));
             }
         }
 
@@ -219,7 +206,7 @@ internal sealed partial class CircleRecords(
         yield return cipher.Encrypt(call.Method + " reply", handle(circle, cipher.Decrypt(call.Method, request) ?? throw Denied()));
     }
 
-    private byte[] CreateSyncReply(LocalCircle circle, byte[] payload, LimitedPath? limited)
+    private byte[] CreateSyncReply(LocalCircle circle, byte[] payload, PeerId caller)
     {
         var request = SetSyncRequest.Parser.ParsePayload(payload);
         if (!SetReconciliation.IsValid(request))
@@ -227,7 +214,7 @@ internal sealed partial class CircleRecords(
             throw new RpcException(RpcStatus.InvalidArgument, "Invalid sync request: an ID is malformed, or there are too many IDs.");
         }
 
-        var maxBytes = limited is null ? SetReconciliation.MaxReplyBytes : MaxLimitedRecordBytes;
+        var maxBytes = network.LimitedPeers.Contains(caller) ? MaxRelayedReplyBytes : SetReconciliation.MaxReplyBytes;
         return SetReconciliation.CreateReply(request, GetIds(circle.Id), Find, maxBytes).ToByteArray();
 
         (IReadOnlyList<SignedEnvelope>, int) Find(IReadOnlyList<byte[]> ids, int maxTotalBytes)
@@ -235,7 +222,7 @@ internal sealed partial class CircleRecords(
             var (found, total, lookedFor) = (new List<SignedEnvelope>(), 0, 0);
             for (; lookedFor < ids.Count && total < maxTotalBytes; lookedFor++)
             {
-                if (store.FindServed(circle.Id, ids[lookedFor]) is { } record && (limited is null || record.Bytes.Length <= MaxLimitedRecordBytes))
+                if (store.FindServed(circle.Id, ids[lookedFor]) is { } record)
                 {
                     found.Add(record);
                     total += record.Bytes.Length;

@@ -50,7 +50,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
     private readonly Dictionary<string, MemberProfile> _publishedProfiles = [];
     private readonly HashSet<Link> _unnotified = [];
     private readonly Dictionary<string, int> _checksSinceSync = [];
-    private readonly HashSet<Link> _backlogs = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private List<string>? _prunedFor;
@@ -65,13 +64,12 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             _links.Keys.Where(link => link.Peer == changed.Peer).ToList().ForEach(link => OnConnectionChanged(link, changed))
         );
 
-        // Only a failed sync is retried. A sync after every renewal would use up the new circuit, which would cause the next renewal.
+        // Only a failed sync is retried.
         Receive<CircuitOpened>(opened =>
             _links.Keys.Where(link => link.Peer == opened.Peer && Timers.IsTimerActive(link)).ToList().ForEach(link => Sync(link, pullBack: false))
         );
         Receive<SyncRequested>(requested => Sync(requested.Link, requested.PullBack));
         Receive<SyncCompleted>(OnSyncCompleted);
-        Receive<PortionPulled>(pulled => _backlogs.Add(pulled.Link));
         Receive<SyncDue>(_ => SyncWithRandomMembers());
         Receive<PruneDue>(_ => Prune());
     }
@@ -87,8 +85,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         void OnPushFailed(string circleId, PeerId peer) => self.Tell(new SyncRequested(new Link(circleId, peer), PullBack: true));
         void OnPullRequested(string circleId, PeerId peer) => self.Tell(new SyncRequested(new Link(circleId, peer), PullBack: false));
 
-        void OnPortionPulled(string circleId, PeerId peer) => self.Tell(new PortionPulled(new Link(circleId, peer)));
-        _services.Records.PortionPulled += OnPortionPulled;
         _services.Directory.Changed += OnChanged;
         _services.Records.PushFailed += OnPushFailed;
         _services.Membership.PullRequested += OnPullRequested;
@@ -96,7 +92,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         _unsubscribe = () =>
         {
             _services.Directory.Changed -= OnChanged;
-            _services.Records.PortionPulled -= OnPortionPulled;
             _services.Records.PushFailed -= OnPushFailed;
             _services.Membership.PullRequested -= OnPullRequested;
             connections.Dispose();
@@ -197,12 +192,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             Sync(link.Key, pullBack: false);
         }
 
-        foreach (var link in _backlogs)
-        {
-            Sync(link, pullBack: false);
-        }
-
-        _backlogs.Clear();
         foreach (var circle in _links.Keys.GroupBy(link => link.CircleId))
         {
             var links = circle.Where(link => connected.Contains(link.Peer)).ToList();
@@ -342,7 +331,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private sealed record SyncCompleted(Link Link, bool PullBack, string? Error);
 
-    private sealed record PortionPulled(Link Link);
 
     private sealed record SyncDue;
 

@@ -167,12 +167,7 @@ internal sealed class JoinRpc(
         await exchange.WaitForViewsAsync().ConfigureAwait(false);
         var view = await membership.AskAsync<CircleView>(new CircleCommands.Get(circle.Name)).ConfigureAwait(false);
         var incomplete = new CircleProblem(false, $"Some records of '{circle.Name}' may not have arrived yet. {error}".Trim(), "Keep this peer running.");
-        return view.IsRefused || (error is null && !network.LimitedPeers.Contains(admin))
-            ? view
-            : view.Value with
-            {
-                Problems = [.. view.Value.Problems, incomplete],
-            };
+        return view.IsRefused || error is null ? view : view.Value with { Problems = [.. view.Value.Problems, incomplete] };
     }
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)

@@ -142,7 +142,7 @@ internal sealed class RemoteModelCall(InvocationServices services, ModelSeller s
         {
             _cost = e.IsUnsent || e.Status is RpcStatus.Unimplemented or RpcStatus.PermissionDenied ? Amount.MicroUsdc(0) : null;
             cancellationToken.ThrowIfCancellationRequested();
-            _isSellerAtFault = e.Status != RpcStatus.PathTooSmall;
+            _isSellerAtFault = true;
             return Fail(
                 ErrorCodes.PeerUnreachable,
                 e.IsUnsent

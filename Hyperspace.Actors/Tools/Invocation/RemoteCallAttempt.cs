@@ -164,7 +164,6 @@ internal sealed record RemoteCallAttempt(
         {
             RpcStatus.DeadlineExceeded or RpcStatus.Cancelled => ErrorCodes.Timeout,
             RpcStatus.ResourceExhausted => ErrorCodes.RateLimited,
-            RpcStatus.PathTooSmall => ErrorCodes.TooLarge,
             RpcStatus.Unimplemented => ErrorCodes.ToolNotFound,
             RpcStatus.InvalidArgument => ErrorCodes.InvalidParams,
             RpcStatus.Internal => ErrorCodes.ToolFailed,

@@ -271,7 +271,7 @@ internal sealed class RemoteToolStream(
             return deadline.IsCancellationRequested
                 ? TimedOut("The stream")
                 : new Refusal(
-                    e.Status == RpcStatus.PathTooSmall ? ErrorCodes.TooLarge : ErrorCodes.PeerUnreachable,
+                    ErrorCodes.PeerUnreachable,
                     $"The stream was interrupted: {e.Message}"
                 );
         }

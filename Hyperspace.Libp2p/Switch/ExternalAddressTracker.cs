@@ -5,18 +5,18 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Learns this peer's external addresses from the <c>observedAddr</c> field of Identify.</content>
-public sealed partial class Libp2pSwitch
+/// <summary>Learns this peer's external addresses from the <c>observedAddr</c> field of Identify.</summary>
+internal sealed class ExternalAddressTracker(Libp2pSwitch host, SwitchOptions options, TcpTransport tcp)
 {
     private readonly Lock _observedGate = new();
     private readonly ObservedAddressTable[] _observed = [new(), new()];
     private readonly KeyedRateLimiter<AddressFamily> _externalChanges = new(SwitchLimits.ExternalAddressChangesPerMinute, maxKeys: 2);
 
-    /// <summary>Raised when <see cref="ExternalAddresses"/> changes. Handlers must not block.</summary>
-    public event Action? ExternalAddressesChanged;
+    /// <summary>Raised when <see cref="Addresses"/> changes. Handlers must not block.</summary>
+    public event Action? Changed;
 
     /// <summary>The IP addresses from which public peers see this peer connect: at most one for IPv4, followed by at most one for IPv6.</summary>
-    public IReadOnlyList<ExternalAddress> ExternalAddresses
+    public IReadOnlyList<ExternalAddress> Addresses
     {
         get
         {
@@ -40,7 +40,7 @@ public sealed partial class Libp2pSwitch
                 return
                 [
                     .. _observed
-                        .SelectMany(t => t.Current is { } current && _tcp.FindListenPort(current.Ip.AddressFamily) is { } port ? t.GetCandidates(port) : [])
+                        .SelectMany(t => t.Current is { } current && tcp.FindListenPort(current.Ip.AddressFamily) is { } port ? t.GetCandidates(port) : [])
                         .Select(Multiaddr.FromTcp),
                 ];
             }
@@ -48,15 +48,15 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>Adds a report of this peer's address. Reports by or about a host that is not public are ignored.</summary>
-    internal void RecordObservation(AddressObservation report)
+    public void RecordObservation(AddressObservation report)
     {
         var family = report.Observed.AddressFamily;
-        if (report.Observer.AddressFamily != family || !_options.IsPublic(report.Observer) || !_options.IsPublic(report.Observed.Address))
+        if (report.Observer.AddressFamily != family || !options.IsPublic(report.Observer) || !options.IsPublic(report.Observed.Address))
         {
             return;
         }
 
-        var now = _options.TimeProvider.GetUtcNow();
+        var now = options.TimeProvider.GetUtcNow();
         bool hasMoved;
         lock (_observedGate)
         {
@@ -68,18 +68,18 @@ public sealed partial class Libp2pSwitch
                 return;
             }
 
-            ReportExternalAddresses(ExternalAddresses);
+            Report(Addresses);
         }
 
-        ExternalAddressesChanged?.Invoke();
+        Changed?.Invoke();
         if (hasMoved)
         {
-            _logger.LogInformation("The external address changed to {Address}", report.Observed.Address);
-            OnNetworkChanged();
+            host.Logger.LogInformation("The external address changed to {Address}", report.Observed.Address);
+            host.Recovery.OnNetworkChanged();
         }
     }
 
-    private void RecordObservedAddress(PeerConnection connection, Multiaddr? observed)
+    public void RecordObservedAddress(PeerConnection connection, Multiaddr? observed)
     {
         // Only the first report counts. An Identify push repeats the address that the connection had when it opened.
         if (!connection.HasReportedAddress && connection.Endpoints is { } endpoints && observed is not null && TcpSockets.ToEndpoint(observed) is { } seen)
@@ -89,9 +89,9 @@ public sealed partial class Libp2pSwitch
         }
     }
 
-    private void ReportExternalAddresses(IReadOnlyList<ExternalAddress> addresses)
+    private void Report(IReadOnlyList<ExternalAddress> addresses)
     {
-        Connectivity.Record(
+        host.Connectivity.Record(
             ConnectivityStep.ExternalAddress,
             true,
             string.Join(", ", addresses.Select(a => a.IsAgreed ? $"{a.Ip}" : $"{a.Ip} (one observer)"))
@@ -107,11 +107,11 @@ public sealed partial class Libp2pSwitch
         };
         if (detail is null)
         {
-            Connectivity.Clear(ConnectivityStep.NatType);
+            host.Connectivity.Clear(ConnectivityStep.NatType);
         }
         else
         {
-            Connectivity.Record(ConnectivityStep.NatType, nat != NatType.Symmetric, detail);
+            host.Connectivity.Record(ConnectivityStep.NatType, nat != NatType.Symmetric, detail);
         }
     }
 }

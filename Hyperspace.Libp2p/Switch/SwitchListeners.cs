@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Transports;
@@ -7,18 +6,24 @@ using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Libp2p.Switch;
 
-/// <content>Manages the listen and announce addresses, and accepts inbound connections.</content>
-public sealed partial class Libp2pSwitch
+/// <summary>Manages the listen and announce addresses, and accepts inbound connections.</summary>
+internal sealed class SwitchListeners(Libp2pSwitch host, SwitchOptions options, ConnectionUpgrader upgrader)
 {
+    private const string ConfirmedSource = "autonat";
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(200);
 
+    private readonly Lock _gate = new();
     private readonly List<ITransportListener> _listeners = [];
     private readonly OrderedDictionary<string, Multiaddr[]> _announced = [];
+    private readonly InboundConnectionLimiter _inboundLimiter = new(
+        new InboundLimits(options.InboundUpgradesPerSecond, options.MaxInboundUpgrades),
+        new InboundLimits(options.InboundUpgradesPerSecondPerIp, options.MaxInboundUpgradesPerIp),
+        options.TimeProvider
+    );
 
     /// <summary>Raised when <see cref="ListenAddresses"/> may have changed. Handlers must not block.</summary>
-    public event Action? ListenAddressesChanged;
+    public event Action? AddressesChanged;
 
-    /// <inheritdoc/>
     public IReadOnlyList<Multiaddr> ListenAddresses
     {
         get
@@ -26,7 +31,7 @@ public sealed partial class Libp2pSwitch
             lock (_gate)
             {
                 var listening = _listeners.SelectMany(l => l.Addresses).ToList();
-                var announced = _options.AnnounceAddresses.Concat(_announced.Values.SelectMany(a => a)).ToList();
+                var announced = options.AnnounceAddresses.Concat(_announced.Values.SelectMany(a => a)).ToList();
                 return [.. listening.Union(announced).Union(WebSocketTransport.GetExternalAddresses(listening, announced))];
             }
         }
@@ -37,11 +42,11 @@ public sealed partial class Libp2pSwitch
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        ObjectDisposedException.ThrowIf(_disposed != 0, this);
+        ObjectDisposedException.ThrowIf(host.IsDisposed, host);
         var listeners = new List<ITransportListener>();
         try
         {
-            foreach (var address in _options.ListenAddresses)
+            foreach (var address in options.ListenAddresses)
             {
                 listeners.Add(await OpenListenerAsync(address, cancellationToken).ConfigureAwait(false));
             }
@@ -56,28 +61,22 @@ public sealed partial class Libp2pSwitch
             throw;
         }
 
-        NetworkChange.NetworkAddressChanged += OnAddressChanged;
-        if (!_options.ListenAddresses.All(PublicAddress.IsLoopback))
-        {
-            _interfaceAddresses = GetInterfaceAddresses();
-            NetworkChange.NetworkAvailabilityChanged += OnAvailabilityChanged;
-        }
-
+        host.Recovery.WatchInterfaces();
         await AddListenersAsync(listeners).ConfigureAwait(false);
     }
 
     /// <summary>Starts listening on an additional address and notifies connected peers. Dispose the result to stop listening.</summary>
     /// <exception cref="IOException">The address could not be bound.</exception>
-    internal async Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken = default)
+    public async Task<ITransportListener> ListenAsync(Multiaddr address, CancellationToken cancellationToken = default)
     {
-        ObjectDisposedException.ThrowIf(_disposed != 0, this);
+        ObjectDisposedException.ThrowIf(host.IsDisposed, host);
         var listener = await OpenListenerAsync(address, cancellationToken).ConfigureAwait(false);
         await AddListenersAsync([listener]).ConfigureAwait(false);
         return listener;
     }
 
     /// <summary>Replaces the additional addresses from one source, such as port mapping. Notifies connected peers if the addresses changed.</summary>
-    internal void Announce(string source, IEnumerable<Multiaddr> addresses)
+    public void Announce(string source, IEnumerable<Multiaddr> addresses)
     {
         Multiaddr[] next = [.. addresses.Select(a => a.WithoutPeer()).Distinct()];
         lock (_gate)
@@ -94,14 +93,14 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>Notifies connected peers that a listener's addresses changed.</summary>
-    internal void NotifyAddressesChanged()
+    public void NotifyAddressesChanged()
     {
-        PushIdentify();
-        ListenAddressesChanged?.Invoke();
+        host.PushIdentify();
+        AddressesChanged?.Invoke();
     }
 
     // All clients of a relay share its circuit address.
-    private bool IsListeningAt(Multiaddr address)
+    public bool IsListeningAt(Multiaddr address)
     {
         lock (_gate)
         {
@@ -114,10 +113,10 @@ public sealed partial class Libp2pSwitch
         // Listening at a relay dials the relay.
         if (CircuitAddress.TryParse(address, out var circuit) && circuit.RelayAddress is { } relay)
         {
-            TrustIfSupplied(relay.WithoutPeer(), circuit.Relay);
+            host.TrustIfSupplied(relay.WithoutPeer(), circuit.Relay);
         }
 
-        return Array.Find(_transports, t => t.CanListen(address))?.ListenAsync(address, cancellationToken)
+        return Array.Find(host.Transports, t => t.CanListen(address))?.ListenAsync(address, cancellationToken)
             ?? throw new IOException($"Cannot listen on '{address}': unsupported transport. Use /ip4 or /ip6 with /tcp, optionally with /ws or /tls/ws.");
     }
 
@@ -130,18 +129,18 @@ public sealed partial class Libp2pSwitch
 
         foreach (var listener in listeners)
         {
-            _tasks.Run(() => AcceptAsync(listener));
+            host.Tasks.Run(() => AcceptAsync(listener));
         }
 
         NotifyAddressesChanged();
-        if (_disposed != 0)
+        if (host.IsDisposed)
         {
             // Shutdown started concurrently and may have missed these listeners.
             await CloseListenersAsync().ConfigureAwait(false);
         }
     }
 
-    private async Task CloseListenersAsync()
+    public async Task CloseListenersAsync()
     {
         ITransportListener[] listeners;
         lock (_gate)
@@ -160,17 +159,17 @@ public sealed partial class Libp2pSwitch
     {
         try
         {
-            while (!_stopped.IsCancellationRequested)
+            while (!host.Stopped.IsCancellationRequested)
             {
                 try
                 {
-                    Admit(await listener.AcceptAsync(_stopped).ConfigureAwait(false));
+                    Admit(await listener.AcceptAsync(host.Stopped).ConfigureAwait(false));
                 }
                 catch (IOException e)
                 {
                     // For example, the process ran out of file handles. Existing connections continue, and accepting resumes after a delay.
-                    _logger.LogWarning("Failed to accept a connection: {Reason}", e.Message);
-                    await Task.Delay(AcceptRetryDelay, _options.TimeProvider, _stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    host.Logger.LogWarning("Failed to accept a connection: {Reason}", e.Message);
+                    await Task.Delay(AcceptRetryDelay, options.TimeProvider, host.Stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
             }
         }
@@ -191,9 +190,9 @@ public sealed partial class Libp2pSwitch
         var upgrade = new InboundUpgrade(group, IpGroup.GetIpAddress(raw.RemoteAddress), raw.Stream.Dispose);
 
         // Only the handshake shows whether the caller is trusted, and therefore exempt from the limit for its address.
-        if (_connections.CanAccept(_options.IsTrusted is null ? group : null) && _inboundLimiter.TryEnter(upgrade))
+        if (host.Table.CanAccept(options.IsTrusted is null ? group : null) && _inboundLimiter.TryEnter(upgrade))
         {
-            _tasks.Run(() => UpgradeInboundAsync(raw, upgrade));
+            host.Tasks.Run(() => UpgradeInboundAsync(raw, upgrade));
         }
         else
         {
@@ -202,26 +201,58 @@ public sealed partial class Libp2pSwitch
     }
 
     /// <summary>Returns whether the remote host is exempt from the per-IP limits.</summary>
-    private bool IsExempt(Multiaddr remote) =>
-        remote.Components is [{ Protocol: "ip4" or "ip6", Value: { } ip }, ..] && _options.ExemptNetworks.Any(n => n.Contains(IPAddress.Parse(ip)));
+    public bool IsExempt(Multiaddr remote) =>
+        remote.Components is [{ Protocol: "ip4" or "ip6", Value: { } ip }, ..] && options.ExemptNetworks.Any(n => n.Contains(IPAddress.Parse(ip)));
 
     private async Task UpgradeInboundAsync(RawConnection raw, InboundUpgrade slot)
     {
         try
         {
             // A hole punch assigns the roles, whichever socket the connection arrives at.
-            var upgrade = FindPunchServer?.Invoke(raw.RemoteAddress) is { } server
-                ? _upgrader.UpgradeAsync(raw with { Endpoints = null }, inbound: false, server, _stopped)
-                : _upgrader.UpgradeAsync(raw, inbound: true, null, _stopped);
-            _ = AddConnection(await upgrade.ConfigureAwait(false));
+            var upgrade = host.FindPunchServer?.Invoke(raw.RemoteAddress) is { } server
+                ? upgrader.UpgradeAsync(raw with { Endpoints = null }, inbound: false, server, host.Stopped)
+                : upgrader.UpgradeAsync(raw, inbound: true, null, host.Stopped);
+            var upgraded = await upgrade.ConfigureAwait(false);
+            if (!host.Relayed.TryContinue(upgraded))
+            {
+                host.AddConnection(upgraded);
+            }
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
-            _logger.LogDebug("Inbound connection upgrade failed: {Reason}", e.Message);
+            host.Logger.LogDebug("Inbound connection upgrade failed: {Reason}", e.Message);
         }
         finally
         {
             _inboundLimiter.Leave(slot);
         }
+    }
+
+    /// <summary>
+    /// Announces the addresses that AutoNAT dial-backs have confirmed as reachable. These addresses replace the previously confirmed ones, and are announced in
+    /// addition to the configured addresses.
+    /// </summary>
+    public void AnnounceConfirmedAddresses(IEnumerable<Multiaddr> addresses) => Announce(ConfirmedSource, addresses);
+
+    /// <summary>Returns the listen addresses, excluding those that are announced only because AutoNAT confirmed them.</summary>
+    public IReadOnlyList<Multiaddr> GetAddressesToConfirm()
+    {
+        lock (_gate)
+        {
+            var announced = _announced.Where(source => source.Key != ConfirmedSource).SelectMany(source => source.Value);
+            return [.. announced.Concat(options.AnnounceAddresses).Concat(_listeners.SelectMany(l => l.Addresses))];
+        }
+    }
+
+    /// <summary>Gives the address of a trusted peer priority in later handshakes. Returns whether the peer is trusted.</summary>
+    public bool RememberIfTrusted(PeerConnection connection)
+    {
+        var isTrusted = options.IsTrusted?.Invoke(connection.RemotePeer) == true;
+        if (isTrusted && IpGroup.GetIpAddress(connection.RemoteAddress) is { } ip)
+        {
+            _inboundLimiter.Prefer(ip);
+        }
+
+        return isTrusted;
     }
 }

@@ -1,0 +1,310 @@
+using Google.Protobuf;
+using Hyperspace.Libp2p.Noise;
+using Hyperspace.Libp2p.Relay.Wire;
+using Hyperspace.Libp2p.Switch;
+
+namespace Hyperspace.Libp2p.Relay;
+
+/// <summary>
+/// Carries one Yamux session over successive relay circuits, each with its own Noise session. A segment is kept until it is acknowledged, and is sent again if
+/// its circuit ends first. Streams therefore notice neither a relay's limits nor its failure. This type is thread-safe.
+/// </summary>
+internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
+{
+    private const int SegmentBytes = 8 * 1024;
+    private const int AckBytes = SegmentBytes / 2;
+    private const int MinWindow = 64 * 1024;
+
+    // Upper bounds of the bytes that a relay counts besides the data.
+    private const int HandshakeBytes = 2048;
+    private const int FrameOverhead = 48;
+
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan QueueDelay = TimeSpan.FromMilliseconds(250);
+
+    private readonly Lock _gate = new();
+    private readonly List<Circuit> _circuits = [];
+    private readonly Queue<Segment> _unacknowledged = new();
+    private readonly PriorityQueue<Segment, ulong> _unsent = new();
+    private readonly Dictionary<ulong, ByteString> _arrived = [];
+    private readonly TimedCancellation _end = new(Timeout.InfiniteTimeSpan, time);
+    private TaskCompletionSource? _changed;
+    private TimeSpan _minRoundTrip = TimeSpan.MaxValue;
+    private ulong _nextSequence;
+    private ulong _received;
+    private int _window = 2 * MinWindow;
+    private int _unacknowledgedBytes;
+    private int _arrivedBytes;
+    private int _bytesToAcknowledge;
+    private bool _hasNewFrames;
+    private bool _isClosed;
+
+    public long Id => id;
+
+    /// <summary>Whether the connection has no circuit. It then ends after <see cref="SwitchLimits.SilenceTimeout"/>.</summary>
+    public bool IsBroken => _circuits.Count == 0;
+
+    /// <summary>Whether nothing has arrived since <see cref="MarkStalled"/>.</summary>
+    public bool IsStalled { get; private set; }
+
+    /// <summary>Returns whether a circuit has room for its handshake and several segments.</summary>
+    public static bool CanUse(RelayLimit limit) => limit.Bytes is 0 or >= 4 * SegmentBytes;
+
+    /// <exception cref="IOException">The circuit has ended, or the frame is malformed.</exception>
+    public static async ValueTask<ChainFrame> ReadFrameAsync(SecureChannel channel, CancellationToken cancellationToken)
+    {
+        do
+        {
+            if (channel.TryReadFrame(out var frame))
+            {
+                return ChainFrame.Parser.ParseFrom(frame);
+            }
+        } while (await channel.FillAsync(cancellationToken).ConfigureAwait(false));
+
+        throw new EndOfStreamException("The relay circuit has ended.");
+    }
+
+    /// <summary>Takes ownership of a circuit to the same authenticated peer. The dialer announces <paramref name="kind"/> in its first frame.</summary>
+    public void Add(UpgradedConnection upgraded, ChainFrameKind kind)
+    {
+        var circuit = new Circuit(upgraded);
+        lock (_gate)
+        {
+            _circuits.SkipLast(kind == ChainFrameKind.Replace ? 0 : SwitchLimits.MaxCircuitsPerConnection - 1).ToList().ForEach(Remove);
+            _circuits.Add(circuit);
+            IsStalled = false;
+            _end.Restart(_isClosed ? CloseTimeout : Timeout.InfiniteTimeSpan);
+        }
+
+        _ = Task.Run(() => RunAsync(circuit, upgraded.Inbound ? null : new ChainFrame { Kind = kind, Id = id }));
+    }
+
+    /// <summary>Waits until another circuit is needed. Opening it takes several round trips, so this happens long before the last one is full.</summary>
+    public Task WaitForDemandAsync(CancellationToken cancellationToken) =>
+        WaitAsync(() => IsStalled || _circuits is not [.., var last] || Math.Max(last.Sent, last.Received) >= last.Budget / 4, cancellationToken);
+
+    /// <summary>Requests another circuit, because a relay may have failed without closing the current ones.</summary>
+    public void MarkStalled() => Update(() => IsStalled = true);
+
+    public int MinimizeBuffers()
+    {
+        lock (_gate)
+        {
+            return _arrivedBytes + _unacknowledgedBytes + _circuits.Sum(circuit => circuit.Upgraded.Channel.MinimizeBuffers());
+        }
+    }
+
+    public bool TryReadFrame(out ReadOnlySpan<byte> plaintext)
+    {
+        lock (_gate)
+        {
+            plaintext = _arrived.Remove(_received, out var data) ? data.Span : default;
+            if (data is not null)
+            {
+                (_received, _arrivedBytes, _bytesToAcknowledge) = (_received + 1, _arrivedBytes - SizeOf(data), _bytesToAcknowledge + SizeOf(data));
+                Notify();
+            }
+
+            return data is not null;
+        }
+    }
+
+    // Acknowledgments also complete the read, because they prove that the remote peer is alive.
+    public async ValueTask<bool> FillAsync(CancellationToken cancellationToken)
+    {
+        await WaitAsync(() => _hasNewFrames || _isClosed, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Interlocked.Exchange(ref _hasNewFrames, false)
+            || (_isClosed ? false : throw new IOException("The relay circuit ended, and no other circuit to the peer could be opened."));
+    }
+
+    public async ValueTask SendAsync(NoiseFrameWriter frames, CancellationToken cancellationToken)
+    {
+        foreach (var part in frames.GetPlaintext(SegmentBytes))
+        {
+            await WaitAsync(() => _unacknowledgedBytes < _window, cancellationToken).ConfigureAwait(false);
+            lock (_gate)
+            {
+                var segment = new Segment(_nextSequence++, ByteString.CopyFrom(part.Span));
+                _unacknowledged.Enqueue(segment);
+                _unsent.Enqueue(segment, segment.Sequence);
+                _unacknowledgedBytes += SizeOf(segment.Data);
+                Notify();
+            }
+        }
+
+        await WaitAsync(() => _unsent.Count == 0, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Ends the connection, and informs the remote peer if a circuit still works.</summary>
+    public void Dispose() => Update(() =>
+        {
+            _isClosed = true;
+            _end.Restart(CloseTimeout);
+        });
+
+    private static int SizeOf(ByteString data) => data.Length + FrameOverhead;
+
+    private async Task RunAsync(Circuit circuit, ChainFrame? first)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(_end.Token);
+        Task[] loops = [WriteAsync(circuit, first, stop.Token), ReadAsync(circuit, stop.Token), circuit.Removed.Task];
+        await Task.WhenAny(loops).ConfigureAwait(false);
+        Update(() => Remove(circuit));
+        await stop.CancelAsync().ConfigureAwait(false);
+
+        // Relays end circuits routinely, and every cause has the same remedy: the next circuit.
+        await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Dialer.Discard(circuit.Upgraded);
+    }
+
+    private async Task ReadAsync(Circuit circuit, CancellationToken cancellationToken)
+    {
+        while (!cancellationToken.IsCancellationRequested)
+        {
+            var frame = await ReadFrameAsync(circuit.Upgraded.Channel, cancellationToken).ConfigureAwait(false);
+            Update(() => Receive(circuit, frame));
+        }
+    }
+
+    private async Task WriteAsync(Circuit circuit, ChainFrame? first, CancellationToken cancellationToken)
+    {
+        for (var frame = first; ; frame = null)
+        {
+            await WaitAsync(() => (frame ??= TakeFrame(circuit)) is not null, cancellationToken).ConfigureAwait(false);
+            await circuit.Upgraded.Channel.WriteAsync(frame!.ToByteArray(), cancellationToken).ConfigureAwait(false);
+            if (frame!.Kind == ChainFrameKind.Close)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task WaitAsync(Func<bool> condition, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            Task changed;
+            lock (_gate)
+            {
+                if (condition())
+                {
+                    return;
+                }
+
+                changed = (_changed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+
+            await changed.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private void Update(Action change)
+    {
+        lock (_gate)
+        {
+            change();
+            Notify();
+        }
+    }
+
+    // The methods below are called under the lock.
+
+    private void Notify() => Interlocked.Exchange(ref _changed, null)?.SetResult();
+
+    private ChainFrame? TakeFrame(Circuit circuit)
+    {
+        // Only the oldest circuit with room sends, so that segments rarely overtake each other.
+        if (circuit != _circuits.Find(other => !other.IsFull) || (_unsent.Count == 0 && _bytesToAcknowledge < AckBytes && !_isClosed))
+        {
+            return null;
+        }
+
+        var frame = new ChainFrame { Received = _received, Kind = _isClosed && _unsent.Count == 0 ? ChainFrameKind.Close : ChainFrameKind.Data };
+        if (_unsent.TryDequeue(out var segment, out _))
+        {
+            (frame.Sequence, frame.Data, segment.Circuit, segment.SentAt) = (segment.Sequence, segment.Data, circuit, time.GetTimestamp());
+            circuit.InFlight += segment.IsAcknowledged ? 0 : 1;
+        }
+
+        (circuit.Sent, _bytesToAcknowledge) = (circuit.Sent + SizeOf(frame.Data), 0);
+        Notify();
+        return frame;
+    }
+
+    private void Receive(Circuit circuit, ChainFrame frame)
+    {
+        // An honest peer acknowledges only what was sent, and stays within the window.
+        _isClosed |= frame.Kind != ChainFrameKind.Data || frame.Received > _nextSequence || _arrivedBytes > SwitchLimits.MaxCircuitWindow + (2 * SegmentBytes);
+        if (_isClosed)
+        {
+            return;
+        }
+
+        (_hasNewFrames, IsStalled, circuit.Received) = (true, false, circuit.Received + SizeOf(frame.Data));
+        _arrivedBytes += !frame.Data.IsEmpty && frame.Sequence >= _received && _arrived.TryAdd(frame.Sequence, frame.Data) ? SizeOf(frame.Data) : 0;
+        while (_unacknowledged.TryPeek(out var oldest) && oldest.Sequence < frame.Received)
+        {
+            Acknowledge(_unacknowledged.Dequeue());
+        }
+
+        if (_circuits is [{ IsFull: true, InFlight: 0 } spent, _, ..])
+        {
+            Remove(spent);
+        }
+    }
+
+    private void Acknowledge(Segment segment)
+    {
+        var size = SizeOf(segment.Data);
+        (segment.IsAcknowledged, _unacknowledgedBytes) = (true, _unacknowledgedBytes - size);
+        segment.Circuit?.InFlight -= 1;
+
+        // The window shrinks when data queues up at the relay, where a small call cannot overtake it. Only large segments are acknowledged immediately.
+        if (size >= AckBytes && segment.Circuit is not null)
+        {
+            var roundTrip = time.GetElapsedTime(segment.SentAt);
+            _minRoundTrip = roundTrip < _minRoundTrip ? roundTrip : _minRoundTrip;
+            _window = Math.Clamp(_window + (roundTrip < _minRoundTrip + QueueDelay ? size : -size / 2), MinWindow, SwitchLimits.MaxCircuitWindow);
+        }
+    }
+
+    private void Remove(Circuit circuit)
+    {
+        if (!_circuits.Remove(circuit))
+        {
+            return;
+        }
+
+        foreach (var segment in _unacknowledged.Where(segment => segment.Circuit == circuit))
+        {
+            segment.Circuit = null;
+            _unsent.Enqueue(segment, segment.Sequence);
+        }
+
+        // The last acknowledgment may have been lost too.
+        _bytesToAcknowledge = AckBytes;
+        circuit.Removed.SetResult();
+        if (IsBroken && !_isClosed)
+        {
+            _end.Restart(SwitchLimits.SilenceTimeout);
+        }
+    }
+
+    private sealed record Segment(ulong Sequence, ByteString Data)
+    {
+        public Circuit? Circuit { get; set; }
+        public long SentAt { get; set; }
+        public bool IsAcknowledged { get; set; }
+    }
+
+    private sealed class Circuit(UpgradedConnection upgraded)
+    {
+        public UpgradedConnection Upgraded => upgraded;
+        public TaskCompletionSource Removed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public long Budget => upgraded.Limit.Bytes == 0 ? long.MaxValue : long.CreateSaturating(upgraded.Limit.Bytes);
+        public long Sent { get; set; } = HandshakeBytes;
+        public long Received { get; set; } = HandshakeBytes;
+        public int InFlight { get; set; }
+        public bool IsFull => Sent + SegmentBytes + FrameOverhead > Budget;
+    }
+}

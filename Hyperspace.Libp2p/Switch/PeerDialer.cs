@@ -1,0 +1,248 @@
+using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Transports;
+using Microsoft.Extensions.Logging;
+
+namespace Hyperspace.Libp2p.Switch;
+
+/// <summary>Connects to peers. Reuses existing connections, deduplicates concurrent dials and resolves <c>/dnsaddr</c> names.</summary>
+internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostResolver hosts, PeerConnectionLogger peerLog)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Task<PeerConnection>> _dials = [];
+    private SystemDns? _dns;
+
+    public async Task<PeerId> DialLearnedAsync(Multiaddr address, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        var expected = address.PeerId;
+        var target = address.WithoutPeer();
+        if (expected == host.LocalPeer)
+        {
+            throw new IOException($"Cannot dial self: {address} is this peer.");
+        }
+
+        // An existing limited connection does not prevent dialing a direct connection.
+        if (
+            (expected is null ? host.Table.FindOutbound(target) : host.Table.SelectBest(expected, allowLimited: target.IsRelayed)) is { } existing
+            && await host.Liveness.IsResponsiveAsync(existing, cancellationToken).ConfigureAwait(false)
+        )
+        {
+            return existing.RemotePeer;
+        }
+
+        var connection = await ShareDialAsync($"{target} {expected}", () => ConnectAsync(target, expected), cancellationToken).ConfigureAwait(false);
+        return connection.RemotePeer;
+    }
+
+    /// <summary>
+    /// Returns the existing direct connection to a peer, or dials the given address (without <c>/p2p</c>). The address is dialed even if a relayed
+    /// connection exists.
+    /// </summary>
+    /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
+    public Task<PeerConnection> DialDirectAsync(Multiaddr address, PeerId peer, CancellationToken cancellationToken) =>
+        host.FindDirectConnection(peer) is { } existing
+            ? Task.FromResult(existing)
+            : ShareDialAsync($"{address} {peer}", () => ConnectAsync(address, peer), cancellationToken);
+
+    /// <summary>Connects to a peer using its known addresses. Relay addresses are skipped if a relayed connection already exists.</summary>
+    public Task<PeerConnection> DialPeerAsync(PeerId peer, CancellationToken cancellationToken) =>
+        ShareDialAsync(peer.ToString(), () => ConnectAsync(peer), cancellationToken);
+
+    private async Task<PeerConnection> ConnectAsync(PeerId peer)
+    {
+        if (host.Table.SelectBest(peer) is { HasPendingProbe: false } current)
+        {
+            return current;
+        }
+
+        var relayed = host.Table.SelectBest(peer, allowLimited: true) is { HasPendingProbe: false };
+        var addresses = (host.Store.Find(peer)?.Addresses ?? []).Where(a => !relayed || !a.IsRelayed).ToArray();
+        if (relayed && addresses.Length == 0)
+        {
+            throw new IOException($"Peer {peer} is reachable only through a relay.");
+        }
+
+        host.Responsiveness.OnDialStarted(peer, addresses.All(PublicAddress.IsLoopback), addresses.Any(a => a.IsRelayed));
+        try
+        {
+            return AddDialedConnection(await host.Dialer.DialAnyAsync(peer, addresses).ConfigureAwait(false));
+        }
+        catch (IOException e)
+        {
+            // The peer may have dialed this peer at the same time.
+            if (host.Table.SelectBest(peer) is { } inbound)
+            {
+                return inbound;
+            }
+
+            if (addresses.Any(a => host.Dialer.Failures.Find(a)?.Kind == DialFailureKind.TimedOut))
+            {
+                host.Responsiveness.OnTimedOut(peer);
+            }
+
+            peerLog.OnUnreachable(host.Store.Find(peer) ?? new PeerRecord(peer, [], [], null), e.Message);
+            throw;
+        }
+        finally
+        {
+            host.Responsiveness.OnDialEnded(peer);
+        }
+    }
+
+    private async Task<PeerConnection> ConnectAsync(Multiaddr address, PeerId? expected) =>
+        DnsAddr.Is(address)
+            ? await ConnectDnsAddrAsync(address, expected).ConfigureAwait(false)
+            : AddDialedConnection(await host.Dialer.DialAsync(address, expected, host.Stopped).ConfigureAwait(false));
+
+    public PeerConnection AddDialedConnection(UpgradedConnection dialed)
+    {
+        host.Store.Confirm(dialed.RemotePeer, dialed.RemoteAddress);
+        return host.AddConnection(dialed);
+    }
+
+    /// <summary>Runs a dial, or joins a dial with the same key that is already in progress. If one caller cancels, the shared dial continues.</summary>
+    public async Task<PeerConnection> ShareDialAsync(string key, Func<Task<PeerConnection>> dial, CancellationToken cancellationToken)
+    {
+        Task<PeerConnection>? shared;
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(host.IsDisposed, host);
+
+            // Do not reuse a completed dial, because its connection may have closed since.
+            if (!_dials.TryGetValue(key, out shared) || shared.IsCompleted)
+            {
+                shared = Task.Run(dial, CancellationToken.None);
+                _dials[key] = shared;
+                host.Tasks.Run(() => RemoveCompletedDialAsync(key, shared));
+            }
+        }
+
+        try
+        {
+            return await shared.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new IOException("The switch is shutting down.", e);
+        }
+    }
+
+    private async Task RemoveCompletedDialAsync(string key, Task dial)
+    {
+        await dial.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate)
+        {
+            if (_dials.TryGetValue(key, out var current) && current == dial)
+            {
+                _dials.Remove(key);
+            }
+        }
+    }
+
+    public async Task RedialAsync(PeerId peer)
+    {
+        try
+        {
+            await DialPeerAsync(peer, host.Stopped).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            host.Logger.LogDebug("Failed to redial unresponsive peer {Peer}: {Reason}", peer, e.Message);
+        }
+    }
+
+    /// <summary>
+    /// Dials a peer for a call, which waits only until the peer counts as lost. If the connection has just failed, also accepts one from the automatic redial
+    /// or from the remote peer. A peer behind a relay gets the full time, because it may be moving to another relay.
+    /// </summary>
+    public async Task<PeerConnection> DialOrRecoverAsync(PeerId peer, CancellationToken cancellationToken)
+    {
+        var dial = DialPeerAsync(peer, cancellationToken);
+        _ = dial.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        var timeout = host.Responsiveness.GetRoundTrip(peer) is { } roundTrip ? PeerResponsiveness.GetLostTimeout(roundTrip) : TimeSpan.MaxValue;
+        for (var waited = TimeSpan.Zero; host.Recovery.IsActive && (!dial.IsCompleted || (dial.IsFaulted && host.Recovery.IsRecovering(peer))); waited += PollInterval)
+        {
+            if (waited >= timeout && !host.IsBehindRelay(peer))
+            {
+                throw PeerResponsiveness.CreateLostException(peer, waited);
+            }
+
+            var poll = Task.Delay(PollInterval, options.TimeProvider, cancellationToken);
+            await (dial.IsCompleted ? poll : Task.WhenAny(dial, poll)).ConfigureAwait(false);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (host.Table.SelectBest(peer, allowLimited: true) is { } connection)
+            {
+                return connection;
+            }
+        }
+
+        return await dial.ConfigureAwait(false);
+    }
+
+    /// <summary>Discards the DNS servers and their cached answers.</summary>
+    public void ResetDns() => _dns = null;
+
+    /// <summary>
+    /// Expands a <c>/dnsaddr</c> address into the addresses that this switch can dial, each with its peer id. Without <c>/p2p</c>, the result covers all the
+    /// peers of the name. Any other address is returned unchanged. The name must come from the user, because its records are trusted.
+    /// </summary>
+    /// <exception cref="IOException">DNS failed, or the name has no dialable address.</exception>
+    public async Task<IReadOnlyList<Multiaddr>> ResolveAsync(Multiaddr address, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(address);
+        if (!DnsAddr.Is(address))
+        {
+            return [address];
+        }
+
+        var name = address.Components[0].Value;
+        IReadOnlyList<Multiaddr> found;
+        try
+        {
+            var lookUp = options.LookUpTxt ?? (_dns ??= new SystemDns()).LookUpTxtAsync;
+            found = await DnsAddr.ResolveAsync(address, lookUp, a => host.FindDialTransport(a) is not null, cancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException e)
+        {
+            host.Connectivity.Record(ConnectivityStep.Dns, false, $"cannot resolve {name}: {e.Message}");
+            throw new HostNotFoundException($"Cannot resolve {address}: {e.Message}. Check this machine's DNS settings.", e);
+        }
+
+        foreach (var resolved in found)
+        {
+            hosts.Trust(resolved, AddressScope.Loopback);
+        }
+
+        // A retired name is not a DNS failure while other names resolve.
+        if (found.Count > 0 || host.Connectivity.Find(ConnectivityStep.Dns) is not { Succeeded: true })
+        {
+            host.Connectivity.Record(ConnectivityStep.Dns, found.Count > 0, found.Count > 0 ? $"resolved {name}" : $"{name} has no dialable address");
+        }
+
+        return found.Count > 0
+            ? found
+            : throw new HostNotFoundException($"Cannot resolve {address}: _dnsaddr.{name} has no matching TXT record with a TCP or WebSocket address.");
+    }
+
+    /// <summary>
+    /// Resolves a <c>/dnsaddr</c> name and connects to the expected peer. If no peer is expected, connects to the first listed peer that responds.
+    /// </summary>
+    private async Task<PeerConnection> ConnectDnsAddrAsync(Multiaddr name, PeerId? expected)
+    {
+        try
+        {
+            var addresses = await ResolveAsync(expected is null ? name : name.WithPeer(expected), host.Stopped).ConfigureAwait(false);
+            var connection = addresses.Select(a => host.Table.SelectBest(a.PeerId!)).FirstOrDefault(c => c is { HasPendingProbe: false })
+                ?? AddDialedConnection(await host.Dialer.DialFirstAsync(addresses).ConfigureAwait(false));
+            host.Dialer.Failures.RecordSuccess(name);
+            return connection;
+        }
+        catch (IOException e)
+        {
+            host.Dialer.Failures.RecordFailure(name, e);
+            throw;
+        }
+    }
+}
