@@ -1,9 +1,7 @@
-import assert from 'node:assert/strict';
 import { formCircle, publicPeer } from '../lib/scenarios.mjs';
-import { until } from '../lib/system.mjs';
 import { Trade } from '../lib/trade.mjs';
 
-export const summary = 'Without IPFS nodes, a public peer relays for strangers until their share is spent. Small calls still work, and members have no limit.';
+export const summary = 'Without IPFS nodes, a public peer relays for strangers until their share is spent. A call then continues over limited circuits.';
 export const programs = [];
 
 export default async function (lab) {
@@ -14,10 +12,10 @@ export default async function (lab) {
     const [alice, bob] = await lab.peers(homes, { args: ['--bootstrap', volunteer.address] });
     const trade = await Trade.open(alice, bob);
     await trade.call({ bytes: 1_000_000 });
-    await assert.rejects(trade.call({ bytes: 4_000_000, timeoutMs: 20_000 }), 'The result exceeds the shares of both homes.');
-    await trade.callUntilDelivered();
+    await lab.report.measure('3 MB result across the end of the share', () => trade.call({ bytes: 3_000_000 }));
 
     await formCircle(volunteer, alice);
-    await until('a large result from a member', () => trade.call({ bytes: 4_000_000, timeoutMs: 20_000 }).then(() => true));
+    await lab.report.measure('4 MB result from a member', () => trade.call({ bytes: 4_000_000 }));
+    await trade.assertPaidOnce();
   });
 }

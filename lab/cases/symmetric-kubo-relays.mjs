@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { formCircle, gossipLesson, largerThanCircuit } from '../lib/scenarios.mjs';
+import { assertRelayed, formCircle, gossipLesson, largerThanCircuit } from '../lib/scenarios.mjs';
 import { sleep, stopwatch } from '../lib/system.mjs';
 import { Trade } from '../lib/trade.mjs';
 
-export const summary = 'Both routers are symmetric and only kubo relays. Small calls and a circle outlast the limits of a circuit. A large result is refunded.';
+export const summary = 'Both routers are symmetric and only kubo relays. Calls and a circle outlast the limits of a circuit.';
 export const programs = ['ipfs'];
 
 const circuitBytes = 128 * 1024;
@@ -19,8 +19,7 @@ export default async function (lab) {
     // No call is retried: the peers must renew their circuits before the relay closes them.
     const bytes = 4096;
     for (let sent = 0; sent < 3 * circuitBytes; sent += bytes) await trade.call({ bytes });
-    await trade.call({ bytes: 90_000 });
-    await assert.rejects(trade.call({ bytes: largerThanCircuit }), /TOO_LARGE.*was refunded/);
+    await trade.call({ bytes: largerThanCircuit });
 
     // The tool is slow, so that a call is in flight when its circuit is replaced.
     await formCircle(alice, bob);
@@ -30,6 +29,6 @@ export default async function (lab) {
     assert.deepEqual(await alice.neighbours(), [bob.id]);
 
     await trade.assertPaidOnce();
-    assert.ok(!(await bob.host.isConnectedTo(alice.host.publicAddress)), 'The path must be relayed, or this case tests nothing.');
+    await assertRelayed(alice, bob);
   });
 }

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { Daemon, exec, labFolder } from './system.mjs';
 
 // libp2p does not treat documentation ranges as public, and its DHT accepts only three peers per /16. So each host gets its own 11.N.0.0/16.
@@ -105,6 +106,8 @@ export class Host {
     mkdirSync(this.folder, { recursive: true });
     await exec(['ip', 'netns', 'add', this.name]);
     await this.ip('link set lo up');
+    // Most machines slow down on loss. This kernel may default to BBR, which does not.
+    await setKernel(this.enter, { 'ipv4/tcp_congestion_control': 'reno' });
     if (this.family === 6) await skipDuplicateAddressDetection(this.enter);
   }
 
@@ -129,6 +132,16 @@ export class Host {
     this.#uplink = { enter, port };
     await ipBatch(enter, [`link add name ${port} type veth peer name eth0 netns ${this.name}`, `link set ${port} master ${bridge} up`]);
     await this.ip(`addr add ${cidr} dev eth0`, 'link set eth0 up', `route add default via ${via}`);
+  }
+
+  /** Gives the link of a public host or router a round-trip time in seconds, and a share of lost packets in each direction. */
+  async degradeLink({ roundTrip, loss }) {
+    const { port } = this.#uplink;
+    const [bridge, near, far] = ['bridge', 'near', 'far'].map((name) => `${port}${name}`);
+    await ipBatch([], [`link add name ${bridge} up type bridge`, `tuntap add ${near} mode tap`, `tuntap add ${far} mode tap`]);
+    await ipBatch([], [`link set ${port} master ${bridge}`, `link set ${near} master ${bridge} up`, `link set ${far} master internet up`]);
+    const wire = ['python3', fileURLToPath(new URL('wire.py', import.meta.url)), near, far, `${roundTrip / 2}`, `${loss}`];
+    this.#daemons.push(new Daemon(['nice', '-n', '-10', ...wire], `${this.folder}/wire.log`));
   }
 
   /** Pulls or reconnects the cable at its far end. The host keeps its addresses and routes, and sends no FIN or RST. */

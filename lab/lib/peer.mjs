@@ -32,7 +32,7 @@ export class Peer {
   async start() {
     this.uptime = stopwatch();
     this.daemon = this.host.spawn('peer', [...this.#program, 'start', '--local-tools', 'none', ...this.args], this.env);
-    await this.daemon.until(`${this.name} to start`, () => existsSync(`${this.data}/api-url`) && this.host.exec(['curl', '-fsS', `${this.#api}/readyz`]));
+    await this.daemon.until(`${this.name} to start`, () => existsSync(`${this.data}/api-url`) && this.host.exec(['curl', '-fsS', `${this.api}/readyz`]));
     this.startupSeconds = this.uptime();
     this.id = (await this.rpc('node.info')).peerId;
     return this;
@@ -49,11 +49,15 @@ export class Peer {
     await this.daemon.stop();
   }
 
+  /** Posts JSON to the local API, and returns the response's body. */
+  post(path, body) {
+    const headers = ['-H', `Authorization: Bearer ${this.token}`, '-H', 'Content-Type: application/json'];
+    return this.host.exec(['curl', '-sS', '-m', `${patience.seconds + 10}`, ...headers, '--data-binary', '@-', this.api + path], { input: JSON.stringify(body) });
+  }
+
   /** Calls a method of the local API. A JSON-RPC error is thrown, with the response's error in `rpc`. */
   async rpc(method, params = {}) {
-    const authorization = `Authorization: Bearer ${readFileSync(`${this.data}/api-token`, 'utf8').trim()}`;
-    const command = ['curl', '-sS', '-m', `${patience.seconds + 10}`, '-H', authorization, '--data-binary', '@-', `${this.#api}/rpc`];
-    const { result, error } = JSON.parse(await this.host.exec(command, { input: JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }) }));
+    const { result, error } = JSON.parse(await this.post('/rpc', { jsonrpc: '2.0', id: 1, method, params }));
     if (error) throw Object.assign(new Error(`${this.name}: ${method} failed: ${error.message}`), { rpc: error });
     return result;
   }
@@ -90,7 +94,11 @@ export class Peer {
     return [`--- ${this.name} (${this.id}, ${this.host.address}): log`, ...tail, `--- ${this.name}: doctor`, doctor].join('\n');
   }
 
-  get #api() {
+  get token() {
+    return readFileSync(`${this.data}/api-token`, 'utf8').trim();
+  }
+
+  get api() {
     return new URL(readFileSync(`${this.data}/api-url`, 'utf8').trim()).origin;
   }
 }

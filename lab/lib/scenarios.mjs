@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { startPortMapping } from './services.mjs';
-import { happensWithin, until } from './system.mjs';
+import { happensWithin, sleep, until } from './system.mjs';
 import { Trade } from './trade.mjs';
 
 /** A result of this size does not fit into one of kubo's circuits, which carry 128 KiB. */
@@ -16,6 +16,27 @@ export const reservation = (peer) => until(`${peer.name} to reserve a relay`, as
 
 /** Returns whether two hosts get a TCP connection without a relay. The kernel is asked, not the peers. */
 export const becomesDirect = (a, b) => happensWithin(30, () => a.isConnectedTo(b.publicAddress));
+
+export async function assertRelayed(alice, bob) {
+  assert.ok(!(await bob.host.isConnectedTo(alice.host.publicAddress)), 'The path must be relayed, or this case tests nothing.');
+}
+
+export const lossyLink = { roundTrip: 0.12, loss: 0.02 };
+
+/** Starts peers in two homes that cannot punch. Each home has a lossy link, so a relayed packet crosses two. */
+export async function distantHomes(lab) {
+  const homes = [await lab.home('alice', { symmetric: true }), await lab.home('bob')];
+  for (const home of homes) await home.router.degradeLink(lossyLink);
+  return lab.peers(homes, { args: ['--model-strangers'] });
+}
+
+/** Buys a large result with the default timeout, and measures small calls while it arrives. */
+export async function callBesideLargeResult(lab, trade, bytes) {
+  const small = async () => {
+    for (let call = 0; call < 7; call++) await sleep(2).then(() => lab.report.measure('small call beside it', () => trade.call()));
+  };
+  await Promise.all([lab.report.measure(`${bytes / 1e6} MB result`, () => trade.call({ bytes })), small()]);
+}
 
 /** Creates the circle "team" at `admin`, and lets each member join with a ticket. */
 export async function formCircle(admin, ...members) {
@@ -86,7 +107,7 @@ export async function tradeThroughPublicPeer(lab, routers) {
     await formCircle(alice, bob);
     await lab.report.measure('circle gossip, both ways', () => Promise.all([gossipLesson(alice, bob), gossipLesson(bob, alice)]));
     await trade.assertPaidOnce();
-    assert.ok(!(await bob.host.isConnectedTo(alice.host.publicAddress)), 'The path must be relayed, or this case tests nothing.');
+    await assertRelayed(alice, bob);
   });
 }
 

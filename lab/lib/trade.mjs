@@ -70,7 +70,7 @@ export class Trade {
   }
 
   /** Makes one paid call, without retries, and verifies the result. */
-  async call({ bytes = 16, key = randomUUID(), timeoutMs = 60_000 } = {}) {
+  async call({ bytes = 16, key = randomUUID(), timeoutMs } = {}) {
     this.#session ??= (await this.buyer.rpc('state.begin', { budget: { max: 1 } })).id;
     const request = { toolId: this.toolId, sessionId: this.#session, params: { key, bytes }, maxPrice: price, idempotencyKey: key, timeoutMs };
     const result = await this.buyer.rpc('tool.invoke', request);
