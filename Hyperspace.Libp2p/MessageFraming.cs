@@ -40,7 +40,13 @@ public static class MessageFraming
             : null;
 
     /// <summary>Reads the rest of a message whose length and first bytes were already read, and returns the whole message.</summary>
-    internal static async ValueTask<byte[]> ReadBodyAsync(this IPeerStream stream, int length, ReadOnlyMemory<byte> head, Action? onProgress, CancellationToken cancellationToken)
+    internal static async ValueTask<byte[]> ReadBodyAsync(
+        this IPeerStream stream,
+        int length,
+        ReadOnlyMemory<byte> head,
+        Action? onProgress,
+        CancellationToken cancellationToken
+    )
     {
         stream.Reserve(length);
         stream.ExpectBytes(length, isSpeculative: false);

@@ -37,7 +37,7 @@ internal static class RpcTarget
         if ((reader.ReadByte() & 1) == 0)
         {
             var request = RpcFrames.ParseRequest(reader.Rest.ToArray(), Options);
-            Invariant.Assert(request.Method.Length > 0 && request.Method.Length <= Options.MaxMethodLength, "A method name is empty or too long.");
+            Invariant.Assert(request.Method.Length > 0 && request.Method.Length <= RpcLimits.MaxMethodLength, "A method name is empty or too long.");
             var deadline = RpcFrames.GetTimeout(request, Options);
             Invariant.Assert(deadline > TimeSpan.Zero && deadline <= Options.MaxDeadline, "A deadline is out of range.");
             Invariant.Assert(Request.Parser.ParseFrom(request.ToByteArray()).Equals(request), "A request changed in a serialization round trip.");
@@ -64,7 +64,7 @@ internal static class RpcTarget
             {
                 Version = 1,
                 Method = "m",
-                Resume = 7,
+                CallId = 7,
             }.ToByteArray(),
         ];
         yield return
@@ -72,7 +72,7 @@ internal static class RpcTarget
             1,
             .. new Response
             {
-                Move = new Move { Token = 7, NextFrameBytes = 9 },
+                Duplicate = new Duplicate(),
             }.ToByteArray(),
         ];
         yield return

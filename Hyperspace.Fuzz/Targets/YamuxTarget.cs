@@ -68,7 +68,7 @@ internal static class YamuxTarget
                     var window = stream.SendWindow;
                     var written = session.Write(stream, Zeros.AsSpan(0, reader.ReadUInt16()));
                     Invariant.Assert(
-                        (uint)written <= window && written <= Options.MaxFrameSize,
+                        (uint)written <= window && written <= YamuxLimits.MaxFrameSize,
                         "A write exceeded the remote window or the maximum frame size."
                     );
                     break;

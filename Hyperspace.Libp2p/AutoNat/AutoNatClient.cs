@@ -149,6 +149,7 @@ public sealed class AutoNatClient : IAsyncDisposable
                 }
 
                 Publish();
+                ticks.Change(_ipv4.IsThrottled || _ipv6.IsThrottled ? CheckInterval : _options.RefreshInterval / 4, Timeout.InfiniteTimeSpan);
                 await _wake.Reader.ReadAsync(_stop.Token).ConfigureAwait(false);
             }
         }

@@ -30,9 +30,6 @@ public sealed record AutoNatOptions
     /// <inheritdoc cref="AutoNatLimits.RequestsPerMinutePerIp"/>
     public int RequestsPerMinutePerIp { get; init; } = AutoNatLimits.RequestsPerMinutePerIp;
 
-    /// <inheritdoc cref="AutoNatLimits.RequestsPerMinute"/>
-    public int RequestsPerMinute { get; init; } = AutoNatLimits.RequestsPerMinute;
-
     /// <summary>
     /// Whether private and loopback addresses are dialed back. If true, every AutoNAT server also gets its own vote on whether this peer is reachable. If
     /// false, servers in the same network share one vote. Intended for isolated networks and tests.

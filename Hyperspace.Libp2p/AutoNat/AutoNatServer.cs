@@ -32,7 +32,7 @@ public sealed class AutoNatServer
         _time = time ?? peers.TimeProvider;
         _logger = logger ?? NullLogger<AutoNatServer>.Instance;
         _perIpLimiter = new KeyedRateLimiter<IPAddress>(_options.RequestsPerMinutePerIp, MaxRateKeys);
-        _globalLimiter = new KeyedRateLimiter<int>(_options.RequestsPerMinute, 1);
+        _globalLimiter = new KeyedRateLimiter<int>(AutoNatLimits.RequestsPerMinute, 1);
         peers.Handle(AutoNatMessages.Protocol, ServeAsync, AutoNatLimits.MaxInboundStreams, runOnLimited: false);
     }
 

@@ -29,6 +29,9 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
     /// <summary>The addresses at which this peer may be reachable.</summary>
     public IReadOnlyList<Multiaddr> Candidates { get; private set; } = [];
 
+    /// <summary>Whether the rate limit postponed the latest request.</summary>
+    public bool IsThrottled { get; private set; }
+
     /// <summary>The addresses to announce.</summary>
     public IReadOnlyList<Multiaddr> Confirmed => State.Verdict == Reachability.Public ? _confirmed : [];
 
@@ -72,7 +75,7 @@ internal sealed class ReachabilityTracker(AutoNatOptions options)
             || _asked.Contains(voter)
             || _asked.Count >= MaxAskedPerRound
             || (_voted.Union(_pending).Count() >= 2 * options.RequiredVotes && !isContested)
-            || !_requests.TryTake(0, now)
+            || (IsThrottled = !_requests.TryTake(0, now))
         )
         {
             return false;

@@ -12,7 +12,7 @@ internal readonly record struct KademliaRequestResult(Message? Reply, bool IsUnr
 /// </summary>
 internal sealed class KademliaMessenger(ISwitch @switch, KademliaOptions options, TimeProvider time) : IAsyncDisposable
 {
-    private readonly StreamPool _pool = new(options.MaxIdleStreams, options.StreamReuseTimeout, time);
+    private readonly StreamPool _pool = new(KademliaLimits.MaxIdleStreams, options.StreamReuseTimeout, time);
     private readonly SemaphoreSlim _requestSlots = new(options.MaxConcurrentRequests);
 
     /// <summary>Sends a request and reads the response.</summary>

@@ -51,9 +51,6 @@ public sealed record KademliaOptions
     /// <summary>How long an idle stream remains available for reuse by another request. js-libp2p closes idle streams after 10 s.</summary>
     public TimeSpan StreamReuseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <inheritdoc cref="KademliaLimits.MaxIdleStreams"/>
-    public int MaxIdleStreams { get; init; } = KademliaLimits.MaxIdleStreams;
-
     /// <inheritdoc cref="KademliaLimits.RpcTimeout"/>
     public TimeSpan RpcTimeout { get; init; } = KademliaLimits.RpcTimeout;
 
@@ -81,20 +78,11 @@ public sealed record KademliaOptions
     /// <summary>The time for which a record is stored after it was put.</summary>
     public TimeSpan RecordTimeToLive { get; init; } = TimeSpan.FromHours(48);
 
-    /// <inheritdoc cref="KademliaLimits.StreamIdleTimeout"/>
-    public TimeSpan StreamIdleTimeout { get; init; } = KademliaLimits.StreamIdleTimeout;
-
     /// <summary>
     /// How long a peer in the routing table may go unseen before it is considered questionable. A questionable peer is pinged to check that it is alive, for
     /// example when its bucket is full.
     /// </summary>
     public TimeSpan QuestionableAfter { get; init; } = TimeSpan.FromMinutes(10);
-
-    /// <inheritdoc cref="KademliaLimits.MaxPeersPerIpGroup"/>
-    public int MaxPeersPerIpGroup { get; init; } = KademliaLimits.MaxPeersPerIpGroup;
-
-    /// <inheritdoc cref="KademliaLimits.MaxPeersPerIpGroupPerBucket"/>
-    public int MaxPeersPerIpGroupPerBucket { get; init; } = KademliaLimits.MaxPeersPerIpGroupPerBucket;
 
     /// <inheritdoc cref="KademliaLimits.MaxOffenses"/>
     public int MaxOffenses { get; init; } = KademliaLimits.MaxOffenses;
@@ -116,33 +104,12 @@ public sealed record KademliaOptions
     /// <inheritdoc cref="KademliaLimits.MaxRecordBytes"/>
     public int MaxRecordBytes { get; init; } = KademliaLimits.MaxRecordBytes;
 
-    /// <inheritdoc cref="KademliaLimits.MaxKeyBytes"/>
-    public int MaxKeyBytes { get; init; } = KademliaLimits.MaxKeyBytes;
-
     /// <inheritdoc cref="KademliaLimits.MaxRecords"/>
     public int MaxRecords { get; init; } = KademliaLimits.MaxRecords;
-
-    /// <inheritdoc cref="KademliaLimits.MaxRecordStoreBytes"/>
-    public long MaxRecordStoreBytes { get; init; } = KademliaLimits.MaxRecordStoreBytes;
-
-    /// <inheritdoc cref="KademliaLimits.MaxRecordsPerPeer"/>
-    public int MaxRecordsPerPeer { get; init; } = KademliaLimits.MaxRecordsPerPeer;
-
-    /// <inheritdoc cref="KademliaLimits.MaxRecordBytesPerPeer"/>
-    public long MaxRecordBytesPerPeer { get; init; } = KademliaLimits.MaxRecordBytesPerPeer;
 
     /// <inheritdoc cref="KademliaLimits.MaxProviderKeys"/>
     public int MaxProviderKeys { get; init; } = KademliaLimits.MaxProviderKeys;
 
-    /// <inheritdoc cref="KademliaLimits.MaxProvidersPerKey"/>
-    public int MaxProvidersPerKey { get; init; } = KademliaLimits.MaxProvidersPerKey;
-
-    /// <inheritdoc cref="KademliaLimits.MaxKeysPerProvider"/>
-    public int MaxKeysPerProvider { get; init; } = KademliaLimits.MaxKeysPerProvider;
-
     /// <inheritdoc cref="KademliaLimits.MaxAddressesPerPeer"/>
     public int MaxAddressesPerPeer { get; init; } = KademliaLimits.MaxAddressesPerPeer;
-
-    /// <inheritdoc cref="KademliaLimits.MaxInboundStreamsPerPeer"/>
-    public int MaxInboundStreamsPerPeer { get; init; } = KademliaLimits.MaxInboundStreamsPerPeer;
 }

@@ -43,8 +43,8 @@ internal sealed class KademliaServer(
             new RoutingTableLimits
             {
                 BucketSize = options.K,
-                MaxPerIpGroup = options.MaxPeersPerIpGroup,
-                MaxPerIpGroupPerBucket = options.MaxPeersPerIpGroupPerBucket,
+                MaxPerIpGroup = KademliaLimits.MaxPeersPerIpGroup,
+                MaxPerIpGroupPerBucket = KademliaLimits.MaxPeersPerIpGroupPerBucket,
             }
         );
 
@@ -57,16 +57,16 @@ internal sealed class KademliaServer(
             DhtKey.From(self),
             new ValueStoreLimits(
                 options.MaxRecords,
-                options.MaxRecordStoreBytes,
-                options.MaxRecordsPerPeer,
-                options.MaxRecordBytesPerPeer,
+                KademliaLimits.MaxRecordStoreBytes,
+                KademliaLimits.MaxRecordsPerPeer,
+                KademliaLimits.MaxRecordBytesPerPeer,
                 options.RecordTimeToLive
             )
         );
 
     /// <summary>The stored provider records, excluding this peer's own.</summary>
     public ProviderStore Providers { get; } =
-        new(DhtKey.From(self), options.MaxProviderKeys, options.MaxProvidersPerKey, options.MaxKeysPerProvider, options.ProviderTimeToLive);
+        new(DhtKey.From(self), options.MaxProviderKeys, KademliaLimits.MaxProvidersPerKey, KademliaLimits.MaxKeysPerProvider, options.ProviderTimeToLive);
 
     /// <summary>Sets whether this peer provides a key.</summary>
     public void SetProvided(ReadOnlySpan<byte> multihash, bool provided)
@@ -99,9 +99,12 @@ internal sealed class KademliaServer(
     /// </summary>
     public (ReadOnlyMemory<byte> Held, string? Refusal) Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, PeerId? source, DateTimeOffset now)
     {
-        if (key.Length > options.MaxKeyBytes || value.Length > options.MaxRecordBytes)
+        if (key.Length > KademliaLimits.MaxKeyBytes || value.Length > options.MaxRecordBytes)
         {
-            return (default, $"Record too large: the maximum is {options.MaxKeyBytes} bytes for the key and {options.MaxRecordBytes} bytes for the value.");
+            return (
+                default,
+                $"Record too large: the maximum is {KademliaLimits.MaxKeyBytes} bytes for the key and {options.MaxRecordBytes} bytes for the value."
+            );
         }
 
         if (GetValidator(key.Span) is not { } validator)
@@ -166,9 +169,9 @@ internal sealed class KademliaServer(
             return ServerReply.Refused("Request rate limit exceeded.");
         }
 
-        if (message.Key.Length > options.MaxKeyBytes || (message.Key.IsEmpty && message.Type != MessageType.Ping))
+        if (message.Key.Length > KademliaLimits.MaxKeyBytes || (message.Key.IsEmpty && message.Type != MessageType.Ping))
         {
-            return ServerReply.Refused($"Invalid key: expected 1 to {options.MaxKeyBytes} bytes.");
+            return ServerReply.Refused($"Invalid key: expected 1 to {KademliaLimits.MaxKeyBytes} bytes.");
         }
 
         return message.Type switch

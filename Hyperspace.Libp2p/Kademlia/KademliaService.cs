@@ -151,7 +151,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
 
             void Collect(LookupReply reply, KademliaLookup lookup)
             {
-                foreach (var provider in _node.ReadAndStorePeers(reply.Peer, reply.Message.ProviderPeers, _options.MaxProvidersPerKey))
+                foreach (var provider in _node.ReadAndStorePeers(reply.Peer, reply.Message.ProviderPeers, KademliaLimits.MaxProvidersPerKey))
                 {
                     if (seen.Count < limit && provider.Peer != _node.Self && seen.Add(provider.Peer))
                     {
@@ -274,7 +274,7 @@ public sealed class KademliaService : IContentRouting, IAsyncDisposable
         _node.IsServer = _inbound.IsServing = serves;
         if (serves)
         {
-            _switch.Handle(_options.ProtocolId, _inbound.ServeAsync, _options.MaxInboundStreamsPerPeer);
+            _switch.Handle(_options.ProtocolId, _inbound.ServeAsync, KademliaLimits.MaxInboundStreamsPerPeer);
         }
         else
         {

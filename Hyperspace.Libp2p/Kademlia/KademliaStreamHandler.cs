@@ -14,7 +14,7 @@ internal sealed class KademliaStreamHandler(KademliaNode node, KademliaOptions o
     {
         while (true)
         {
-            using var timer = new TimedCancellation(options.StreamIdleTimeout, time, cancellationToken);
+            using var timer = new TimedCancellation(KademliaLimits.StreamIdleTimeout, time, cancellationToken);
             try
             {
                 if (await stream.ReadMessageAsync(options.MaxMessageBytes, timer.Token).ConfigureAwait(false) is not { } bytes)

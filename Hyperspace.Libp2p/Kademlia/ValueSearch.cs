@@ -35,7 +35,7 @@ internal sealed class ValueSearch
         KademliaOptions options,
         TimeProvider time
     ) =>
-        key.Length <= options.MaxKeyBytes && node.WithLock(s => s.GetValidator(key.Span)) is { } validator
+        key.Length <= KademliaLimits.MaxKeyBytes && node.WithLock(s => s.GetValidator(key.Span)) is { } validator
             ? new ValueSearch(key, validator, node, maintenance, options, time)
             : null;
 

@@ -194,5 +194,6 @@ public sealed class MdnsDiscovery : IAsyncDisposable
         }
     }
 
-    private Func<CancellationToken, Task<PeerConnection>> CreateDial(Multiaddr address, PeerId peer) => token => _switch.Dials.DialDirectAsync(address, peer, token);
+    private Func<CancellationToken, Task<PeerConnection>> CreateDial(Multiaddr address, PeerId peer) =>
+        token => _switch.Dials.DialDirectAsync(address, peer, token);
 }

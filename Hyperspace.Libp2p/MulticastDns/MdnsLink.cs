@@ -37,7 +37,7 @@ internal sealed class MdnsLink : IAsyncDisposable
         (_responder, _listenAddresses, _discovered, _time, _logger) = (responder, listenAddresses, discovered, time, logger);
         _socket = new MulticastSocket(new IPEndPoint(Interface.Family == AddressFamily.InterNetwork ? Group4 : Group6, options.Port), Interface.Index);
         _queries = new MdnsQuerySchedule(options.QueryInterval);
-        _rateLimiter = new KeyedRateLimiter<IPAddress>(options.PacketsPerMinutePerHost, MdnsLimits.MaxHosts);
+        _rateLimiter = new KeyedRateLimiter<IPAddress>(MdnsLimits.PacketsPerMinutePerHost, MdnsLimits.MaxHosts);
         _running = Task.Run(RunAsync);
     }
 

@@ -27,9 +27,6 @@ public sealed record MdnsOptions
     /// <inheritdoc cref="MdnsLimits.MaxPeers"/>
     public int MaxPeers { get; init; } = MdnsLimits.MaxPeers;
 
-    /// <inheritdoc cref="MdnsLimits.PacketsPerMinutePerHost"/>
-    public int PacketsPerMinutePerHost { get; init; } = MdnsLimits.PacketsPerMinutePerHost;
-
     /// <summary>Lists the interfaces.</summary>
     internal Func<IReadOnlyList<MdnsInterface>> GetInterfaces { get; init; } = MdnsInterface.GetAll;
 }

@@ -58,7 +58,12 @@ internal sealed class NoiseHandshake : IDisposable
         };
         if (muxers.Count > 0)
         {
-            payload.Extensions = new NoiseExtensions { StreamMuxers = { muxers }, EarlyData = true, CircuitChain = offersChain };
+            payload.Extensions = new NoiseExtensions
+            {
+                StreamMuxers = { muxers },
+                EarlyData = true,
+                CircuitChain = offersChain,
+            };
         }
 
         _payload = payload.ToByteArray();

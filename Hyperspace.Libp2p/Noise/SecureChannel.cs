@@ -23,10 +23,9 @@ internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session
 {
     private readonly ReceiveBuffer _received = clear.Received;
     private readonly Stream _transport = clear.Transport;
-    private int _leftover;
 
-    /// <summary>The buffer of received frames.</summary>
-    public ReceiveBuffer Received => _received;
+    // The rest of a frame that the muxer's negotiation has read in part.
+    private ReadOnlyMemory<byte> _leftover;
 
     public int MinimizeBuffers()
     {
@@ -39,12 +38,10 @@ internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session
     public bool TryReadFrame(out ReadOnlySpan<byte> plaintext)
     {
         var readable = _received.Readable;
-        if (_leftover > 0)
+        if (!_leftover.IsEmpty)
         {
-            // The negotiation already decrypted this frame and consumed part of it.
-            plaintext = readable[.._leftover];
-            _received.Consume(_leftover + CipherState.TagLength);
-            _leftover = 0;
+            plaintext = _leftover.Span;
+            _leftover = default;
             return true;
         }
 
@@ -83,23 +80,21 @@ internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session
 
     public async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        while (_leftover == 0)
+        while (_leftover.IsEmpty)
         {
-            if (!TryDecryptNext() && !await FillAsync(cancellationToken).ConfigureAwait(false))
+            if (TryReadFrame(out var frame))
+            {
+                _leftover = frame.ToArray();
+            }
+            else if (!await FillAsync(cancellationToken).ConfigureAwait(false))
             {
                 return 0;
             }
         }
 
-        var count = Math.Min(buffer.Length, _leftover);
-        _received.Readable[..count].CopyTo(buffer.Span);
-        _received.Consume(count);
-        _leftover -= count;
-        if (_leftover == 0)
-        {
-            _received.Consume(CipherState.TagLength);
-        }
-
+        var count = Math.Min(buffer.Length, _leftover.Length);
+        _leftover[..count].CopyTo(buffer);
+        _leftover = _leftover[count..];
         return count;
     }
 
@@ -115,27 +110,5 @@ internal sealed class SecureChannel(PlaintextChannel clear, NoiseSession session
         session.Send.Dispose();
         session.Receive.Dispose();
         _received.Dispose();
-    }
-
-    /// <summary>Decrypts the next frame in place, without consuming it. The plaintext stays at the front of the buffer.</summary>
-    private bool TryDecryptNext()
-    {
-        var readable = _received.Readable;
-        if (readable.Length < 2)
-        {
-            return false;
-        }
-
-        var length = BinaryPrimitives.ReadUInt16BigEndian(readable);
-        if (readable.Length < 2 + length)
-        {
-            return false;
-        }
-
-        var frame = readable.Slice(2, length);
-        _leftover = Math.Max(0, length - CipherState.TagLength);
-        session.Receive.Decrypt([], frame, frame[.._leftover]);
-        _received.Consume(_leftover == 0 ? 2 + length : 2);
-        return true;
     }
 }

@@ -136,7 +136,8 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     }
 
     /// <summary>Ends the connection, and informs the remote peer if a circuit still works.</summary>
-    public void Dispose() => Update(() =>
+    public void Dispose() =>
+        Update(() =>
         {
             _isClosed = true;
             _end.Restart(CloseTimeout);

@@ -60,7 +60,7 @@ internal static class CircuitPipe
     )
     {
         var end = CircuitEndReason.Broken;
-        var budget = new ByteBudget(maxBytes);
+        var remaining = maxBytes > 0 ? maxBytes : ulong.MaxValue;
         var buffer = ArrayPool<byte>.Shared.Rent(bufferSize);
         try
         {
@@ -78,7 +78,8 @@ internal static class CircuitPipe
                     return end = CircuitEndReason.ByteLimit;
                 }
 
-                var allowed = budget.Take(read);
+                var allowed = (int)Math.Min(remaining, (ulong)read);
+                remaining -= (ulong)allowed;
                 await to.WriteAsync(buffer.AsMemory(0, allowed), lifetime.Token).ConfigureAwait(false);
                 if (allowed < read)
                 {

@@ -128,7 +128,9 @@ public sealed class RelayReservationManager : IAsyncDisposable
     private TimeSpan? GetCheckDelay(Entry entry) =>
         entry.Attempt switch
         {
-            null when entry.RetryAt + CheckInterval - _time.GetUtcNow() is var wait && wait > TimeSpan.Zero => wait > 2 * CheckInterval ? wait - CheckInterval : CheckInterval,
+            null when entry.RetryAt + CheckInterval - _time.GetUtcNow() is var wait && wait > TimeSpan.Zero => wait > 2 * CheckInterval
+                ? wait - CheckInterval
+                : CheckInterval,
             null or { Listener: not null, ReplacedAt: null } => null,
             _ => CheckInterval,
         };

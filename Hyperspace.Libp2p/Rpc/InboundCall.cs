@@ -111,7 +111,10 @@ internal sealed class InboundCall(
             method ??= request?.Method
                 ?? throw new RpcException(RpcStatus.InvalidArgument, "Invalid RPC request: it must start with version 1 and the method.");
             await AuthorizeAsync(handlers, method, length, timer.Token).ConfigureAwait(false);
-            request ??= RpcFrames.ParseRequest(await stream.ReadBodyAsync(length, head.AsMemory(0, read), () => timer.Restart(options.RequestTimeout), timer.Token).ConfigureAwait(false), options);
+            request ??= RpcFrames.ParseRequest(
+                await stream.ReadBodyAsync(length, head.AsMemory(0, read), () => timer.Restart(options.RequestTimeout), timer.Token).ConfigureAwait(false),
+                options
+            );
 
             // In protobuf, the last occurrence of a field wins.
             return request.Method == method ? request : throw new RpcException(RpcStatus.InvalidArgument, "Invalid RPC request: it names two methods.");

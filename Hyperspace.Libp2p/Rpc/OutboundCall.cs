@@ -50,9 +50,12 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
     {
         (_stopping, _callerToken) = (stopping, cancellationToken);
         cancellationToken.ThrowIfCancellationRequested();
-        if (method.Length == 0 || method.Length > options.MaxMethodLength)
+        if (method.Length == 0 || method.Length > RpcLimits.MaxMethodLength)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"Invalid method name: expected 1 to {options.MaxMethodLength} characters.") { IsUnsent = true };
+            throw new RpcException(RpcStatus.InvalidArgument, $"Invalid method name: expected 1 to {RpcLimits.MaxMethodLength} characters.")
+            {
+                IsUnsent = true,
+            };
         }
 
         if (payload.Length > options.MaxRequestBytes)
@@ -236,6 +239,10 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
             IOException or ObjectDisposedException => new RpcException(RpcStatus.Unavailable, $"The call to '{method}' failed: {e.Message}", e),
             _ when _callerToken.IsCancellationRequested => new OperationCanceledException($"The call to '{method}' was canceled.", e, _callerToken),
             _ when _stopping.IsCancellationRequested => new RpcException(RpcStatus.Unavailable, "This peer is shutting down.", e),
-            _ => new RpcException(RpcStatus.DeadlineExceeded, $"The call to '{method}' {(Remaining.TotalSeconds > 1 ? "made no progress" : "exceeded its deadline")}. The outcome is unknown.", e),
+            _ => new RpcException(
+                RpcStatus.DeadlineExceeded,
+                $"The call to '{method}' {(Remaining.TotalSeconds > 1 ? "made no progress" : "exceeded its deadline")}. The outcome is unknown.",
+                e
+            ),
         };
 }

@@ -78,9 +78,9 @@ internal static class RpcFrames
             throw new RpcException(RpcStatus.Unimplemented, $"RPC version {request.Version} is not supported. Use version {Version}.");
         }
 
-        if (request.Method.Length == 0 || request.Method.Length > options.MaxMethodLength)
+        if (request.Method.Length == 0 || request.Method.Length > RpcLimits.MaxMethodLength)
         {
-            throw new RpcException(RpcStatus.InvalidArgument, $"Invalid method name: expected 1 to {options.MaxMethodLength} characters.");
+            throw new RpcException(RpcStatus.InvalidArgument, $"Invalid method name: expected 1 to {RpcLimits.MaxMethodLength} characters.");
         }
 
         return request.Payload.Length <= options.MaxRequestBytes

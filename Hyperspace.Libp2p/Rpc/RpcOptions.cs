@@ -17,9 +17,6 @@ public sealed record RpcOptions
     /// <inheritdoc cref="RpcLimits.MaxCalls"/>
     public int MaxCalls { get; init; } = RpcLimits.MaxCalls;
 
-    /// <inheritdoc cref="RpcLimits.MaxMethodLength"/>
-    public int MaxMethodLength { get; init; } = RpcLimits.MaxMethodLength;
-
     /// <inheritdoc cref="RpcLimits.MaxDeadline"/>
     public TimeSpan MaxDeadline { get; init; } = RpcLimits.MaxDeadline;
 

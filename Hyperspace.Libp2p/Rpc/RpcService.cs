@@ -67,9 +67,9 @@ public sealed class RpcService : IRpc, IAsyncDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(method);
         ArgumentNullException.ThrowIfNull(handler);
-        if (method.Length > _options.MaxMethodLength)
+        if (method.Length > RpcLimits.MaxMethodLength)
         {
-            throw new ArgumentException($"The method name exceeds the maximum of {_options.MaxMethodLength} characters.", nameof(method));
+            throw new ArgumentException($"The method name exceeds the maximum of {RpcLimits.MaxMethodLength} characters.", nameof(method));
         }
 
         if (!_handlers.TryAdd(method, handler))

@@ -63,7 +63,7 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
                 var proposal = new MultistreamDialer([NoiseHandshake.Protocol]);
                 await plaintext.WriteHandshakeMessageAsync(proposal.Start().Span, handshake.NextMessage()!, cancellationToken).ConfigureAwait(false);
                 await plaintext
-                    .NegotiateAsync(proposal, options.NegotiationTimeout, options.TimeProvider, cancellationToken, isStarted: true)
+                    .NegotiateAsync(proposal, SwitchLimits.NegotiationTimeout, options.TimeProvider, cancellationToken, isStarted: true)
                     .ConfigureAwait(false);
             }
 
@@ -101,7 +101,7 @@ internal sealed class ConnectionUpgrader(SwitchOptions options)
     private Task<string> SelectAsync(IByteChannel channel, bool inbound, string protocol, CancellationToken cancellationToken) =>
         channel.NegotiateAsync(
             inbound ? new MultistreamListener(p => p == protocol) : new MultistreamDialer([protocol]),
-            options.NegotiationTimeout,
+            SwitchLimits.NegotiationTimeout,
             options.TimeProvider,
             cancellationToken
         );

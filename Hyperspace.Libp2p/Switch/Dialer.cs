@@ -31,7 +31,7 @@ internal sealed class Dialer(
         new(options.DialBackoff, options.MaxDialBackoff, options.MaxKnownPeers, options.TimeProvider, Random.Shared.NextDouble);
 
     /// <summary>The latest failure of each address that is currently failing.</summary>
-    public DialFailureCache Failures { get; } = new(options.MaxDialFailures, options.TimeProvider);
+    public DialFailureCache Failures { get; } = new(SwitchLimits.MaxDialFailures, options.TimeProvider);
 
     /// <summary>Dials one address immediately, ignoring any backoff.</summary>
     /// <exception cref="IOException">The connection failed, or the remote peer has an unexpected id.</exception>
@@ -76,7 +76,7 @@ internal sealed class Dialer(
     public async Task<UpgradedConnection> DialAnyAsync(PeerId peer, IEnumerable<Multiaddr> addresses)
     {
         var known = DialOrder.Sort(addresses.Where(a => transportFor(a) is not null), options.Proxy).ToArray();
-        var ready = known.Where(a => Backoff.GetRemainingDelay(peer, a) == TimeSpan.Zero).Take(options.MaxAddressesPerDial).ToArray();
+        var ready = known.Where(a => Backoff.GetRemainingDelay(peer, a) == TimeSpan.Zero).Take(SwitchLimits.MaxAddressesPerDial).ToArray();
         if (ready.Length == 0)
         {
             throw new IOException(
@@ -88,15 +88,7 @@ internal sealed class Dialer(
 
         try
         {
-            return await StaggeredRace
-                .RunAsync(
-                    [.. ready.Select(a => (Func<CancellationToken, Task<UpgradedConnection>>)(token => DialAsync(a, peer, token)))],
-                    options.DialStagger,
-                    options.TimeProvider,
-                    Discard,
-                    stopped
-                )
-                .ConfigureAwait(false);
+            return await RaceAsync(ready, peer).ConfigureAwait(false);
         }
         catch (IOException e)
         {
@@ -107,13 +99,11 @@ internal sealed class Dialer(
     /// <summary>Dials addresses that each end with a peer id, ignoring any backoff, and returns the first successful connection.</summary>
     /// <exception cref="IOException">No dial succeeded.</exception>
     public Task<UpgradedConnection> DialFirstAsync(IEnumerable<Multiaddr> addresses) =>
+        RaceAsync(DialOrder.Sort(addresses, options.Proxy).Take(SwitchLimits.MaxAddressesPerDial), null);
+
+    private Task<UpgradedConnection> RaceAsync(IEnumerable<Multiaddr> addresses, PeerId? peer) =>
         StaggeredRace.RunAsync(
-            [
-                .. DialOrder
-                    .Sort(addresses, options.Proxy)
-                    .Take(options.MaxAddressesPerDial)
-                    .Select(a => (Func<CancellationToken, Task<UpgradedConnection>>)(token => DialAsync(a.WithoutPeer(), a.PeerId, token))),
-            ],
+            [.. addresses.Select(a => (Func<CancellationToken, Task<UpgradedConnection>>)(token => DialAsync(a.WithoutPeer(), peer ?? a.PeerId, token)))],
             options.DialStagger,
             options.TimeProvider,
             Discard,

@@ -35,8 +35,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     private readonly HostResolver _hosts;
     private readonly ConnectionManager _trimming;
     private volatile int _networkScope = NoConnectionYet;
-    private bool _pushRequested;
-    private bool _pushing;
+    private int _pushRequests;
     private int _disposed;
 
     /// <summary>Creates the switch. Listening does not start until <see cref="StartAsync"/> is called.</summary>
@@ -53,7 +52,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
         Logger = options.LoggerFactory.CreateLogger("Hyperspace.Libp2p.Switch");
         LocalPeer = options.KeyPair.PeerId;
         Strangers = new StrangerPool(peer => !IsStranger(peer), Tags);
-        Table = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
+        Table = new ConnectionTable(options.MaxConnections, SwitchLimits.MaxConnectionsPerPeer, options.MaxConnectionsPerIp);
         Store = new PeerStore(options.MaxKnownPeers, options.MaxAddressesPerPeer, options.AddressTtl, options.TimeProvider, Table.Contains);
         _peerLog = new PeerConnectionLogger(Logger, options.TimeProvider, options.IsLogged);
         _observers = new SwitchObservers(
@@ -63,7 +62,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
             _peerLog.OnDisconnected,
             Logger
         );
-        _handlers = new ProtocolHandlers(options.NegotiationTimeout, options.TimeProvider, Logger);
+        _handlers = new ProtocolHandlers(SwitchLimits.NegotiationTimeout, options.TimeProvider, Logger);
         _upgrader = new ConnectionUpgrader(options);
         Responsiveness = new PeerResponsiveness(SwitchLimits.MaxMeasuredPeers, options.TimeProvider);
         Listeners = new SwitchListeners(this, options, _upgrader);
@@ -247,7 +246,12 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
         OpenStreamAsync(peer, protocols, runOnLimited: false, cancellationToken);
 
     /// <inheritdoc/>
-    public async Task<IPeerStream> OpenStreamAsync(PeerId peer, IReadOnlyList<string> protocols, bool runOnLimited, CancellationToken cancellationToken = default)
+    public async Task<IPeerStream> OpenStreamAsync(
+        PeerId peer,
+        IReadOnlyList<string> protocols,
+        bool runOnLimited,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(peer);
         ArgumentNullException.ThrowIfNull(protocols);
@@ -260,7 +264,9 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
         for (var retry = false; ; )
         {
             var connection = Table.SelectBest(peer, runOnLimited)
-                ?? await (runOnLimited ? Dials.DialOrRecoverAsync(peer, cancellationToken) : Dials.DialPeerAsync(peer, cancellationToken)).ConfigureAwait(false);
+                ?? await (runOnLimited ? Dials.DialOrRecoverAsync(peer, cancellationToken) : Dials.DialPeerAsync(peer, cancellationToken)).ConfigureAwait(
+                    false
+                );
             if (connection.Limited && !runOnLimited)
             {
                 throw new IOException(
@@ -553,11 +559,7 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
         if (!await _identify.IdentifyAsync(connection, linked.Token).ConfigureAwait(false) && !connection.ClosedToken.IsCancellationRequested)
         {
             // Report the peer even though Identify failed, so that observers do not wait forever.
-            _observers.OnIdentified(
-                Store.GetOrAdd(connection.RemotePeer),
-                connection.Limited ? 0 : Table.GetEpoch(connection.RemotePeer),
-                changed: false
-            );
+            _observers.OnIdentified(Store.GetOrAdd(connection.RemotePeer), connection.Limited ? 0 : Table.GetEpoch(connection.RemotePeer), changed: false);
         }
     }
 
@@ -589,40 +591,16 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     internal void PushIdentify()
     {
         // A peer that connects later receives the current state through Identify.
-        if (Table.All.Count == 0)
+        if (Table.All.Count > 0 && Interlocked.Increment(ref _pushRequests) == 1)
         {
-            return;
+            Tasks.Run(PushIdentifyAsync);
         }
-
-        lock (_gate)
-        {
-            _pushRequested = true;
-            if (_pushing)
-            {
-                return;
-            }
-
-            _pushing = true;
-        }
-
-        Tasks.Run(PushIdentifyAsync);
     }
 
     private async Task PushIdentifyAsync()
     {
-        while (true)
+        for (var served = Volatile.Read(ref _pushRequests); served > 0; served = Interlocked.Add(ref _pushRequests, -served))
         {
-            lock (_gate)
-            {
-                if (!_pushRequested)
-                {
-                    _pushing = false;
-                    return;
-                }
-
-                _pushRequested = false;
-            }
-
             // A peer that is not identified yet may already have received the old state.
             var targets = Table
                 .All.Select(c => c.RemotePeer)

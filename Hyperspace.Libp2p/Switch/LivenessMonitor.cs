@@ -52,7 +52,10 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
             foreach (var dead in verdict.Dead)
             {
                 // The requests can continue on another circuit, but not on another connection.
-                if (dead is { Chain: { } chain, HasOpenRequests: true } && options.TimeProvider.GetElapsedTime(dead.LastReceivedAt) < SwitchLimits.SilenceTimeout)
+                if (
+                    dead is { Chain: { } chain, HasOpenRequests: true }
+                    && options.TimeProvider.GetElapsedTime(dead.LastReceivedAt) < SwitchLimits.SilenceTimeout
+                )
                 {
                     chain.MarkStalled();
                     continue;
@@ -84,15 +87,10 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
     public async Task<bool> IsResponsiveAsync(PeerConnection connection, CancellationToken cancellationToken)
     {
         StartCheck(connection.RemotePeer);
-        try
-        {
-            await connection.ProbeAsync().WaitAsync(connection.ProbeDelay, options.TimeProvider, cancellationToken).ConfigureAwait(false);
-            return connection.IsUsable;
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
+        var probe = connection.ProbeAsync();
+        await probe.WaitAsync(connection.ProbeDelay, options.TimeProvider, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        return probe.IsCompleted && connection.IsUsable;
     }
 
     /// <summary>Opens a stream. Returns null if the connection becomes unresponsive and a better connection is available.</summary>

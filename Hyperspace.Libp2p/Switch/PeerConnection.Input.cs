@@ -32,15 +32,12 @@ internal sealed partial class PeerConnection : IYamuxHost
                 }
             }
 
-            bool flush;
-            lock (_gate)
+            using (Sending())
             {
                 OnDataReceived();
                 CountBuffers();
-                flush = BeginFlush();
             }
 
-            StartFlush(flush);
             if (!await _channel.FillAsync(ClosedToken).ConfigureAwait(false))
             {
                 return new IOException("The remote peer closed the connection.");

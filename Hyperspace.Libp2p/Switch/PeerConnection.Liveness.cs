@@ -64,8 +64,7 @@ internal sealed partial class PeerConnection
     public Task ProbeAsync()
     {
         Task response;
-        bool flush;
-        lock (_gate)
+        using (Sending())
         {
             if (_fault is not null)
             {
@@ -82,30 +81,20 @@ internal sealed partial class PeerConnection
             response = (_pendingProbe ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             OnResponseExpected();
             _session.Ping(Now);
-            flush = BeginFlush();
         }
 
-        StartFlush(flush);
         return response;
     }
 
     /// <inheritdoc cref="Yamux.YamuxSession.ConfirmReceipt"/>
     public void ConfirmReceipt()
     {
-        bool flush;
-        lock (_gate)
+        using var sending = Sending();
+        if (_fault is null)
         {
-            if (_fault is not null)
-            {
-                return;
-            }
-
             _session.ConfirmReceipt();
             _deferredBytes = 0;
-            flush = BeginFlush();
         }
-
-        StartFlush(flush);
     }
 
     /// <summary>Aborts a dead connection without sending GoAway.</summary>

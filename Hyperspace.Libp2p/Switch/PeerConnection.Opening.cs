@@ -43,7 +43,7 @@ internal sealed partial class PeerConnection
 
         try
         {
-            stream.Protocol = await stream.NegotiateAsync(proposal, _options.NegotiationTimeout, _time, cancellationToken).ConfigureAwait(false);
+            stream.Protocol = await stream.NegotiateAsync(proposal, SwitchLimits.NegotiationTimeout, _time, cancellationToken).ConfigureAwait(false);
             return stream;
         }
         catch
@@ -58,10 +58,10 @@ internal sealed partial class PeerConnection
     public async Task<IOException?> CompleteNegotiationAsync(PeerStream stream, IByteChannel channel, MultistreamDialer proposal)
     {
         // Flush the proposal, in case the caller reads before writing.
-        ExecuteAndFlush(stream, static (_, _) => { });
+        Sending().Dispose();
         try
         {
-            await channel.NegotiateAsync(proposal, _options.NegotiationTimeout, _time, CancellationToken.None, isStarted: true).ConfigureAwait(false);
+            await channel.NegotiateAsync(proposal, SwitchLimits.NegotiationTimeout, _time, CancellationToken.None, isStarted: true).ConfigureAwait(false);
             return null;
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)

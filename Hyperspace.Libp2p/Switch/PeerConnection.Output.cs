@@ -54,8 +54,7 @@ internal sealed partial class PeerConnection
         {
             Task? wait = null;
             TaskCompletionSource? turn = null;
-            bool flush;
-            lock (_gate)
+            using (Sending())
             {
                 if (!stream.IsWritable)
                 {
@@ -95,10 +94,8 @@ internal sealed partial class PeerConnection
                 }
 
                 CountBuffers();
-                flush = BeginFlush();
             }
 
-            StartFlush(flush);
             if (wait is null)
             {
                 return;
@@ -140,24 +137,23 @@ internal sealed partial class PeerConnection
         && !IsLoopback
         && !IsRelayed;
 
-    private bool BeginFlush()
+    /// <summary>Takes the lock. Disposing the result releases it, and sends the frames that were added meanwhile.</summary>
+    private SendScope Sending(bool flushes = true)
     {
-        if (_flushing || _fault is not null || _pending.Length == _deferredBytes)
-        {
-            return false;
-        }
-
-        _flushing = true;
-        return true;
+        _gate.Enter();
+        return new SendScope(this, flushes);
     }
 
     /// <summary>
     /// Starts sending the buffered frames. If the connection was idle, they are sent on the calling thread, which gives the lowest latency for a single
     /// message. During a burst, they are sent from the thread pool so that more frames are batched into each send.
     /// </summary>
-    private void StartFlush(bool begun)
+    private void ExitAndFlush(bool flushes)
     {
-        if (!begun)
+        flushes &= !_flushing && _fault is null && _pending.Length != _deferredBytes;
+        _flushing |= flushes;
+        _gate.Exit();
+        if (!flushes)
         {
             return;
         }
@@ -250,5 +246,10 @@ internal sealed partial class PeerConnection
                 WakeNextWriter();
             }
         }
+    }
+
+    private readonly ref struct SendScope(PeerConnection connection, bool flushes)
+    {
+        public void Dispose() => connection.ExitAndFlush(flushes);
     }
 }

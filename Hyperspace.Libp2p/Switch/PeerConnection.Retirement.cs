@@ -8,7 +8,7 @@ internal sealed partial class PeerConnection
     // The remote peer normally closes a retired connection much earlier.
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
-    private CancellationTokenSource? _moveRequested;
+    private CancellationTokenSource _moveRequested = new();
     private long _retiredAt;
 
     /// <summary>Whether the connection passes through a relay.</summary>
@@ -27,16 +27,7 @@ internal sealed partial class PeerConnection
         : 0;
 
     /// <inheritdoc cref="IPeerStream.MoveRequested"/>
-    public CancellationToken MoveRequested
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return (_moveRequested ??= new CancellationTokenSource()).Token;
-            }
-        }
-    }
+    public CancellationToken MoveRequested => Volatile.Read(ref _moveRequested).Token;
 
     /// <summary>
     /// Returns whether this connection makes another connection redundant. If both have the same rank, the same side must have dialed both. Otherwise, the
@@ -48,35 +39,23 @@ internal sealed partial class PeerConnection
         : !Inbound && !other.Inbound && StartedAt < other.StartedAt && RemoteAddress.Equals(other.RemoteAddress);
 
     /// <summary>Asks the open streams to continue on another connection.</summary>
-    public void RequestMove()
-    {
-        CancellationTokenSource? requested;
-        lock (_gate)
-        {
-            (requested, _moveRequested) = (_moveRequested, null);
-        }
-
-        _ = requested?.CancelAsync();
-    }
+    public void RequestMove() => _ = Interlocked.Exchange(ref _moveRequested, new()).CancelAsync();
 
     /// <summary>
     /// Asks the open streams to move, or sends GoAway if there are none. Streams that the remote peer opens before it receives the GoAway are still served.
     /// </summary>
     public void Retire()
     {
-        var flush = false;
-        lock (_gate)
+        using (Sending())
         {
             if (IsUsable && _session.StreamCount == 0)
             {
                 _retiredAt = _time.GetTimestamp();
                 _session.Drain();
                 OnActivity();
-                flush = BeginFlush();
             }
         }
 
-        StartFlush(flush);
         RequestMove();
     }
 

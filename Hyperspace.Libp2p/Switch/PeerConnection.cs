@@ -160,17 +160,14 @@ internal sealed partial class PeerConnection
     /// <summary>Runs the connection until it closes. Does not throw.</summary>
     public async Task RunAsync()
     {
-        bool flush;
-        lock (_gate)
+        using (Sending())
         {
             _ticks = _time.CreateTimer(_ => Tick(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             ScheduleTick(TickPeriod);
             CountBuffers();
             _session.Ping(Now);
-            flush = BeginFlush();
         }
 
-        StartFlush(flush);
         IOException reason;
         try
         {
@@ -203,8 +200,7 @@ internal sealed partial class PeerConnection
     /// <summary>Sends GoAway, flushes pending frames for up to one second, and closes the connection.</summary>
     public async Task CloseAsync(YamuxGoAway reason = YamuxGoAway.Normal, IOException? fault = null)
     {
-        bool flush;
-        lock (_gate)
+        using (Sending())
         {
             if (_fault is not null)
             {
@@ -212,19 +208,9 @@ internal sealed partial class PeerConnection
             }
 
             _session.GoAway(reason);
-            flush = BeginFlush();
         }
 
-        StartFlush(flush);
-        try
-        {
-            await WaitForDrainAsync().WaitAsync(GoAwayTimeout, _time, CancellationToken.None).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            _logger.LogDebug("Timed out sending GoAway to {Peer}", RemotePeer);
-        }
-
+        await WaitForDrainAsync().WaitAsync(GoAwayTimeout, _time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Abort(fault ?? new IOException("The connection was closed by this peer."));
     }
 
@@ -257,93 +243,76 @@ internal sealed partial class PeerConnection
 
     // Operations called by streams. Each updates the session under the lock and flushes the resulting frames.
 
-    public void CloseWrite(PeerStream stream) => ExecuteAndFlush(stream, static (connection, s) =>
-        {
-            s.ThrowIfFaulted();
-            connection._session.CloseWrite(s.State);
-            s.OpenWindow();
-        });
+    public void CloseWrite(PeerStream stream)
+    {
+        using var sending = Sending();
+        OnActivity();
+        stream.ThrowIfFaulted();
+        _session.CloseWrite(stream.State);
+        stream.OpenWindow();
+    }
 
-    public void Reset(PeerStream stream) => ExecuteAndFlush(stream, static (connection, s) =>
+    public void Reset(PeerStream stream)
+    {
+        using var sending = Sending();
+        OnActivity();
+        if (_fault is null)
         {
-            if (connection._fault is null)
+            var isUnanswered = stream.State is { Inbound: false, Acknowledged: false };
+            _session.Reset(stream.State);
+            if (isUnanswered)
             {
-                var isUnanswered = s.State is { Inbound: false, Acknowledged: false };
-                connection._session.Reset(s.State);
-                if (isUnanswered)
-                {
-                    // The remote peer need not answer a stream that was reset, and would then look unresponsive.
-                    connection._session.Ping(connection.Now);
-                }
+                // The remote peer need not answer a stream that was reset, and would then look unresponsive.
+                _session.Ping(Now);
             }
+        }
 
-            s.Fault(new IOException("The stream was reset by this peer."));
-            ReleaseSlotIfDisposed(s);
-        });
+        stream.Fault(new IOException("The stream was reset by this peer."));
+        ReleaseSlotIfDisposed(stream);
+    }
 
     /// <summary>Releases a disposed stream. Sends FIN if it was not sent yet, and discards any data that still arrives.</summary>
-    public void Release(PeerStream stream) => ExecuteAndFlush(stream, static (connection, s) =>
+    public void Release(PeerStream stream)
+    {
+        using var sending = Sending();
+        OnActivity();
+        if (_fault is null)
         {
-            if (connection._fault is null)
+            if (!stream.State.IsRemoved)
             {
-                if (!s.State.IsRemoved)
-                {
-                    var canDefer = connection.CanDeferFin(s);
-                    connection._session.CloseWrite(s.State);
-                    connection._deferredBytes = canDefer ? connection._pending.Length : 0;
-                }
-
-                connection._session.Discard(s.State, connection.Now);
+                var canDefer = CanDeferFin(stream);
+                _session.CloseWrite(stream.State);
+                _deferredBytes = canDefer ? _pending.Length : 0;
             }
 
-            // A stream that waits for the remote peer's FIN still uses memory.
-            s.Lease?.End(keepsSlot: !s.State.IsRemoved);
-            connection._exemptStreams -= s.IsExempt ? 1 : 0;
-            s.IsExempt = false;
-            connection.EndCounting(s);
-            s.EndOfInput();
-        });
+            _session.Discard(stream.State, Now);
+        }
+
+        // A stream that waits for the remote peer'stream FIN still uses memory.
+        stream.Lease?.End(keepsSlot: !stream.State.IsRemoved);
+        _exemptStreams -= stream.IsExempt ? 1 : 0;
+        stream.IsExempt = false;
+        EndCounting(stream);
+        stream.EndOfInput();
+    }
 
     public void Consumed(PeerStream stream, uint count)
     {
-        bool flush;
-        lock (_gate)
+        using var sending = Sending();
+        if (_fault is null)
         {
-            if (_fault is not null)
-            {
-                return;
-            }
-
             _session.Consumed(stream.State, count, Now);
-            flush = BeginFlush();
         }
-
-        StartFlush(flush);
     }
 
     public void GrowWindow(PeerStream stream, uint size, bool isSpeculative)
     {
-        // On loopback a window update costs no time.
-        if (isSpeculative && IsLoopback)
+        // A speculative window leaves with the request. On loopback it is not needed, because a window update costs no time.
+        using var sending = Sending(flushes: !isSpeculative);
+        if (_fault is null && !(isSpeculative && IsLoopback))
         {
-            return;
-        }
-
-        bool flush;
-        lock (_gate)
-        {
-            if (_fault is not null)
-            {
-                return;
-            }
-
             _session.GrowWindow(stream.State, size, isSpeculative);
-
-            // A speculative window leaves with the request.
-            flush = !isSpeculative && BeginFlush();
         }
-
-        StartFlush(flush);
     }
 
     private static void ReleaseSlotIfDisposed(PeerStream stream)
@@ -361,19 +330,6 @@ internal sealed partial class PeerConnection
             _buffers ??= Strangers.CreateLease(this);
             _buffers?.TryHold(_channel.MinimizeBuffers() + (_flushing ? _pending.Length + _spare.Length : 0), isAllocated: true);
         }
-    }
-
-    private void ExecuteAndFlush(PeerStream stream, Action<PeerConnection, PeerStream> action)
-    {
-        bool flush;
-        lock (_gate)
-        {
-            action(this, stream);
-            OnActivity();
-            flush = BeginFlush();
-        }
-
-        StartFlush(flush);
     }
 
     // Ticks are aligned to whole seconds, so that 1,000 connections wake the process once per second instead of 200 times.
@@ -395,9 +351,9 @@ internal sealed partial class PeerConnection
 
     private void Tick()
     {
-        var (flush, isUnresponsive) = (false, false);
+        var isUnresponsive = false;
         IOException? end = null;
-        lock (_gate)
+        using (Sending())
         {
             if (_fault is not null)
             {
@@ -415,7 +371,6 @@ internal sealed partial class PeerConnection
                 ScheduleTick(_awaitingResponseSince != 0 || _session.GoingAway || due - Now < TickPeriod ? TickPeriod : due - Now + TimeSpan.FromSeconds(1));
                 isUnresponsive = IsResponseOverdue();
                 _deferredBytes = 0;
-                flush = BeginFlush();
                 if (IsDrained())
                 {
                     end = new IOException("The connection was closed after a GoAway.");
@@ -427,7 +382,6 @@ internal sealed partial class PeerConnection
             }
         }
 
-        StartFlush(flush);
         if (end is not null)
         {
             Abort(end);

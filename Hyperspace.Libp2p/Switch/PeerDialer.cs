@@ -111,11 +111,11 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
             ObjectDisposedException.ThrowIf(host.IsDisposed, host);
 
             // Do not reuse a completed dial, because its connection may have closed since.
-            if (!_dials.TryGetValue(key, out shared) || shared.IsCompleted)
+            _dials.Where(other => other.Value.IsCompleted).ToList().ForEach(other => _dials.Remove(other.Key));
+            if (!_dials.TryGetValue(key, out shared))
             {
-                shared = Task.Run(dial, CancellationToken.None);
-                _dials[key] = shared;
-                host.Tasks.Run(() => RemoveCompletedDialAsync(key, shared));
+                Task started = _dials[key] = shared = Task.Run(dial, CancellationToken.None);
+                host.Tasks.Run(async () => await started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing));
             }
         }
 
@@ -126,18 +126,6 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
             throw new IOException("The switch is shutting down.", e);
-        }
-    }
-
-    private async Task RemoveCompletedDialAsync(string key, Task dial)
-    {
-        await dial.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        lock (_gate)
-        {
-            if (_dials.TryGetValue(key, out var current) && current == dial)
-            {
-                _dials.Remove(key);
-            }
         }
     }
 
@@ -162,7 +150,11 @@ internal sealed class PeerDialer(Libp2pSwitch host, SwitchOptions options, HostR
         var dial = DialPeerAsync(peer, cancellationToken);
         _ = dial.ContinueWith(static failed => failed.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         var timeout = host.Responsiveness.GetRoundTrip(peer) is { } roundTrip ? PeerResponsiveness.GetLostTimeout(roundTrip) : TimeSpan.MaxValue;
-        for (var waited = TimeSpan.Zero; host.Recovery.IsActive && (!dial.IsCompleted || (dial.IsFaulted && host.Recovery.IsRecovering(peer))); waited += PollInterval)
+        for (
+            var waited = TimeSpan.Zero;
+            host.Recovery.IsActive && (!dial.IsCompleted || (dial.IsFaulted && host.Recovery.IsRecovering(peer)));
+            waited += PollInterval
+        )
         {
             if (waited >= timeout && !host.IsBehindRelay(peer))
             {

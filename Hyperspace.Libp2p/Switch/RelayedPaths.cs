@@ -13,7 +13,7 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<(PeerId Peer, PeerId Relay), long> _limitedRelays = [];
+    private readonly OrderedDictionary<(PeerId Peer, PeerId? Relay), long> _limitedRelays = [];
 
     /// <summary>Starts a new connection's chain of circuits, if it has one.</summary>
     public void Start(PeerConnection connection, UpgradedConnection circuit)
@@ -56,7 +56,9 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
         {
             host.Tasks.Run(connection.CloseIfDrainedAsync);
         }
-        else if (host.GetConnections(connection.RemotePeer).Any(c => c is { IsIdentified: true, IsUsable: true, HasPendingProbe: false } && c.Replaces(connection)))
+        else if (
+            host.GetConnections(connection.RemotePeer).Any(c => c is { IsIdentified: true, IsUsable: true, HasPendingProbe: false } && c.Replaces(connection))
+        )
         {
             connection.Retire();
         }
@@ -95,9 +97,13 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
             // A relay that ends every circuit immediately must not cause a flood of dials.
             for (var failures = connection.LastReceivedAt < openedAt ? 1 : 0; !closed.IsCancellationRequested; failures++)
             {
-                await Task.Delay(RetryDelay * Math.Min(failures, connection.HasOpenRequests ? 2 : 20), time, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(RetryDelay * Math.Min(failures, connection.HasOpenRequests ? 2 : 20), time, closed)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 var isWanted = !closed.IsCancellationRequested && (connection.IsUsable || connection.StreamCount > 0);
-                if (isWanted && await TryDialAsync(connection, triesAllRelays: failures > 0 || chain.IsBroken || chain.IsStalled).ConfigureAwait(false) is { } next)
+                if (
+                    isWanted
+                    && await TryDialAsync(connection, triesAllRelays: failures > 0 || chain.IsBroken || chain.IsStalled).ConfigureAwait(false) is { } next
+                )
                 {
                     limit = next.Limit;
                     Continue(connection, next, age.TimedOut || chain.IsStalled ? ChainFrameKind.Replace : ChainFrameKind.Extend);
@@ -119,7 +125,9 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
         {
             // The caller's schedule replaces the backoff.
             host.Dialer.Backoff.RecordSuccess(peer);
-            var circuit = await host.Dialer.DialAnyAsync(peer, (triesAllRelays ? GetRelayAddresses(peer) : []).Union([connection.RemoteAddress])).ConfigureAwait(false);
+            var circuit = await host
+                .Dialer.DialAnyAsync(peer, (triesAllRelays ? GetRelayAddresses(peer) : []).Union([connection.RemoteAddress]))
+                .ConfigureAwait(false);
             if (circuit.IsChained)
             {
                 return circuit;
@@ -176,7 +184,8 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
                     return;
                 }
 
-                await host.Dials.ShareDialAsync(
+                await host
+                    .Dials.ShareDialAsync(
                         $"upgrade {peer}",
                         async () => host.Dials.AddDialedConnection(await host.Dialer.DialAnyAsync(peer, untried).ConfigureAwait(false)),
                         host.Stopped
@@ -196,8 +205,7 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
     {
         lock (_gate)
         {
-            return GetRelay(address) is not { } relay
-                || (_limitedRelays.TryGetValue((peer, relay), out var seenAt) && options.TimeProvider.GetElapsedTime(seenAt) < LimitedRelayRetryInterval);
+            return _limitedRelays.TryGetValue((peer, GetRelay(address)), out var at) && options.TimeProvider.GetElapsedTime(at) < LimitedRelayRetryInterval;
         }
     }
 

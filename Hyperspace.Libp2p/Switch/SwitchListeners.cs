@@ -17,7 +17,7 @@ internal sealed class SwitchListeners(Libp2pSwitch host, SwitchOptions options, 
     private readonly OrderedDictionary<string, Multiaddr[]> _announced = [];
     private readonly InboundConnectionLimiter _inboundLimiter = new(
         new InboundLimits(options.InboundUpgradesPerSecond, options.MaxInboundUpgrades),
-        new InboundLimits(options.InboundUpgradesPerSecondPerIp, options.MaxInboundUpgradesPerIp),
+        new InboundLimits(SwitchLimits.InboundUpgradesPerSecondPerIp, options.MaxInboundUpgradesPerIp),
         options.TimeProvider
     );
 

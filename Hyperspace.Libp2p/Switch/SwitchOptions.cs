@@ -97,9 +97,6 @@ public sealed record SwitchOptions
     /// <summary>The interval between checks for too many connections.</summary>
     public TimeSpan TrimInterval { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <inheritdoc cref="SwitchLimits.MaxConnectionsPerPeer"/>
-    public int MaxConnectionsPerPeer { get; init; } = SwitchLimits.MaxConnectionsPerPeer;
-
     /// <inheritdoc cref="SwitchLimits.MaxConnectionsPerIp"/>
     public int MaxConnectionsPerIp { get; init; } = SwitchLimits.MaxConnectionsPerIp;
 
@@ -112,17 +109,11 @@ public sealed record SwitchOptions
     /// <inheritdoc cref="SwitchLimits.InboundUpgradesPerSecond"/>
     public int InboundUpgradesPerSecond { get; init; } = SwitchLimits.InboundUpgradesPerSecond;
 
-    /// <inheritdoc cref="SwitchLimits.InboundUpgradesPerSecondPerIp"/>
-    public int InboundUpgradesPerSecondPerIp { get; init; } = SwitchLimits.InboundUpgradesPerSecondPerIp;
-
     /// <summary>The networks that are exempt from the per-IP limits. Defaults to loopback, which proxies, clusters and tests connect from.</summary>
     public IReadOnlyList<IPNetwork> ExemptNetworks { get; init; } = [IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("::1/128")];
 
     /// <inheritdoc cref="SwitchLimits.MaxDials"/>
     public int MaxDials { get; init; } = SwitchLimits.MaxDials;
-
-    /// <inheritdoc cref="SwitchLimits.MaxAddressesPerDial"/>
-    public int MaxAddressesPerDial { get; init; } = SwitchLimits.MaxAddressesPerDial;
 
     /// <summary>The delay before a peer's next address is dialed in parallel (RFC 8305 recommends 250 ms).</summary>
     public TimeSpan DialStagger { get; init; } = TimeSpan.FromMilliseconds(250);
@@ -136,17 +127,11 @@ public sealed record SwitchOptions
     /// <summary>The upper limit for the redial delay, which starts at <see cref="DialBackoff"/> and doubles with each failed dial.</summary>
     public TimeSpan MaxDialBackoff { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <inheritdoc cref="SwitchLimits.MaxDialFailures"/>
-    public int MaxDialFailures { get; init; } = SwitchLimits.MaxDialFailures;
-
     /// <inheritdoc cref="SwitchLimits.UpgradeTimeout"/>
     public TimeSpan UpgradeTimeout { get; init; } = SwitchLimits.UpgradeTimeout;
 
     /// <inheritdoc cref="SwitchLimits.ConnectTimeout"/>
     public TimeSpan ConnectTimeout { get; init; } = SwitchLimits.ConnectTimeout;
-
-    /// <inheritdoc cref="SwitchLimits.NegotiationTimeout"/>
-    public TimeSpan NegotiationTimeout { get; init; } = SwitchLimits.NegotiationTimeout;
 
     /// <inheritdoc cref="SwitchLimits.IdentifyTimeout"/>
     public TimeSpan IdentifyTimeout { get; init; } = SwitchLimits.IdentifyTimeout;

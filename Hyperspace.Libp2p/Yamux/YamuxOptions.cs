@@ -21,9 +21,6 @@ internal sealed record YamuxOptions
     /// <inheritdoc cref="YamuxLimits.UnreadBudget"/>
     public long UnreadBudget { get; init; } = YamuxLimits.UnreadBudget;
 
-    /// <inheritdoc cref="YamuxLimits.MaxFrameSize"/>
-    public int MaxFrameSize { get; init; } = YamuxLimits.MaxFrameSize;
-
     /// <summary>The interval between keep-alive pings.</summary>
     public TimeSpan KeepAliveInterval { get; init; } = TimeSpan.FromSeconds(30);
 

@@ -65,7 +65,7 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
             throw new InvalidOperationException("The stream is closed for writing.");
         }
 
-        var count = (int)Math.Min(Math.Min((uint)data.Length, stream.SendWindow), (uint)options.MaxFrameSize);
+        var count = (int)Math.Min(Math.Min((uint)data.Length, stream.SendWindow), (uint)YamuxLimits.MaxFrameSize);
         if (count > 0)
         {
             stream.SendWindow -= (uint)count;

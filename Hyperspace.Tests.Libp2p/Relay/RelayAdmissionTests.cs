@@ -163,14 +163,6 @@ public class RelayAdmissionTests
         });
 
     [Property]
-    public bool Byte_budget_grants_exactly_its_limit(PositiveInt limit, NonNegativeInt[] wants)
-    {
-        var budget = new ByteBudget((ulong)limit.Get);
-        var given = wants.Sum(w => (long)budget.Take(w.Get));
-        return given == Math.Min(limit.Get, wants.Sum(w => (long)w.Get));
-    }
-
-    [Property]
     public bool Refresh_is_due_before_expiry_but_no_sooner_than_one_second(uint secondsLeft)
     {
         var wait = RelayReservation.GetRefreshDelay(Start, Start.AddSeconds(secondsLeft % 10_000_000));

@@ -104,7 +104,7 @@ public class YamuxSessionTests
         }
 
         Assert.Equal(256 * 1024, written);
-        Assert.All(_host.Frames.Where(f => f.Type == YamuxType.Data), f => Assert.InRange(f.Length, 1u, (uint)Options.MaxFrameSize));
+        Assert.All(_host.Frames.Where(f => f.Type == YamuxType.Data), f => Assert.InRange(f.Length, 1u, (uint)YamuxLimits.MaxFrameSize));
         Receive(YamuxType.WindowUpdate, YamuxFlags.Ack, stream.Id, 10);
         Assert.Equal([stream.Id], _host.WindowsOpened);
         Assert.Equal(10, _listener.Write(stream, data.AsSpan(written)));

@@ -331,7 +331,6 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private sealed record SyncCompleted(Link Link, bool PullBack, string? Error);
 
-
     private sealed record SyncDue;
 
     private sealed record PruneDue;

@@ -270,10 +270,7 @@ internal sealed class RemoteToolStream(
             _chargedMicro = e.IsUnsent ? 0 : _chargedMicro;
             return deadline.IsCancellationRequested
                 ? TimedOut("The stream")
-                : new Refusal(
-                    ErrorCodes.PeerUnreachable,
-                    $"The stream was interrupted: {e.Message}"
-                );
+                : new Refusal(ErrorCodes.PeerUnreachable, $"The stream was interrupted: {e.Message}");
         }
         catch (InvalidProtocolBufferException e)
         {
