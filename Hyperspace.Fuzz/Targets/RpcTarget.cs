@@ -67,14 +67,7 @@ internal static class RpcTarget
                 CallId = 7,
             }.ToByteArray(),
         ];
-        yield return
-        [
-            1,
-            .. new Response
-            {
-                Duplicate = new Duplicate(),
-            }.ToByteArray(),
-        ];
+        yield return [1, .. new Response { Duplicate = new Duplicate() }.ToByteArray()];
         yield return
         [
             0,

@@ -47,6 +47,9 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     /// <summary>Whether nothing has arrived since <see cref="MarkStalled"/>.</summary>
     public bool IsStalled { get; private set; }
 
+    /// <summary>Whether the newest circuit ended before it carried a frame from the remote peer.</summary>
+    public bool WasRejected { get; private set; }
+
     /// <summary>Returns whether a circuit has room for its handshake and several segments.</summary>
     public static bool CanUse(RelayLimit limit) => limit.Bytes is 0 or >= 4 * SegmentBytes;
 
@@ -72,7 +75,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
         {
             _circuits.SkipLast(kind == ChainFrameKind.Replace ? 0 : SwitchLimits.MaxCircuitsPerConnection - 1).ToList().ForEach(Remove);
             _circuits.Add(circuit);
-            IsStalled = false;
+            IsStalled = WasRejected = false;
             _end.Restart(_isClosed ? CloseTimeout : Timeout.InfiniteTimeSpan);
         }
 
@@ -284,6 +287,7 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
 
         // The last acknowledgment may have been lost too.
         _bytesToAcknowledge = AckBytes;
+        WasRejected |= circuit.Received == HandshakeBytes && !circuit.IsFull;
         circuit.Removed.SetResult();
         if (IsBroken && !_isClosed)
         {

@@ -397,8 +397,9 @@ public sealed class RelayReservationManager : IAsyncDisposable
             if (peer.Protocols.Contains(RelayMessages.HopProtocol))
             {
                 Volatile.Write(ref owner._scanRequested, 1);
-                owner.Wake();
             }
+
+            owner.Wake();
         }
 
         public void PeerDisconnected(PeerId peer) => owner.Wake();

@@ -53,7 +53,7 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
             {
                 // The requests can continue on another circuit, but not on another connection.
                 if (
-                    dead is { Chain: { } chain, HasOpenRequests: true }
+                    dead is { Chain: { } chain, CarriesRequests: true }
                     && options.TimeProvider.GetElapsedTime(dead.LastReceivedAt) < SwitchLimits.SilenceTimeout
                 )
                 {

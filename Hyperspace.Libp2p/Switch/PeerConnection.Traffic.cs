@@ -22,6 +22,9 @@ internal sealed partial class PeerConnection
     /// <summary>Whether a user-facing call is in flight in either direction.</summary>
     public bool HasOpenCalls => Volatile.Read(ref _openCalls) > 0;
 
+    /// <summary>Whether an RPC is in flight or still arriving. A limited connection has no other lasting streams.</summary>
+    public bool CarriesRequests => HasOpenRequests || (Limited && StreamCount > 0);
+
     private long LastCallAt { get; set; }
 
     private long LastOutboundCallAt { get; set; }

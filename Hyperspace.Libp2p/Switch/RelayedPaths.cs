@@ -86,7 +86,6 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
         var (time, closed) = (options.TimeProvider, connection.ClosedToken);
         while (!closed.IsCancellationRequested)
         {
-            var openedAt = time.GetTimestamp();
             using var age = new TimedCancellation(limit.Duration.TotalDays is > 0 and < 1 ? limit.Duration * 0.75 : Timeout.InfiniteTimeSpan, time, closed);
             await chain.WaitForDemandAsync(age.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (age.TimedOut && !IsNeeded(connection))
@@ -95,9 +94,9 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
             }
 
             // A relay that ends every circuit immediately must not cause a flood of dials.
-            for (var failures = connection.LastReceivedAt < openedAt ? 1 : 0; !closed.IsCancellationRequested; failures++)
+            for (var failures = chain.WasRejected ? 1 : 0; !closed.IsCancellationRequested; failures++)
             {
-                await Task.Delay(RetryDelay * Math.Min(failures, connection.HasOpenRequests ? 2 : 20), time, closed)
+                await Task.Delay(RetryDelay * Math.Min(failures, connection.CarriesRequests ? 2 : 20), time, closed)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 var isWanted = !closed.IsCancellationRequested && (connection.IsUsable || connection.StreamCount > 0);
                 if (
@@ -110,7 +109,7 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
                     break;
                 }
 
-                if (chain.IsBroken && !connection.HasOpenRequests)
+                if (chain.IsBroken && !connection.CarriesRequests)
                 {
                     connection.AbortAsDead();
                 }
