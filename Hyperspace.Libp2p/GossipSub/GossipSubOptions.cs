@@ -20,9 +20,6 @@ public sealed record GossipSubOptions
     /// <summary>A function that returns the label under which a topic's messages are counted. It must map all topics to a few labels.</summary>
     public Func<string, string> GetTrafficLabel { get; init; } = static _ => "gossip/other";
 
-    /// <inheritdoc cref="GossipSubLimits.MaxRpcSize"/>
-    public int MaxRpcSize { get; init; } = GossipSubLimits.MaxRpcSize;
-
     /// <inheritdoc cref="GossipSubLimits.MaxControlRpcSize"/>
     public int MaxControlRpcSize { get; init; } = GossipSubLimits.MaxControlRpcSize;
 
@@ -46,9 +43,6 @@ public sealed record GossipSubOptions
 
     /// <inheritdoc cref="GossipSubLimits.ConnectTimeout"/>
     public TimeSpan ConnectTimeout { get; init; } = GossipSubLimits.ConnectTimeout;
-
-    /// <inheritdoc cref="GossipSubLimits.MaxConcurrentConnects"/>
-    public int MaxConcurrentConnects { get; init; } = GossipSubLimits.MaxConcurrentConnects;
 
     /// <summary>The initial delay before reopening a failed outbound stream. The delay doubles after each failure, up to 32 times this value.</summary>
     public TimeSpan ReopenDelay { get; init; } = TimeSpan.FromMilliseconds(500);

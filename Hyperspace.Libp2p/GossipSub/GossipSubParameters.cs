@@ -95,12 +95,6 @@ public sealed record GossipSubParameters
     /// <summary>The number of peers added by each opportunistic graft.</summary>
     public int OpportunisticGraftPeers { get; init; } = 2;
 
-    /// <inheritdoc cref="GossipSubLimits.MaxIHaveLength"/>
-    public int MaxIHaveLength { get; init; } = GossipSubLimits.MaxIHaveLength;
-
-    /// <inheritdoc cref="GossipSubLimits.MaxIHaveMessages"/>
-    public int MaxIHaveMessages { get; init; } = GossipSubLimits.MaxIHaveMessages;
-
     /// <summary>
     /// The time that a peer has to deliver a message requested with IWANT. A peer that misses this deadline is penalized, because it advertised a message and
     /// did not deliver it.
@@ -125,14 +119,8 @@ public sealed record GossipSubParameters
     /// <summary>The maximum number of peers suggested in one PRUNE message (peer exchange). The limit applies to both sent and received messages.</summary>
     public int PxPeers { get; init; } = 16;
 
-    /// <inheritdoc cref="GossipSubLimits.MaxPxConnects"/>
-    public int MaxPxConnects { get; init; } = GossipSubLimits.MaxPxConnects;
-
     /// <summary>The minimum payload size, in bytes, at which a received message causes this peer to send IDONTWANT to its mesh peers.</summary>
     public int IDontWantMinSize { get; init; } = 512;
-
-    /// <inheritdoc cref="GossipSubLimits.MaxIDontWantIds"/>
-    public int MaxIDontWantIds { get; init; } = GossipSubLimits.MaxIDontWantIds;
 
     /// <summary>The number of heartbeats for which a received IDONTWANT stays in effect.</summary>
     public int IDontWantHeartbeats { get; init; } = 3;
@@ -148,14 +136,8 @@ public sealed record GossipSubParameters
     /// </summary>
     public int DirectConnectTicks { get; init; } = 300;
 
-    /// <inheritdoc cref="GossipSubLimits.MaxMessageSize"/>
-    public int MaxMessageSize { get; init; } = GossipSubLimits.MaxMessageSize;
-
     /// <inheritdoc cref="GossipSubLimits.MaxTopicLength"/>
     public int MaxTopicLength { get; init; } = GossipSubLimits.MaxTopicLength;
-
-    /// <inheritdoc cref="GossipSubLimits.MaxTopicsPerPeer"/>
-    public int MaxTopicsPerPeer { get; init; } = GossipSubLimits.MaxTopicsPerPeer;
 
     /// <summary>
     /// A filter that decides which topics are allowed, or null to allow all topics. If a topic is not allowed, it cannot be subscribed to locally, and remote

@@ -10,7 +10,7 @@ internal sealed partial class GossipSubRouter
         }
 
         peer.IHaveRpcs++;
-        if (peer.IHaveRpcs > _parameters.MaxIHaveMessages)
+        if (peer.IHaveRpcs > GossipSubLimits.MaxIHaveMessages)
         {
             return;
         }
@@ -39,7 +39,7 @@ internal sealed partial class GossipSubRouter
             return;
         }
 
-        KeepRandomSubset(wanted, _parameters.MaxIHaveLength - peer.IWantIdCount);
+        KeepRandomSubset(wanted, GossipSubLimits.MaxIHaveLength - peer.IWantIdCount);
         if (wanted.Count == 0)
         {
             return;
@@ -69,7 +69,7 @@ internal sealed partial class GossipSubRouter
 
     private void OnIDontWant(PeerState peer, List<ReadOnlyMemory<byte>>? ids)
     {
-        var remaining = _parameters.MaxIDontWantIds - peer.IDontWantIdCount;
+        var remaining = GossipSubLimits.MaxIDontWantIds - peer.IDontWantIdCount;
         if (ids is null || remaining <= 0)
         {
             return;
@@ -147,7 +147,7 @@ internal sealed partial class GossipSubRouter
     private void ConnectPxPeers(IReadOnlyList<PxPeer> pxPeers, List<GossipEffect> effects)
     {
         var candidates = pxPeers.Where(p => p.Peer != _local && !_peers.ContainsKey(p.Peer)).DistinctBy(static p => p.Peer).ToList();
-        KeepRandomSubset(candidates, Math.Min(_parameters.PxPeers, _parameters.MaxPxConnects - _pxConnects));
+        KeepRandomSubset(candidates, Math.Min(_parameters.PxPeers, GossipSubLimits.MaxPxConnects - _pxConnects));
         _pxConnects += candidates.Count;
         foreach (var (peer, record) in candidates)
         {

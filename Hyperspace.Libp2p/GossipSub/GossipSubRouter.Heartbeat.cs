@@ -152,11 +152,11 @@ internal sealed partial class GossipSubRouter
         foreach (var peer in _scratch)
         {
             var announced = ids;
-            if (ids.Count > _parameters.MaxIHaveLength)
+            if (ids.Count > GossipSubLimits.MaxIHaveLength)
             {
                 // Each peer receives a different random subset, so that together they cover all ids.
                 announced = [.. ids];
-                KeepRandomSubset(announced, _parameters.MaxIHaveLength);
+                KeepRandomSubset(announced, GossipSubLimits.MaxIHaveLength);
             }
 
             (GetPendingRpc(peer).IHave ??= []).Add(new IHave(topic.Name, announced));

@@ -63,7 +63,7 @@ internal sealed partial class GossipSubRouter
         && peer.Score >= _parameters.Score.GraylistThreshold
         && _topics.TryGetValue(message.Topic, out var topic)
         && topic.Joined
-        && message.Data.Length <= _parameters.MaxMessageSize
+        && message.Data.Length <= GossipSubLimits.MaxMessageSize
         && !_seen.Contains(message.Key);
 
     /// <summary>Penalizes a peer whose RPC was malformed or exceeded the size limit.</summary>
@@ -99,7 +99,7 @@ internal sealed partial class GossipSubRouter
             if (
                 subscription.Topic.Length == 0
                 || subscription.Topic.Length > _parameters.MaxTopicLength
-                || peer.Topics.Count >= _parameters.MaxTopicsPerPeer
+                || peer.Topics.Count >= GossipSubLimits.MaxTopicsPerPeer
                 || (_topics.Count >= GossipSubLimits.MaxStrangerTopics && !_topics.ContainsKey(subscription.Topic) && IsStranger(peer.Peer))
                 || _parameters.SubscriptionFilter?.Invoke(subscription.Topic) == false
             )
@@ -136,7 +136,7 @@ internal sealed partial class GossipSubRouter
             return;
         }
 
-        if (message.Data.Length > _parameters.MaxMessageSize || message.Authenticity == Authenticity.Invalid)
+        if (message.Data.Length > GossipSubLimits.MaxMessageSize || message.Authenticity == Authenticity.Invalid)
         {
             RejectFrom(peer, topic);
             return;

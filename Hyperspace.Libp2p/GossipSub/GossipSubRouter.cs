@@ -139,7 +139,7 @@ internal sealed partial class GossipSubRouter
             _cache.CollectIds(topic.Name, ids, _parameters.HistoryLength);
             if (ids.Count > 0)
             {
-                KeepRandomSubset(ids, _parameters.MaxIHaveLength);
+                KeepRandomSubset(ids, GossipSubLimits.MaxIHaveLength);
                 (GetPendingRpc(state).IHave ??= []).Add(new IHave(topic.Name, ids));
             }
         }

@@ -12,7 +12,7 @@ public sealed partial class GossipSubService
     private async Task ServeAsync(IPeerStream stream, CancellationToken cancellationToken)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stop.Token);
-        using var reader = new RpcFrameReader(stream, _options.MaxRpcSize);
+        using var reader = new RpcFrameReader(stream, GossipSubLimits.MaxRpcSize);
         var batch = new InboundBatch(_options);
         var inbox = new List<GossipEffect>();
         var peer = stream.RemotePeer;

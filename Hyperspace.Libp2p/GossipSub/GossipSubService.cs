@@ -54,7 +54,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         var random = _options.RandomSeed is { } seed ? new Random(seed) : new Random();
         _validators = new TopicValidators(_options.ValidationTimeout, _options.MaxConcurrentValidations, _options.TimeProvider, _options.Logger);
         _signatures = new GossipSignatureVerifier(_authors, _options.MaxVerifyParallelism);
-        _connects = new SemaphoreSlim(_options.MaxConcurrentConnects);
+        _connects = new SemaphoreSlim(GossipSubLimits.MaxConcurrentConnects);
         _router = new GossipSubRouter(_author.Peer, _options.Parameters, random, _authors, _validators.HasValidator, GetForwardableRecord)
         {
             IsStranger = network.IsStranger,
@@ -149,10 +149,10 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
     public async Task<ReadOnlyMemory<byte>> PublishAsync(string topic, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
         ValidateTopicName(topic);
-        if (data.Length > _options.Parameters.MaxMessageSize)
+        if (data.Length > GossipSubLimits.MaxMessageSize)
         {
             throw new ArgumentException(
-                $"The message is {data.Length} bytes; the maximum is {_options.Parameters.MaxMessageSize}. "
+                $"The message is {data.Length} bytes; the maximum is {GossipSubLimits.MaxMessageSize}. "
                     + $"Publish a hash of the content instead, and let peers fetch the content over RPC.",
                 nameof(data)
             );

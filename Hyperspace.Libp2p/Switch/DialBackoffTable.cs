@@ -9,8 +9,7 @@ namespace Hyperspace.Libp2p.Switch;
 internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBackoff, int maxEntries, TimeProvider time, Func<double> random)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<(PeerId Peer, Multiaddr Address), LinkedListNode<Entry>> _index = [];
-    private readonly LinkedList<Entry> _byAge = new();
+    private readonly OrderedDictionary<(PeerId Peer, Multiaddr Address), Entry> _index = [];
 
     public int Count
     {
@@ -28,12 +27,7 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
     {
         lock (_gate)
         {
-            if (!_index.TryGetValue((peer, address), out var node))
-            {
-                return TimeSpan.Zero;
-            }
-
-            var remaining = node.Value.Wait - time.GetElapsedTime(node.Value.At);
+            var remaining = _index.TryGetValue((peer, address), out var entry) ? entry.Wait - time.GetElapsedTime(entry.At) : TimeSpan.Zero;
             return remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero;
         }
     }
@@ -43,20 +37,12 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
     {
         lock (_gate)
         {
-            var failures = 1;
-            if (_index.Remove((peer, address), out var node))
+            var failures = _index.Remove((peer, address), out var last) ? last.Failures + 1 : 1;
+            _index.Add((peer, address), new Entry(failures, time.GetTimestamp(), ComputeDelay(failures, random())));
+            if (_index.Count > maxEntries)
             {
-                failures = node.Value.Failures + 1;
-                _byAge.Remove(node);
+                _index.RemoveAt(0);
             }
-            else if (_index.Count >= maxEntries)
-            {
-                var oldest = _byAge.First!;
-                _byAge.RemoveFirst();
-                _index.Remove((oldest.Value.Peer, oldest.Value.Address));
-            }
-
-            _index.Add((peer, address), _byAge.AddLast(new Entry(peer, address, failures, time.GetTimestamp(), ComputeDelay(failures, random()))));
         }
     }
 
@@ -65,17 +51,7 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
     {
         lock (_gate)
         {
-            for (var node = _byAge.First; node is not null; )
-            {
-                var next = node.Next;
-                if (node.Value.Peer == peer)
-                {
-                    _byAge.Remove(node);
-                    _index.Remove((peer, node.Value.Address));
-                }
-
-                node = next;
-            }
+            _index.Keys.Where(key => key.Peer == peer).ToList().ForEach(key => _index.Remove(key));
         }
     }
 
@@ -85,7 +61,6 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
         lock (_gate)
         {
             _index.Clear();
-            _byAge.Clear();
         }
     }
 
@@ -96,5 +71,5 @@ internal sealed class DialBackoffTable(TimeSpan initialBackoff, TimeSpan maxBack
         return TimeSpan.FromSeconds(fullDelay * (0.5 + jitter / 2));
     }
 
-    private sealed record Entry(PeerId Peer, Multiaddr Address, int Failures, long At, TimeSpan Wait);
+    private sealed record Entry(int Failures, long At, TimeSpan Wait);
 }

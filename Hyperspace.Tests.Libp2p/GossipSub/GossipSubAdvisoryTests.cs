@@ -58,7 +58,7 @@ public class GossipSubAdvisoryTests : RouterFixture
             Receive(1, new GossipRpc { Subscriptions = [.. Enumerable.Range(i * 5000, 5000).Select(n => new TopicSubscription(Unique + n, true))] });
         }
 
-        Assert.Equal(Parameters.MaxTopicsPerPeer, Router.KnownTopics);
+        Assert.Equal(GossipSubLimits.MaxTopicsPerPeer, Router.KnownTopics);
         Assert.True(ScoreOf(1) < 0);
         Do((r, _) => r.RemovePeer(Peer(1), Now));
         Assert.Equal(0, Router.KnownTopics);

@@ -78,7 +78,7 @@ public class GossipSubRouterTests : RouterFixture
         AddSubscribers(1);
         Subscribe();
         Assert.Empty(Message(1, SignedMessage.Parse([0x22, 1, (byte)'t'], new TopicTable(), 256, MessageIdForm.KeyAndSequence)!));
-        Assert.Empty(Message(1, GossipKeys.Message(9, Topic, 1, new byte[Parameters.MaxMessageSize + 1])));
+        Assert.Empty(Message(1, GossipKeys.Message(9, Topic, 1, new byte[GossipSubLimits.MaxMessageSize + 1])));
         Assert.Equal(2, Router.Rejected);
         Assert.Empty(Message(1, GossipKeys.Message(0, Topic, 1)));
         Assert.Equal(2, Router.Rejected);

@@ -141,7 +141,7 @@ public class GossipSubSpamTests : RouterFixture
         AddSubscribers(2, version: GossipSubVersion.V12);
         Subscribe();
         var last = GossipKeys.Message(9, Topic, 1, "x"u8);
-        var junk = Enumerable.Range(0, Parameters.MaxIDontWantIds).Select(i => (ReadOnlyMemory<byte>)BitConverter.GetBytes(i));
+        var junk = Enumerable.Range(0, GossipSubLimits.MaxIDontWantIds).Select(i => (ReadOnlyMemory<byte>)BitConverter.GetBytes(i));
         foreach (var id in junk.Append(last.Id))
         {
             Receive(1, new GossipRpc { IDontWant = [id] });
@@ -188,6 +188,6 @@ public class GossipSubSpamTests : RouterFixture
             dialled += Receive(i, new GossipRpc { Prune = [new(Topic, 60, strangers)] }).Count(e => e.Kind == GossipEffectKind.Connect);
         }
 
-        Assert.Equal(Parameters.MaxPxConnects, dialled);
+        Assert.Equal(GossipSubLimits.MaxPxConnects, dialled);
     }
 }
