@@ -6,7 +6,8 @@ namespace Hyperspace.Tests.Network;
 
 public sealed class SlowPathTests : VirtualTimeTest
 {
-    private static readonly TimeSpan RoundTrip = TimeSpan.FromMilliseconds(300);
+    // The mean, including the link's jitter.
+    private static readonly TimeSpan RoundTrip = TimeSpan.FromMilliseconds(375);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
@@ -54,7 +55,7 @@ public sealed class SlowPathTests : VirtualTimeTest
     private async Task<(TestPeer, TestPeer)> ConnectAsync()
     {
         var (alice, bob) = (await Network.StartAsync("alice"), await Network.StartAsync("bob"));
-        Network.GetLink(alice, bob).Delay = RoundTrip / 2;
+        Network.GetLink(alice, bob).Delay = TimeSpan.FromMilliseconds(150);
         await Network.CreateCircleAsync([alice, bob]);
         await Network.PassAsync(TimeSpan.FromSeconds(10));
         return (alice, bob);

@@ -25,7 +25,7 @@ internal sealed class PeerResponsiveness(int capacity, TimeProvider time)
         );
 
     /// <summary>Returns the time without a response after which a new call to a peer fails.</summary>
-    public static TimeSpan GetLostTimeout(TimeSpan roundTrip) => TimeSpan.FromTicks(Math.Max(12 * roundTrip.Ticks, SwitchLimits.MinLostPeerTimeout.Ticks));
+    public static TimeSpan GetLostTimeout(TimeSpan roundTrip) => TimeSpan.FromTicks(Math.Max(10 * roundTrip.Ticks, SwitchLimits.MinLostPeerTimeout.Ticks));
 
     public static IOException CreateLostException(PeerId peer, TimeSpan waited) => new($"Peer {peer} has not responded for {waited.TotalSeconds:0.#} s.");
 

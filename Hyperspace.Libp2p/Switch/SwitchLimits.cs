@@ -144,7 +144,7 @@ public static class SwitchLimits
     /// <summary>The maximum number of unacknowledged bytes in each direction of a relayed connection.</summary>
     public const int MaxCircuitWindow = 512 * 1024;
 
-    /// <summary>The minimum time for which a new call waits for a silent peer. On slow links, the time is twelve round trips.</summary>
+    /// <summary>The minimum time for which a new call waits for a silent peer. On slow links, the time is ten round trips.</summary>
     public static readonly TimeSpan MinLostPeerTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The maximum number of circuits opened in one search for a relay without limits.</summary>
