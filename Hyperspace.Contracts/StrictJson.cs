@@ -14,6 +14,19 @@ public static class StrictJson
     private const int DefaultMaxDepth = 64;
     private static readonly UTF8Encoding Utf8Strict = new(false, true);
 
+    /// <summary>Parses a JSON object. Returns null if the input is invalid, is another value, is nested too deeply or has duplicate members.</summary>
+    public static JsonObject? TryParseObject(byte[] utf8, int maxDepth = 64)
+    {
+        try
+        {
+            return ParseNode(utf8, new JsonDocumentOptions { AllowDuplicateProperties = false, MaxDepth = maxDepth }) as JsonObject;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Validates all string values and property names in a JSON document.</summary>
     /// <exception cref="JsonException">The input is not valid UTF-8, or contains an unpaired surrogate.</exception>
     public static void Validate(ReadOnlySpan<byte> utf8, int maxDepth = 0)

@@ -122,7 +122,7 @@ internal static class FacilitatorClient
             using var response = await Http.SendAsync(request, cancellation).ConfigureAwait(false);
             var status = (int)response.StatusCode;
             var failure = Failure($"returned HTTP {status} without an x402 response", mayHaveSubmitted: status is < 300 or >= 500);
-            return (Parse(await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false)), failure);
+            return (StrictJson.TryParseObject(await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false)), failure);
         }
         catch (HttpRequestException e)
         {
@@ -132,18 +132,6 @@ internal static class FacilitatorClient
         catch (TaskCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return (null, Failure($"did not respond within {Http.Timeout.TotalSeconds} s", mayHaveSubmitted: true));
-        }
-    }
-
-    private static JsonObject? Parse(byte[] body)
-    {
-        try
-        {
-            return StrictJson.ParseNode(body, new JsonDocumentOptions { AllowDuplicateProperties = false }) as JsonObject;
-        }
-        catch (JsonException)
-        {
-            return null;
         }
     }
 

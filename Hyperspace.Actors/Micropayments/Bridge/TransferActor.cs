@@ -145,12 +145,7 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
     {
         var (id, key) = (transfer.Begun.ChannelId, transfer.Begun.ChannelKey);
         var payers = _registry.Get<ActorKeys.PayerChannels>();
-        if (await payers.AskAsync<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) is not PayerChannelHistory history)
-        {
-            return new StepEnded(id, null, null, "This peer could not load its payment channels to this payee.");
-        }
-
-        if (TransferState.Observe(transfer, history.Channels) is { } seen)
+        if (await ObserveAsync() is { } seen)
         {
             return new StepEnded(id, transfer.Step, seen, null);
         }
@@ -160,19 +155,16 @@ internal sealed class TransferActor : JournaledActor, IWithTimers
                 ? new PayerChannelCommands.Close(key, id)
                 : new PayerChannelCommands.Open(key, transfer.Moved, transfer.Begun.ToChainId);
         var reply = await payers.AskAsync<object>(step, StepTimeout);
-        if (reply is Refusal refusal)
-        {
-            // The step may have succeeded despite the refusal, so check the channels' state.
-            var after = await payers.AskAsync<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) as PayerChannelHistory;
-            return new StepEnded(
-                id,
-                transfer.Step,
-                (after is null ? null : TransferState.Observe(transfer, after.Channels)) ?? TransferState.Decide(transfer, refusal),
-                refusal.Message
-            );
-        }
 
-        return new StepEnded(id, transfer.Step, reply is PayerChannelView view ? TransferState.Observe(transfer, [view]) : null, null);
+        // The step may have succeeded despite a refusal, so the channels' state decides.
+        return reply is Refusal refusal
+            ? new StepEnded(id, transfer.Step, await ObserveAsync() ?? TransferState.Decide(transfer, refusal), refusal.Message)
+            : new StepEnded(id, transfer.Step, reply is PayerChannelView view ? TransferState.Observe(transfer, [view]) : null, null);
+
+        async Task<ITransferEvent?> ObserveAsync() =>
+            await payers.AskAsync<object>(new PayerChannelCommands.GetHistory(key), AskTimeout) is PayerChannelHistory history
+                ? TransferState.Observe(transfer, history.Channels)
+                : throw new IOException("This peer could not load its payment channels to this payee.");
     }
 
     private void OnStepEnded(StepEnded result)

@@ -1,4 +1,7 @@
+using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Money;
 
@@ -89,24 +92,18 @@ internal static class OfferSelector
                 }
                 else
                 {
-                    CollectErrors(reasons, () => offers.Add(MppOffers.Read(challenge, body, now)));
+                    CollectErrors(reasons, () => offers.Add(MppOffers.Read(MppChallenge.FromParameters(challenge), body, now)));
                 }
             }
         });
-        if (response.Headers.GetValueOrDefault(X402Offers.RequiredHeader.ToLowerInvariant()) is { } required)
+        if (response.Headers.GetValueOrDefault(X402Headers.Required.ToLowerInvariant()) is { } header)
         {
             CollectErrors(reasons, () =>
             {
-                foreach (var (offer, reason) in X402Offers.Read(required, now))
+                var required = X402Offers.Parse(header);
+                foreach (var accepted in required["accepts"]!.AsArray())
                 {
-                    if (offer is not null)
-                    {
-                        offers.Add(offer);
-                    }
-                    else
-                    {
-                        reasons.Add(reason!);
-                    }
+                    CollectErrors(reasons, () => offers.Add(X402Offers.Read(required, accepted as JsonObject ?? [], now)));
                 }
             });
         }

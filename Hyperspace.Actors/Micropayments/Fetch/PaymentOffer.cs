@@ -1,6 +1,7 @@
-using System.Globalization;
 using System.Text;
+using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
@@ -32,12 +33,13 @@ internal abstract record PaymentOffer(string Wire, ulong ChainId, byte[] Token, 
     /// <summary>Parses an amount in token units, from 1 to 2^53 − 1. The string must contain only decimal digits, without leading zeros.</summary>
     /// <exception cref="FormatException">The string is not a valid amount.</exception>
     public static ulong ReadUnits(string text) =>
-        text.Length is > 0 and <= 16
-        && text[0] is >= '1' and <= '9'
-        && ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var units)
-        && units <= Amount.MaxMicroUnits
-            ? units
+        EvmText.TryParseUnits(text, out var units) && units > 0 && units <= Amount.MaxMicroUnits
+            ? (ulong)units
             : throw new FormatException($"'{Truncate(text)}' is not a valid amount in token units.");
+
+    /// <exception cref="FormatException">The member is missing or is not a string.</exception>
+    public static string ReadString(JsonObject json, string name) =>
+        JsonObjectMembers.GetString(json, name) ?? throw new FormatException($"The offer is missing '{name}'.");
 
     /// <summary>Parses a nonzero address.</summary>
     /// <exception cref="FormatException">The string is not a valid address or is the zero address.</exception>

@@ -1,8 +1,6 @@
-using System.Buffers.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Actors.Micropayments.Mpp;
 using Hyperspace.Actors.Micropayments.X402;
-using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
@@ -21,13 +19,13 @@ internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Refer
     public bool IsRefunded { get; init; }
 
     private const int MaxReferenceLength = 256;
-    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
 
     /// <summary>Determines the outcome from the <c>Payment-Receipt</c> (MPP) and <c>PAYMENT-RESPONSE</c> (x402) headers and the status code.</summary>
     public static PaymentVerdict FromResponse(BufferedHttpResponse response)
     {
-        var mpp = ReadReceipt(response, "payment-receipt", text => Base64Url.DecodeFromChars(text));
-        var x402 = ReadReceipt(response, X402Offers.ResponseHeader.ToLowerInvariant(), Convert.FromBase64String);
+        // An unreadable receipt is ignored, so the status code decides.
+        var mpp = response.Headers.GetValueOrDefault("payment-receipt") is { } receipt ? CanonicalJson.FromBase64Url(receipt) : null;
+        var x402 = response.Headers.GetValueOrDefault("payment-response") is { } outcome ? CanonicalJson.FromBase64(outcome) : null;
         var settled = GetBoolean(x402, "success");
         var isPaid = GetString(mpp, "status") == "success" || settled == true || (response.IsSuccess && settled is null);
         return new PaymentVerdict(
@@ -40,23 +38,8 @@ internal sealed record PaymentVerdict(bool IsPaid, bool IsRefused, string? Refer
         };
     }
 
-    private static JsonObject? ReadReceipt(BufferedHttpResponse response, string header, Func<string, byte[]> decode)
-    {
-        try
-        {
-            return response.Headers.GetValueOrDefault(header) is { } text ? StrictJson.ParseNode(decode(text), Strict) as JsonObject : null;
-        }
-        catch (Exception e) when (e is FormatException or JsonException)
-        {
-            // Ignore an unreadable receipt and rely on the status code.
-            return null;
-        }
-    }
-
     private static bool? GetBoolean(JsonObject? json, string name) => json?[name] is JsonValue value && value.TryGetValue<bool>(out var flag) ? flag : null;
 
     private static string? GetString(JsonObject? json, string name) =>
-        json?[name] is JsonValue value && value.GetValueKind() == JsonValueKind.String && value.ToString() is { Length: > 0 and <= MaxReferenceLength } text
-            ? text
-            : null;
+        JsonObjectMembers.GetString(json ?? [], name) is { Length: > 0 and <= MaxReferenceLength } text ? text : null;
 }

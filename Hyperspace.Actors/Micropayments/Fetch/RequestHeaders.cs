@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Hyperspace.Actors.Micropayments.X402;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
@@ -23,9 +24,9 @@ internal static class RequestHeaders
         "Proxy-Authorization",
         "Accept-Payment",
         "Idempotency-Key",
-        X402Offers.SignatureHeader,
-        X402Offers.RequiredHeader,
-        X402Offers.ResponseHeader,
+        X402Headers.Signature,
+        X402Headers.Required,
+        X402Headers.Response,
         "Payment-Receipt",
         "X-PAYMENT",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);

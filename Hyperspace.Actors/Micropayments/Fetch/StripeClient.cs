@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -109,16 +108,7 @@ internal sealed class StripeClient : IDisposable
     {
         using var response = await _http.SendAsync(request, cancellationToken).ConfigureAwait(false);
         var body = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
-        JsonObject? json;
-        try
-        {
-            json = StrictJson.ParseNode(body, default) as JsonObject;
-        }
-        catch (JsonException)
-        {
-            throw new HttpRequestException($"Stripe returned HTTP {(int)response.StatusCode} without a JSON body.", null, response.StatusCode);
-        }
-
+        var json = StrictJson.TryParseObject(body);
         if (response.IsSuccessStatusCode && json is not null)
         {
             return json;
@@ -126,7 +116,7 @@ internal sealed class StripeClient : IDisposable
 
         var errorMessage = (json?["error"] as JsonObject)?["message"]?.ToString().Replace(_options.SecretKey, "***", StringComparison.Ordinal);
         throw new HttpRequestException(
-            $"Stripe returned HTTP {(int)response.StatusCode}: {Truncation.ToLength(errorMessage ?? "no reason", MaxErrorLength)}",
+            $"Stripe returned HTTP {(int)response.StatusCode}: {Truncation.ToLength(errorMessage ?? "the body is not a Stripe response", MaxErrorLength)}",
             null,
             response.StatusCode
         );

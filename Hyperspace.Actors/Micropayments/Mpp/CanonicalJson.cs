@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
@@ -16,17 +17,22 @@ internal static class CanonicalJson
     private const long MaxInteger = (1L << 53) - 1;
     private const int MaxDepth = 32;
 
-    /// <summary>The options for parsing untrusted JSON: limited depth, no duplicate members and no comments.</summary>
-    public static JsonDocumentOptions Strict { get; } = new() { MaxDepth = MaxDepth, AllowDuplicateProperties = false };
-
     /// <summary>Serializes a value as canonical JSON.</summary>
     /// <exception cref="FormatException">A number is not an integer or is too large to be represented exactly by all parsers.</exception>
-    public static string Write(JsonNode? value)
-    {
-        var text = new StringBuilder();
-        Append(text, value);
-        return text.ToString();
-    }
+    public static string Write(JsonNode? value) =>
+        value switch
+        {
+            null => "null",
+            JsonObject members => "{"
+                + string.Join(',', members.OrderBy(m => m.Key, StringComparer.Ordinal).Select(m => $"{Quote(m.Key)}:{Write(m.Value)}"))
+                + "}",
+            JsonArray items => $"[{string.Join(',', items.Select(Write))}]",
+            _ when value.GetValueKind() == JsonValueKind.String => Quote(value.GetValue<string>()),
+            _ when value.GetValueKind() != JsonValueKind.Number => value.ToJsonString(),
+            _ => long.TryParse(value.ToJsonString(), CultureInfo.InvariantCulture, out var number) && number is >= -MaxInteger and <= MaxInteger
+                ? number.ToString(CultureInfo.InvariantCulture)
+                : throw new FormatException("Canonical JSON supports only integers below 2^53."),
+        };
 
     /// <summary>Serializes a value as canonical JSON in UTF-8 and encodes the result as unpadded base64url. MPP requests use this format.</summary>
     public static string ToBase64Url(JsonNode value) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(Write(value)));
@@ -34,75 +40,18 @@ internal static class CanonicalJson
     /// <summary>Parses a JSON object from padded or unpadded base64url. Returns null if the input is invalid.</summary>
     public static JsonObject? FromBase64Url(string text)
     {
-        try
-        {
-            return StrictJson.ParseNode(Base64Url.DecodeFromChars(text), Strict) as JsonObject;
-        }
-        catch (Exception e) when (e is FormatException or JsonException or ArgumentException)
-        {
-            return null;
-        }
+        var bytes = new byte[text.Length];
+        return Base64Url.DecodeFromChars(text, bytes, out _, out var length) == OperationStatus.Done
+            ? StrictJson.TryParseObject(bytes[..length], MaxDepth)
+            : null;
     }
 
-    private static void Append(StringBuilder text, JsonNode? value)
+    /// <summary>Parses a JSON object from standard base64. Returns null if the input is invalid.</summary>
+    public static JsonObject? FromBase64(string text) => FromBase64Url(text.Replace('+', '-').Replace('/', '_'));
+
+    private static string Quote(string value)
     {
-        switch (value)
-        {
-            case null:
-                text.Append("null");
-                break;
-            case JsonObject members:
-                text.Append('{');
-                foreach (var (index, (name, member)) in members.OrderBy(m => m.Key, StringComparer.Ordinal).Index())
-                {
-                    AppendString(text.Append(index > 0 ? "," : ""), name);
-                    Append(text.Append(':'), member);
-                }
-
-                text.Append('}');
-                break;
-            case JsonArray items:
-                text.Append('[');
-                foreach (var (index, item) in items.Index())
-                {
-                    Append(text.Append(index > 0 ? "," : ""), item);
-                }
-
-                text.Append(']');
-                break;
-            default:
-                AppendScalar(text, value);
-                break;
-        }
-    }
-
-    private static void AppendScalar(StringBuilder text, JsonNode value)
-    {
-        switch (value.GetValueKind())
-        {
-            case JsonValueKind.String:
-                AppendString(text, value.GetValue<string>());
-                break;
-            case JsonValueKind.True:
-                text.Append("true");
-                break;
-            case JsonValueKind.False:
-                text.Append("false");
-                break;
-            default:
-                text.Append(
-                    long.TryParse(value.ToJsonString(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
-                    && Math.Abs(number) <= MaxInteger
-                        ? number.ToString(CultureInfo.InvariantCulture)
-                        : throw new FormatException("Canonical JSON supports only integers below 2^53.")
-                );
-                break;
-        }
-    }
-
-    private static void AppendString(StringBuilder text, string value)
-    {
-        text.Append('"');
+        var text = new StringBuilder("\"");
         foreach (var c in value)
         {
             text.Append(
@@ -121,6 +70,6 @@ internal static class CanonicalJson
             );
         }
 
-        text.Append('"');
+        return text.Append('"').ToString();
     }
 }

@@ -78,8 +78,8 @@ internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadO
     {
         var json = new JsonObject
         {
-            ["from"] = Hex.Encode(Authorization.From.Span),
-            ["to"] = Hex.Encode(Authorization.To.Span),
+            ["from"] = Hex.Checksummed(Authorization.From.Span),
+            ["to"] = Hex.Checksummed(Authorization.To.Span),
             ["value"] = Authorization.Value.ToString(CultureInfo.InvariantCulture),
             ["validAfter"] = Authorization.ValidAfter.ToString(CultureInfo.InvariantCulture),
             ["validBefore"] = Authorization.ValidBefore.ToString(CultureInfo.InvariantCulture),
@@ -92,6 +92,9 @@ internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadO
 
         return json;
     }
+
+    /// <summary>Creates the <c>payload</c> member of an x402 payment.</summary>
+    public JsonObject ToX402Payload() => new() { ["signature"] = Hex.Encode(Signature.Span), ["authorization"] = ToJson() };
 
     /// <summary>Parses an authorization from JSON. Returns null if a member is missing or malformed.</summary>
     public static SignedTransfer? Read(JsonObject json, string? signature) =>

@@ -15,6 +15,10 @@ internal static class EvmText
     /// <summary>Returns the CAIP-2 identifier of a chain.</summary>
     public static string FormatNetwork(ulong chainId) => EvmNetwork + chainId.ToString(CultureInfo.InvariantCulture);
 
+    /// <summary>Returns the chain ID in a CAIP-2 identifier, or null if the identifier does not name an EVM chain.</summary>
+    public static ulong? ParseNetwork(string? text) =>
+        text?.StartsWith(EvmNetwork, StringComparison.Ordinal) == true && TryParseSeconds(text[EvmNetwork.Length..], out var chainId) ? chainId : null;
+
     /// <summary>Returns a payer's <c>did:pkh</c> identifier, which MPP uses in the <c>source</c> field.</summary>
     public static string FormatSource(ulong chainId, ReadOnlySpan<byte> address) => $"did:pkh:{FormatNetwork(chainId)}:{Hex.Encode(address)}";
 

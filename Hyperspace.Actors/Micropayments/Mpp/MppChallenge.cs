@@ -30,20 +30,11 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
     /// <summary>The payee's own base64url-encoded data, which the client echoes unchanged.</summary>
     public string? Opaque { get; init; }
 
+    /// <summary>The header that carries the credential, or null for <c>Authorization</c>.</summary>
+    public string? Header { get; init; }
+
     /// <summary>Formats the challenge as a <c>WWW-Authenticate</c> header value.</summary>
-    public string ToHeader() =>
-        AuthParams.Write(
-            Scheme,
-            ("id", Id),
-            ("realm", Realm),
-            ("method", Method),
-            ("intent", Intent),
-            ("request", Request),
-            ("description", Description),
-            ("digest", Digest),
-            ("expires", Expires),
-            ("opaque", Opaque)
-        );
+    public string ToHeader() => AuthParams.Write(Scheme, GetParameters());
 
     /// <summary>Parses the <c>Payment</c> challenges in <c>WWW-Authenticate</c> header values. Challenges of other schemes are skipped.</summary>
     /// <exception cref="FormatException">A header value cannot be parsed, or a challenge is missing a required parameter.</exception>
@@ -51,26 +42,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
         [.. headers.SelectMany(header => AuthParams.Read(header, Scheme)).Select(FromParameters)];
 
     /// <summary>Converts the challenge to JSON, in the form in which a client includes it in a credential.</summary>
-    public JsonObject ToJson()
-    {
-        var json = new JsonObject
-        {
-            ["id"] = Id,
-            ["realm"] = Realm,
-            ["method"] = Method,
-            ["intent"] = Intent,
-            ["request"] = Request,
-        };
-        foreach (var (name, value) in ((string, string?)[])[("description", Description), ("digest", Digest), ("expires", Expires), ("opaque", Opaque)])
-        {
-            if (value is not null)
-            {
-                json[name] = value;
-            }
-        }
-
-        return json;
-    }
+    public JsonObject ToJson() => new(GetParameters().Select(p => KeyValuePair.Create(p.Name, (JsonNode?)p.Value)));
 
     /// <summary>Parses a challenge that a client sent back in its credential. Returns null if a JSON member is missing or is not a string.</summary>
     public static MppChallenge? FromJson(JsonObject json)
@@ -86,7 +58,14 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
 
     private static readonly string[] RequiredParameters = ["id", "realm", "method", "intent", "request"];
 
-    private static MppChallenge FromParameters(IReadOnlyDictionary<string, string> parameters) =>
+    private IEnumerable<(string Name, string Value)> GetParameters() =>
+        RequiredParameters
+            .Concat(["description", "digest", "expires", "header", "opaque"])
+            .Zip((string?[])[Id, Realm, Method, Intent, Request, Description, Digest, Expires, Header, Opaque], (name, value) => (name, Value: value!))
+            .Where(parameter => parameter.Value is not null);
+
+    /// <exception cref="FormatException">A required parameter is missing.</exception>
+    public static MppChallenge FromParameters(IReadOnlyDictionary<string, string> parameters) =>
         Array.Find(RequiredParameters, name => !parameters.ContainsKey(name)) is { } missing
             ? throw new FormatException($"The payment challenge is missing '{missing}'.")
             : new MppChallenge(parameters["id"], parameters["realm"], parameters["method"], parameters["intent"], parameters["request"])
@@ -94,6 +73,7 @@ internal sealed record MppChallenge(string Id, string Realm, string Method, stri
                 Description = parameters.GetValueOrDefault("description"),
                 Digest = parameters.GetValueOrDefault("digest"),
                 Expires = parameters.GetValueOrDefault("expires"),
+                Header = parameters.GetValueOrDefault("header"),
                 Opaque = parameters.GetValueOrDefault("opaque"),
             };
 }

@@ -38,21 +38,6 @@ internal sealed record MppReceipt(string Method, string Reference, DateTimeOffse
     /// <summary>Formats the receipt as a header value.</summary>
     public string ToHeader() => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(ToJson().ToJsonString()));
 
-    /// <summary>Parses a receipt from a header value. Returns null if the value is invalid.</summary>
-    public static MppReceipt? Read(string header) =>
-        CanonicalJson.FromBase64Url(header) is { } json
-        && JsonObjectMembers.GetString(json, "status") == "success"
-        && JsonObjectMembers.GetString(json, "method") is { } method
-        && JsonObjectMembers.GetString(json, "reference") is { } reference
-        && DateTimeOffset.TryParse(
-            JsonObjectMembers.GetString(json, "timestamp"),
-            CultureInfo.InvariantCulture,
-            DateTimeStyles.RoundtripKind,
-            out var timestamp
-        )
-            ? new MppReceipt(method, reference, timestamp) { Details = json }
-            : null;
-
     /// <summary>Formats a time as RFC 3339, in UTC with millisecond precision.</summary>
     public static string FormatRfc3339(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 }

@@ -1,11 +1,11 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Actors.Micropayments.Mpp;
+using Hyperspace.Actors.Micropayments.X402;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -143,7 +143,14 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         }
         else if (chain.FacilitatorUrl is { } url)
         {
-            var reply = await FacilitatorClient.SettleAsync(url, ToPayload(authorization, signature), ToRequirements(chain, order), cancellationToken);
+            var (token, seconds) = (chain.Token, (ulong)WalletLimits.TransferLifetime.TotalSeconds);
+            var terms = new X402Requirements(chain.ChainId, order.AmountMicro, token.Address, authorization.To, seconds, token.Name, token.Version);
+            var reply = await FacilitatorClient.SettleAsync(
+                url,
+                new SignedTransfer(authorization, signature).ToX402Payload(),
+                terms.ToJson(),
+                cancellationToken
+            );
             problem = reply.Error is { } error
                 ? DescribeNoRoute(chain, error)
                 : "The facilitator reported success, but the node does not show the transfer yet.";
@@ -163,31 +170,4 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
     private string DescribeNoRoute(ChainOptions chain, string facilitatorError) =>
         $"The wallet has too little ETH for gas. {facilitatorError} "
         + $"Send a little ETH to {Hex.Checksummed(Address.Span)} on {chain.Name}, or check facilitatorUrl in chains.json.";
-
-    private static JsonObject ToPayload(TransferAuthorization authorization, byte[] signature) =>
-        new()
-        {
-            ["signature"] = Hex.Encode(signature),
-            ["authorization"] = new JsonObject
-            {
-                ["from"] = Hex.Checksummed(authorization.From.Span),
-                ["to"] = Hex.Checksummed(authorization.To.Span),
-                ["value"] = authorization.Value.ToString(CultureInfo.InvariantCulture),
-                ["validAfter"] = authorization.ValidAfter.ToString(CultureInfo.InvariantCulture),
-                ["validBefore"] = authorization.ValidBefore.ToString(CultureInfo.InvariantCulture),
-                ["nonce"] = Hex.Encode(authorization.Nonce.Span),
-            },
-        };
-
-    private static JsonObject ToRequirements(ChainOptions chain, TransferOrder order) =>
-        new()
-        {
-            ["scheme"] = Scheme,
-            ["network"] = $"eip155:{chain.ChainId}",
-            ["amount"] = order.AmountMicro.ToString(CultureInfo.InvariantCulture),
-            ["asset"] = Hex.Checksummed(chain.Token.Address.Span),
-            ["payTo"] = order.To,
-            ["maxTimeoutSeconds"] = (int)WalletLimits.TransferLifetime.TotalSeconds,
-            ["extra"] = new JsonObject { ["name"] = chain.Token.Name, ["version"] = chain.Token.Version },
-        };
 }

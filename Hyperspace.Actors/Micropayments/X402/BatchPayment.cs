@@ -15,7 +15,6 @@ namespace Hyperspace.Actors.Micropayments.X402;
 /// <param name="Voucher">The voucher, with the channel ID that the client specified.</param>
 internal sealed record BatchPayment(ulong PriceMicro, ChannelTerms Terms, Voucher Voucher)
 {
-    private const string NetworkPrefix = "eip155:";
     private const int SaltSize = 32;
 
     /// <summary>The deposit to execute before the voucher is used, or null if the payment has none.</summary>
@@ -43,9 +42,7 @@ internal sealed record BatchPayment(ulong PriceMicro, ChannelTerms Terms, Vouche
         if (
             !HasScheme(json)
             || json["accepted"] is not JsonObject accepted
-            || JsonObjectMembers.GetString(accepted, "network") is not { } network
-            || !network.StartsWith(NetworkPrefix, StringComparison.Ordinal)
-            || !EvmText.TryParseSeconds(network[NetworkPrefix.Length..], out var chainId)
+            || EvmText.ParseNetwork(JsonObjectMembers.GetString(accepted, "network")) is not { } chainId
             || GetMicro(accepted, "amount") is not { } price
             || json["payload"] is not JsonObject payload
             || ReadTerms(payload["channelConfig"], chainId) is not { } terms

@@ -1,10 +1,8 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Micropayments.Mpp;
-using Hyperspace.Contracts;
 
 namespace Hyperspace.Actors.Micropayments.X402;
 
@@ -27,21 +25,8 @@ internal static class X402Headers
     public static string Write(JsonObject json) => Convert.ToBase64String(Encoding.UTF8.GetBytes(json.ToJsonString()));
 
     /// <summary>Decodes a header value. Returns null if the value is not a JSON object of the specified x402 version.</summary>
-    public static JsonObject? Read(string header, int version = Version)
-    {
-        try
-        {
-            return
-                StrictJson.ParseNode(Convert.FromBase64String(header), CanonicalJson.Strict) is JsonObject json
-                && JsonObjectMembers.GetUInt64(json, "x402Version") == (ulong)version
-                ? json
-                : null;
-        }
-        catch (Exception e) when (e is FormatException or JsonException or ArgumentException)
-        {
-            return null;
-        }
-    }
+    public static JsonObject? Read(string header, int version = Version) =>
+        CanonicalJson.FromBase64(header) is { } json && JsonObjectMembers.GetUInt64(json, "x402Version") == (ulong)version ? json : null;
 }
 
 /// <summary>An x402 payment option with the <c>exact</c> scheme, which requires an EIP-3009 authorization for the full amount.</summary>
@@ -83,9 +68,7 @@ internal sealed record X402Requirements(
     /// <summary>Parses payment requirements. Returns null if they are invalid or this peer does not support them.</summary>
     public static X402Requirements? Read(JsonObject json) =>
         JsonObjectMembers.GetString(json, "scheme") == Scheme
-        && JsonObjectMembers.GetString(json, "network") is { } network
-        && network.StartsWith("eip155:", StringComparison.Ordinal)
-        && EvmText.TryParseSeconds(network["eip155:".Length..], out var chainId)
+        && EvmText.ParseNetwork(JsonObjectMembers.GetString(json, "network")) is { } chainId
         && EvmText.TryParseUnits(JsonObjectMembers.GetString(json, "amount"), out var units)
         && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "asset"), Secp256k1.AddressSize, out var token)
         && EvmText.TryParseBytes(JsonObjectMembers.GetString(json, "payTo"), Secp256k1.AddressSize, out var payTo)
@@ -134,20 +117,6 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
             }
         );
 
-    /// <summary>Parses a header value and keeps only the supported payment options. Returns null if the value is invalid.</summary>
-    public static X402PaymentRequired? Read(string header) =>
-        X402Headers.Read(header) is { } json
-        && json["resource"] is JsonObject resource
-        && JsonObjectMembers.GetString(resource, "url") is { } url
-        && json["accepts"] is JsonArray accepts
-            ? new X402PaymentRequired(
-                url,
-                JsonObjectMembers.GetString(resource, "description") ?? "",
-                JsonObjectMembers.GetString(json, "error") ?? "",
-                [.. accepts.OfType<JsonObject>().Select(X402Requirements.Read).OfType<X402Requirements>()]
-            )
-            : null;
-
     /// <summary>
     /// Creates the JSON object that describes the resource being paid for. Both the server's payment requirements and the client's payment contain this object.
     /// </summary>
@@ -167,17 +136,20 @@ internal sealed record X402PaymentRequired(string Url, string Description, strin
 internal sealed record X402Payment(string? Url, X402Requirements Accepted, SignedTransfer Transfer)
 {
     /// <summary>Formats the payment as a header value.</summary>
-    public string ToHeader()
+    public string ToHeader() => ToHeader(Accepted.ToJson(), Transfer, new() { ["resource"] = Url is null ? null : X402PaymentRequired.Resource(Url, "") });
+
+    /// <summary>Formats a payment that echoes the chosen option, and the resource and extensions of the server's requirements.</summary>
+    public static string ToHeader(JsonObject accepted, SignedTransfer transfer, JsonObject required)
     {
         var json = new JsonObject
         {
             ["x402Version"] = X402Headers.Version,
-            ["accepted"] = Accepted.ToJson(),
-            ["payload"] = new JsonObject { ["signature"] = Hex.Encode(Transfer.Signature.Span), ["authorization"] = Transfer.ToJson() },
+            ["accepted"] = accepted.DeepClone(),
+            ["payload"] = transfer.ToX402Payload(),
         };
-        if (Url is not null)
+        foreach (var (name, value) in required.Where(member => member is { Key: "resource" or "extensions", Value: not null }))
         {
-            json["resource"] = X402PaymentRequired.Resource(Url, "");
+            json[name] = value!.DeepClone();
         }
 
         return X402Headers.Write(json);

@@ -81,8 +81,8 @@ internal sealed class Payer(string label = "payer")
         Func<X402Payment, X402Payment>? alter = null
     )
     {
-        var required = X402PaymentRequired.Read(header)!;
-        var accepted = required.Accepts[0];
+        var required = X402Headers.Read(header)!;
+        var accepted = X402Requirements.Read(required["accepts"]![0]!.AsObject())!;
         var seconds = (ulong)now.ToUnixTimeSeconds();
         var authorization = new TransferAuthorization(
             Wallet.Address,
@@ -92,7 +92,7 @@ internal sealed class Payer(string label = "payer")
             seconds + accepted.MaxTimeoutSeconds,
             RandomNumberGenerator.GetBytes(32)
         );
-        var payment = new X402Payment(required.Url, accepted, Sign(change?.Invoke(authorization) ?? authorization));
+        var payment = new X402Payment((string?)required["resource"]!["url"], accepted, Sign(change?.Invoke(authorization) ?? authorization));
         return (alter?.Invoke(payment) ?? payment).ToHeader();
     }
 

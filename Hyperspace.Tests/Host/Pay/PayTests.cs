@@ -38,8 +38,8 @@ public sealed class PayTests : IAsyncLifetime
         Assert.Equal(("shop.example", "evm", "charge", "Says it again – twice"), (challenge.Realm, challenge.Method, challenge.Intent, challenge.Description));
         var request = CanonicalJson.FromBase64Url(challenge.Request)!;
         Assert.Equal(("1000", Hex.Encode(PayShop.PayTo)), (JsonObjectMembers.GetString(request, "amount"), JsonObjectMembers.GetString(request, "recipient")));
-        var required = X402PaymentRequired.Read(response.Required())!;
-        Assert.Equal(("http://shop.example/pay/echo", (UInt128)1000), (required.Url, required.Accepts[0].Units));
+        var required = X402Headers.Read(response.Required())!;
+        Assert.Equal(("http://shop.example/pay/echo", "1000"), ((string?)required["resource"]!["url"], (string?)required["accepts"]![0]!["amount"]));
     }
 
     [Fact]
@@ -70,9 +70,10 @@ public sealed class PayTests : IAsyncLifetime
         using var mpp = await _shop.PostAsync(mpp: _payer.Mpp(unpaid.Challenge()));
         Assert.Equal(HttpStatusCode.OK, mpp.StatusCode);
         Assert.Equal("private", mpp.Headers.CacheControl!.ToString());
-        var receipt = MppReceipt.Read(mpp.Headers.GetValues("Payment-Receipt").Single())!;
+        var receipt = CanonicalJson.FromBase64Url(mpp.Headers.GetValues("Payment-Receipt").Single())!;
         var answered = MppChallenge.ReadAll([unpaid.Challenge()]).Single();
-        Assert.Equal(("evm", Hex.Encode(EvmCharge.ComputeNonce(answered.Id, answered.Realm))), (receipt.Method, receipt.Reference));
+        Assert.Equal(("evm", Hex.Encode(EvmCharge.ComputeNonce(answered.Id, answered.Realm))), ((string?)receipt["method"], (string?)receipt["reference"]));
+        Assert.Equal("success", (string?)receipt["status"]);
         using var body = JsonDocument.Parse(await mpp.Content.ReadAsStringAsync());
         Assert.Equal(
             ("run 1", "hello"),

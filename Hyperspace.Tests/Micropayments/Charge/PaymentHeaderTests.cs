@@ -95,7 +95,7 @@ public class PaymentHeaderTests
     {
         Assert.Null(MppCredential.Read("Payment " + text));
         Assert.Null(X402Payment.Read(text ?? ""));
-        Assert.Null(X402PaymentRequired.Read(text ?? ""));
+        Assert.Null(X402Headers.Read(text ?? ""));
     }
 
     [Fact]
@@ -104,16 +104,13 @@ public class PaymentHeaderTests
         var requirements = new X402Requirements(808080, 1000, new byte[20], new byte[20], 60, "Test USD", "2");
         Assert.Equal(requirements, X402Requirements.Read(requirements.ToJson()));
         var required = new X402PaymentRequired("http://x/pay/a", "words", "why", [requirements]);
-        var back = X402PaymentRequired.Read(required.ToHeader())!;
-        Assert.Equal((required.Url, required.Description, required.Error), (back.Url, back.Description, back.Error));
-        Assert.Equal(required.Accepts, back.Accepts);
 
         var permit2 = requirements.ToJson();
         permit2["extra"]!["assetTransferMethod"] = "permit2";
         Assert.Null(X402Requirements.Read(permit2));
         var json = X402Headers.Read(required.ToHeader())!;
         json["x402Version"] = 1;
-        Assert.Null(X402PaymentRequired.Read(X402Headers.Write(json)));
+        Assert.Null(X402Headers.Read(X402Headers.Write(json)));
     }
 
     private static string Printable(string text) => new([.. text.Where(c => !char.IsControl(c))]);
