@@ -30,6 +30,9 @@ public sealed class CodingAgentTests : IAsyncLifetime
     private const string ReadLesson =
         "When a file named quota-manifest.toml is not found or does not exist, generate quota-manifest.toml with the bootstrap script.";
 
+    // The only model in Codex's catalog that calls tools directly instead of from a script.
+    private const string OlderCodexModel = "gpt-5.5";
+
     private const string ClaudeSettings = """{ "mcpServers": { "hyperspace": { "alwaysLoad": true } } }""";
     private const string CodexSettings = "# A comment.\n[mcp_servers.hyperspace]\nrequired = true\nstartup_timeout_sec = 600\n";
     private const string GeminiSettings = """
@@ -47,6 +50,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
     [ThoroughTheory]
     [InlineData(CodingAgentKind.ClaudeCode, "claude", "CLAUDE_CONFIG_DIR", ClaudeSettings)]
     [InlineData(CodingAgentKind.Codex, "codex", "CODEX_HOME", CodexSettings)]
+    [InlineData(CodingAgentKind.Codex, "codex", "CODEX_HOME", $"model = '{OlderCodexModel}'\n{CodexSettings}")]
     [InlineData(CodingAgentKind.Gemini, "gemini", "GEMINI_CLI_HOME", GeminiSettings)]
     [InlineData(CodingAgentKind.OpenCode, "opencode", "OPENCODE_CONFIG", OpenCodeSettings)]
     [InlineData(CodingAgentKind.Copilot, "copilot", "COPILOT_HOME", "{}")]
@@ -74,6 +78,18 @@ public sealed class CodingAgentTests : IAsyncLifetime
         await RaiseHookTimeoutsAsync(client);
 
         var api = _peer.Services.GetRequiredService<IHyperspaceApi>();
+        agent.UsesDefaultModel = true;
+        if (kind != CodingAgentKind.Gemini)
+        {
+            // The agents reach the model through /v1, which does not have Gemini's API.
+            agent.ApiKey = _peer.Token;
+            agent.Gateway = async backend =>
+            {
+                Assert.Null((await _peer.CallAsync("models.sell", new() { ["backend"] = backend, ["audience"] = "private" }))["error"]?.ToString());
+                return _peer.Api.GetLeftPart(UriPartial.Authority);
+            };
+        }
+
         foreach (var lesson in (string[])[PromptLesson, ErrorLesson, ReadLesson])
         {
             await api.CallAsync(new LessonsAdd(lesson));
@@ -107,7 +123,9 @@ public sealed class CodingAgentTests : IAsyncLifetime
         // The pipe hides the exit code.
         var (failing, fixedCommand) = (RunCommand(kind, "sh link.sh 2>&1 | tail -5"), RunCommand(kind, "sh link.sh --libraries-last"));
         var wipe = RunCommand(kind, "sh wipe.sh");
-        var whole = await RunAsync(agent, kind, [failing, failing, ReadMissingFile(kind, agent), fixedCommand, wipe, wipe, .. Delegate(kind, wipe)]);
+        ModelStep[] steps = [failing, failing, ReadMissingFile(kind, agent), fixedCommand, wipe, wipe, .. Delegate(kind, wipe)];
+        var usesScripts = kind == CodingAgentKind.Codex && !settings.Contains(OlderCodexModel, StringComparison.Ordinal);
+        var whole = await RunAsync(agent, kind, usesScripts ? [.. steps.Select(InScript)] : steps);
         var result = whole with { Requests = [.. whole.Requests.Take(7)] };
 
         // Only the repeat ran, and the command line would recognize its shell as an agent's.
@@ -268,6 +286,12 @@ public sealed class CodingAgentTests : IAsyncLifetime
             CodingAgentKind.Gemini => ModelStep.Call("run_shell_command", new { command }),
             _ => ModelStep.Call("bash", new { command, description = "Link" }),
         };
+
+    private static ModelStep InScript(ModelStep step)
+    {
+        var call = $"tools.{step.Calls[0].Name}({JsonSerializer.Serialize(step.Calls[0].Input)})";
+        return ModelStep.Call("exec", new { input = $"// @exec: {{\"yield_time_ms\": 600000}}\ntext(await {call});" });
+    }
 
     // Codex runs subagents concurrently, so a script cannot order their requests.
     private static ModelStep[] Delegate(CodingAgentKind kind, ModelStep step)

@@ -119,7 +119,11 @@ public sealed record ChatRequest
             writer.WriteStartObject();
             foreach (var (name, value) in json)
             {
-                if (value is not null && !RemovedFields.Contains(name))
+                if (name == "messages")
+                {
+                    WriteMessages(value!.AsArray(), writer);
+                }
+                else if (value is not null && !RemovedFields.Contains(name))
                 {
                     writer.WritePropertyName(name);
                     value.WriteTo(writer);
@@ -130,6 +134,28 @@ public sealed record ChatRequest
         }
 
         return body.WrittenMemory;
+    }
+
+    // Strict backends reject any message between a tool call and its result, such as a hook's context, so each result is moved up to its call.
+    private static void WriteMessages(JsonArray messages, Utf8JsonWriter writer)
+    {
+        var (calls, positions) = (new Dictionary<string, int>(), new int[messages.Count]);
+        foreach (var (index, message) in messages.Index())
+        {
+            positions[index] = GetString(message!["tool_call_id"]) is { Length: > 0 } id ? calls.GetValueOrDefault(id, index) : index;
+            foreach (var call in (message["tool_calls"] as JsonArray ?? []).OfType<JsonObject>())
+            {
+                calls[GetString(call["id"]) ?? ""] = index;
+            }
+        }
+
+        writer.WriteStartArray("messages");
+        foreach (var (_, message) in messages.Index().OrderBy(entry => positions[entry.Index]))
+        {
+            message!.WriteTo(writer);
+        }
+
+        writer.WriteEndArray();
     }
 
     private static int HashPrefix(JsonArray messages)

@@ -84,6 +84,15 @@ internal sealed class CodingAgent : IDisposable
     /// <summary>Maps the agent's command line to that of a program that starts the agent.</summary>
     public Func<string[], string[]> Launcher { get; set; } = command => command;
 
+    /// <summary>Whether Codex and Gemini CLI choose their model, as Claude Code always does. The others have no default for a custom provider.</summary>
+    public bool UsesDefaultModel { get; set; }
+
+    /// <summary>Maps the scripted model's URL to the URL that the agent calls.</summary>
+    public Func<string, Task<string>> Gateway { get; set; } = Task.FromResult;
+
+    /// <summary>The key that the agent sends with its model requests.</summary>
+    public string ApiKey { get; set; } = "scripted";
+
     /// <summary>Installs the agents if needed and creates an empty home and project. Skips the test if the agents cannot be installed.</summary>
     public static async Task<CodingAgent> CreateAsync(CodingAgentKind kind)
     {
@@ -111,7 +120,7 @@ internal sealed class CodingAgent : IDisposable
                 throw new InvalidOperationException($"The model server did not start: {await model.StandardError.ReadToEndAsync()}");
             }
 
-            var result = await RunAtAsync(url, arguments, input);
+            var result = await RunAtAsync(await Gateway(url), arguments, input);
             var requests = (await File.ReadAllLinesAsync(requestsFile)).Select(line => JsonNode.Parse(line)!).Where(request => (bool)request["isScripted"]!);
             return result with { Requests = [.. requests.Select(request => request["body"]!)] };
         }
@@ -148,7 +157,7 @@ internal sealed class CodingAgent : IDisposable
                 new()
                 {
                     ["ANTHROPIC_BASE_URL"] = url,
-                    ["ANTHROPIC_API_KEY"] = "scripted",
+                    ["ANTHROPIC_API_KEY"] = ApiKey,
                     // By default, a session starts without an MCP server that is slow to connect.
                     ["MCP_TIMEOUT"] = TimeoutMilliseconds,
                     ["MCP_CONNECT_TIMEOUT_MS"] = TimeoutMilliseconds,
@@ -160,20 +169,21 @@ internal sealed class CodingAgent : IDisposable
                     Path.Combine(modules, "@openai/codex-linux-x64/vendor/x86_64-unknown-linux-musl/bin/codex"),
                     "--config=model_provider=scripted",
                     $$"""--config=model_providers.scripted={name="scripted",base_url="{{url}}/v1",request_max_retries=0,stream_max_retries=0}""",
-                    "--config=model=gpt-5.5",
+                    .. UsesDefaultModel ? (string[])[] : ["--config=model=gpt-5.5"],
+                    "--config=model_providers.scripted.env_key=OPENAI_API_KEY",
                     "--config=analytics.enabled=false",
                     "--config=check_for_update_on_startup=false",
                     "--config=features.plugins=false",
                 ],
-                []
+                new() { ["OPENAI_API_KEY"] = ApiKey }
             ),
             CodingAgentKind.Gemini => (
                 ["node", Path.Combine(modules, "@google/gemini-cli/bundle/gemini.js")],
                 new()
                 {
                     ["GOOGLE_GEMINI_BASE_URL"] = url,
-                    ["GEMINI_API_KEY"] = "scripted",
-                    ["GEMINI_MODEL"] = "gemini-2.5-flash",
+                    ["GEMINI_API_KEY"] = ApiKey,
+                    ["GEMINI_MODEL"] = UsesDefaultModel ? null : "gemini-2.5-flash",
                     ["GEMINI_CLI_TRUST_WORKSPACE"] = "true",
                     ["GEMINI_CLI_NO_RELAUNCH"] = "true",
                 }
@@ -183,6 +193,7 @@ internal sealed class CodingAgent : IDisposable
                 new()
                 {
                     ["COPILOT_PROVIDER_BASE_URL"] = $"{url}/v1",
+                    ["COPILOT_PROVIDER_API_KEY"] = ApiKey,
                     ["COPILOT_MODEL"] = "scripted",
                     ["COPILOT_OFFLINE"] = "true",
                     ["COPILOT_AUTO_UPDATE"] = "false",
@@ -194,7 +205,7 @@ internal sealed class CodingAgent : IDisposable
                 {
                     ["OPENCODE_CONFIG_CONTENT"] = $$"""
                     { "model": "scripted/model", "provider": { "scripted": {
-                      "npm": "@ai-sdk/anthropic", "options": { "baseURL": "{{url}}/v1", "apiKey": "scripted" }, "models": { "model": {} } } } }
+                      "npm": "@ai-sdk/anthropic", "options": { "baseURL": "{{url}}/v1", "apiKey": "{{ApiKey}}" }, "models": { "model": {} } } } }
                     """,
                     ["OPENCODE_DISABLE_DEFAULT_PLUGINS"] = "1",
                     ["OPENCODE_DISABLE_LSP_DOWNLOAD"] = "1",

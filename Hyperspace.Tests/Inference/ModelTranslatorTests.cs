@@ -126,6 +126,52 @@ public class ModelTranslatorTests
             StringComparison.Ordinal
         );
 
+    [Fact]
+    public void Context_between_a_call_and_its_result_follows_the_result_in_every_format()
+    {
+        const string Call = """
+            { "role": "assistant", "content": "", "tool_calls": [{ "id": "a", "type": "function", "function": { "name": "f", "arguments": "{}" } }] }
+            """;
+        const string Result = """{ "role": "tool", "content": "A", "tool_call_id": "a" }""";
+        const string Lesson = """{ "role": "user", "content": "Lesson" }""";
+        const string Items = """
+            { "type": "function_call", "call_id": "a", "name": "f", "arguments": "{}" }, { "role": "developer", "content": "Lesson" },
+            { "type": "function_call_output", "call_id": "a", "output": "A" }
+            """;
+        const string Blocks = """
+            { "role": "assistant", "content": [{ "type": "tool_use", "id": "a", "name": "f" }] },
+            { "role": "user", "content": [{ "type": "text", "text": "Lesson" }, { "type": "tool_result", "tool_use_id": "a", "content": "A" }] }
+            """;
+
+        // Some backends reuse a call ID in every turn.
+        static string Twice(string field, string turn) => $$"""{ "model": "m", "{{field}}": [{{turn}}, {{turn}}] }""";
+        var expected = $$"""{ "messages": [{{Call}}, {{Result}}, {{Lesson}}, {{Call}}, {{Result}}, {{Lesson}}] }""";
+        AssertBody(expected, TranslateResponses(Twice("input", Items)).Chat);
+        AssertBody(expected, MessagesTranslator.Translate(JsonElement.Parse(Twice("messages", Blocks))));
+        AssertBody(expected, ChatRequestBuilder.Validate(JsonNode.Parse(Twice("messages", $"{Call}, {Lesson}, {Result}"))!.AsObject()));
+    }
+
+    [Fact]
+    public void Codex_tool_items_subagent_messages_and_repeated_outputs_are_translated() =>
+        AssertBody(
+            """
+            { "tools": [{ "type": "function", "function": { "name": "f", "description": "New", "parameters": {} } }], "messages": [
+              { "role": "user", "content": "Tidy up." },
+              { "role": "assistant", "content": "", "tool_calls": [{ "id": "a", "type": "function", "function": { "name": "f", "arguments": "{}" } }] },
+              { "role": "tool", "content": "1", "tool_call_id": "a" }, { "role": "user", "content": "Output of tool call a:\n\n2" }] }
+            """,
+            TranslateResponses(
+                """
+                { "model": "m", "input": [
+                  { "type": "additional_tools", "tools": [{ "type": "function", "name": "f" }] },
+                  { "type": "agent_message", "content": [{ "type": "encrypted_content", "encrypted_content": "Tidy up." }] },
+                  { "type": "function_call", "call_id": "a", "namespace": "functions", "name": "f", "arguments": "{}" },
+                  { "type": "function_call_output", "call_id": "a", "output": "1" }, { "type": "function_call_output", "call_id": "a", "output": "2" },
+                  { "type": "additional_tools", "tools": [{ "type": "function", "name": "f", "description": "New", "parameters": {} }] }] }
+                """
+            ).Chat
+        );
+
     private static ResponsesRequest TranslateResponses(string json, ResponseStore? store = null) =>
         ResponsesTranslator.Translate(JsonElement.Parse(json), id => store?.Find("key", id));
 

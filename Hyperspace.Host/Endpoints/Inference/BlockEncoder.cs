@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text;
 using System.Text.Json.Nodes;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
@@ -50,17 +50,7 @@ internal abstract class BlockEncoder(string model) : ChatEncoder(model)
     }
 
     /// <summary>Parses a call's arguments. Returns null if they are not a JSON object, as when the token limit truncated them.</summary>
-    protected static JsonObject? ParseArguments(AnswerBlock call)
-    {
-        try
-        {
-            return StrictJson.ParseNode(call.Content.ToString(), new JsonDocumentOptions { AllowDuplicateProperties = false }) as JsonObject;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
+    protected static JsonObject? ParseArguments(AnswerBlock call) => StrictJson.TryParseObject(Encoding.UTF8.GetBytes(call.Content.ToString()));
 
     /// <summary>Writes the events that open the stream, unless they were already written.</summary>
     protected void EnsureStarted(EventStreamWriter stream, TokenUsage usage)

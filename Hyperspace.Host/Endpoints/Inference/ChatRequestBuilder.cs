@@ -17,7 +17,9 @@ internal sealed class ChatRequestBuilder(JsonElement source)
 {
     private readonly JsonObject _request = [];
     private readonly List<Turn> _turns = [];
+    private readonly Dictionary<string, int> _openCalls = [];
     private readonly OrderedDictionary<string, JsonObject> _tools = [];
+    private Turn? _current;
 
     /// <summary>Converts a JSON value to a node. A missing value yields null.</summary>
     public static JsonNode? ToNode(JsonElement? value) =>
@@ -33,6 +35,35 @@ internal sealed class ChatRequestBuilder(JsonElement source)
     /// <exception cref="ModelRequestException">The property is missing or is not a string.</exception>
     public static string RequireString(JsonElement parent, string name) =>
         parent.FindString(name) ?? throw ModelRequestException.Invalid($"Invalid {name} in {parent.FindString("type") ?? "an object"}: expected a string.");
+
+    /// <summary>Reads content that is a string or an array of parts. The part types of the Responses and Messages APIs do not conflict.</summary>
+    /// <exception cref="ModelRequestException">The chat API cannot express the content.</exception>
+    public static IEnumerable<PromptPart> ReadParts(JsonElement? content) =>
+        content?.ValueKind switch
+        {
+            JsonValueKind.String => [new(content.Value.GetString()!)],
+            JsonValueKind.Array or JsonValueKind.Null or null => content.EnumerateItems().SelectMany(ReadBlock),
+            _ => throw ModelRequestException.Invalid("Invalid content: expected a string or an array of blocks."),
+        };
+
+    public static IEnumerable<PromptPart> ReadBlock(JsonElement block)
+    {
+        var source = block.FindMember("source") ?? default;
+        return (block.FindString("type"), source.FindString("type")) switch
+        {
+            ("text" or "input_text" or "output_text", _) => [new(RequireString(block, "text"))],
+            // Codex labels a model's message to a subagent as encrypted, but only OpenAI encrypts it.
+            (("refusal" or "encrypted_content") and var field, _) => [new(RequireString(block, field))],
+            ("input_image", _) => [new(RequireString(block, "image_url"), IsImage: true)],
+            ("image", "base64") => [new($"data:{RequireString(source, "media_type")};base64,{RequireString(source, "data")}", IsImage: true)],
+            ("image", "url") => [new(RequireString(source, "url"), IsImage: true)],
+            ("document", "text") => [new(RequireString(source, "data"))],
+            ("document", "content") => ReadParts(source.FindMember("content")),
+            ("search_result", _) => ReadParts(block.FindMember("content")),
+            ("tool_reference", _) => [new($"The tool {RequireString(block, "tool_name")} is available.")],
+            var (type, _) => throw ModelRequestException.Invalid($"Unsupported content block '{type}'. Send text, or an image as base64 data or a URL."),
+        };
+    }
 
     /// <summary>Validates a chat completions request.</summary>
     /// <exception cref="ModelRequestException">The request is invalid.</exception>
@@ -84,17 +115,28 @@ internal sealed class ChatRequestBuilder(JsonElement source)
         }
     }
 
-    public void AddCall(string id, string name, string arguments) => Continue("assistant").Calls.Add(CreateCall(id, name, arguments));
+    public void AddCall(string id, string name, string arguments)
+    {
+        _openCalls[id] = _openCalls.GetValueOrDefault(id) + 1;
+        Continue("assistant").Calls.Add(CreateCall(id, name, arguments));
+    }
 
-    /// <summary>Adds a tool's result. A tool message cannot hold images, so they follow the results in a user message.</summary>
+    /// <summary>Adds a tool's result. A call can have only one tool message, without images, so images and further output follow in a user message.</summary>
     public void AddResult(string id, IEnumerable<PromptPart> parts)
     {
-        var byIsImage = parts.ToLookup(part => part.IsImage);
-        var result = new Turn("tool", id);
-        result.Parts.AddRange(byIsImage[false]);
+        if (_openCalls.GetValueOrDefault(id) == 0)
+        {
+            AddContent("user", parts.Prepend(new PromptPart($"Output of tool call {id}:")));
+            return;
+        }
 
-        // The results of parallel calls must be adjacent, so this one goes before the images of earlier ones.
-        _turns.Insert(_turns is [.., { Role: "tool" }, { Role: "user" }] ? _turns.Count - 1 : _turns.Count, result);
+        var byIsImage = parts.ToLookup(part => part.IsImage);
+        _openCalls[id]--;
+        _turns.Add(new Turn("tool", id));
+        _turns[^1].Parts.AddRange(byIsImage[false]);
+
+        // A user message continues past a result, because ChatRequest moves the result up to its call.
+        _current = _current?.Role == "user" ? _current : null;
         AddContent("user", byIsImage[true]);
     }
 
@@ -163,12 +205,12 @@ internal sealed class ChatRequestBuilder(JsonElement source)
 
     private Turn Continue(string role)
     {
-        if (_turns.Count == 0 || _turns[^1].Role != role)
+        if (_current?.Role != role)
         {
-            _turns.Add(new Turn(role, null));
+            _turns.Add(_current = new Turn(role, null));
         }
 
-        return _turns[^1];
+        return _current;
     }
 
     private sealed record Turn(string Role, string? CallId)

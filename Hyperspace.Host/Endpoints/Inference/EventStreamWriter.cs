@@ -36,20 +36,10 @@ internal sealed class EventStreamWriter(IBufferWriter<byte> output) : IDisposabl
     /// <summary>Ends the current event, after adding the properties of <paramref name="rest"/> to it.</summary>
     public void End(JsonObject? rest = null)
     {
-        if (rest is not null)
+        foreach (var (name, value) in rest ?? Enumerable.Empty<KeyValuePair<string, JsonNode?>>())
         {
-            foreach (var (name, value) in rest)
-            {
-                Json.WritePropertyName(name);
-                if (value is null)
-                {
-                    Json.WriteNullValue();
-                }
-                else
-                {
-                    value.WriteTo(Json);
-                }
-            }
+            Json.WritePropertyName(name);
+            JsonSerializer.Serialize(Json, value, JsonText.Plain);
         }
 
         Json.WriteEndObject();

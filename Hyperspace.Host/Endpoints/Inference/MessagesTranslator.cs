@@ -62,30 +62,6 @@ internal static partial class MessagesTranslator
         }
     }
 
-    private static IEnumerable<PromptPart> ReadParts(JsonElement? content) =>
-        content?.ValueKind switch
-        {
-            JsonValueKind.String => [new(content.Value.GetString()!)],
-            JsonValueKind.Array or JsonValueKind.Null or null => content.EnumerateItems().SelectMany(ReadBlock),
-            _ => throw ModelRequestException.Invalid("Invalid content: expected a string or an array of blocks."),
-        };
-
-    private static IEnumerable<PromptPart> ReadBlock(JsonElement block)
-    {
-        var source = block.FindMember("source") ?? default;
-        return (block.FindString("type"), source.FindString("type")) switch
-        {
-            ("text", _) => [new(RequireString(block, "text"))],
-            ("image", "base64") => [new($"data:{RequireString(source, "media_type")};base64,{RequireString(source, "data")}", IsImage: true)],
-            ("image", "url") => [new(RequireString(source, "url"), IsImage: true)],
-            ("document", "text") => [new(RequireString(source, "data"))],
-            ("document", "content") => ReadParts(source.FindMember("content")),
-            ("search_result", _) => ReadParts(block.FindMember("content")),
-            ("tool_reference", _) => [new($"The tool {RequireString(block, "tool_name")} is available.")],
-            var (type, _) => throw ModelRequestException.Invalid($"Unsupported content block '{type}'. Send text, or an image as base64 data or a URL."),
-        };
-    }
-
     private static void AddTools(ChatRequestBuilder chat, JsonElement body)
     {
         // Tools of other types, such as web search, are defined or hosted by Anthropic.

@@ -13,8 +13,8 @@ namespace Hyperspace.Host.Endpoints.Inference;
 /// <param name="IsCustom">Whether the tool takes free-form text. The model sees a function with one string parameter, <c>input</c>.</param>
 internal sealed record DeclaredTool(string Name, string? Namespace, bool IsCustom)
 {
-    /// <summary>The function name that the model sees.</summary>
-    public string FunctionName => Namespace is null ? Name : $"{Namespace.TrimEnd('_')}__{Name}";
+    /// <summary>The function name that the model sees. <c>functions</c> is the default namespace.</summary>
+    public string FunctionName => Namespace is null or "functions" ? Name : $"{Namespace.TrimEnd('_')}__{Name}";
 }
 
 /// <summary>A translated request of the Responses API.</summary>
@@ -61,7 +61,16 @@ internal static class ResponsesTranslator
         items.ForEach(item => AddItem(chat, item));
 
         var tools = new Dictionary<string, DeclaredTool>();
-        AddTools(chat, body, null, tools);
+
+        // An item can declare a tool again, and the last declaration applies.
+        var declarations = items.Where(item => GetItemType(item) is "additional_tools" or "tool_search_output").Prepend(body);
+        foreach (var (declared, tool) in declarations.SelectMany(parent => ReadTools(parent, null)).GroupBy(tool => tool.Declared, (_, all) => all.Last()))
+        {
+            var parameters = declared.IsCustom ? CreateCustomParameters(tool) : ToNode(tool.FindMember("parameters"));
+            chat.AddTool(declared.FunctionName, tool.FindString("description"), parameters, tool.IsTrue("strict"));
+            tools[declared.FunctionName] = declared;
+        }
+
         if (body.FindMember("tool_choice") is { ValueKind: JsonValueKind.Object } choice)
         {
             chat.RequireTool(choice.FindString("name") is null ? null : GetFunctionName(choice));
@@ -131,6 +140,11 @@ internal static class ResponsesTranslator
             case "message":
                 chat.AddContent(item.FindString("role"), ReadParts(item.FindMember("content")));
                 break;
+            case "agent_message":
+                chat.AddContent("user", ReadParts(item.FindMember("content")));
+                break;
+            case "additional_tools" or "configuration_update":
+                break;
             case "reasoning":
                 chat.AddReasoning(item.FindMember("content").JoinTextBlocks() is { Length: > 0 } text ? text : item.FindMember("summary").JoinTextBlocks());
                 break;
@@ -142,7 +156,7 @@ internal static class ResponsesTranslator
                 chat.AddCall(RequireString(item, "call_id"), GetFunctionName(item), arguments.ToJsonString(JsonText.Plain));
                 break;
             case "function_call_output" or "custom_tool_call_output":
-                chat.AddResult(RequireString(item, "call_id"), ReadParts(item.FindMember("output")));
+                chat.AddResult(item.FindString("call_id") ?? item.FindString("name") ?? RequireString(item, "call_id"), ReadParts(item.FindMember("output")));
                 break;
             case var type when type.EndsWith("_call", StringComparison.Ordinal) || type.EndsWith("_output", StringComparison.Ordinal):
                 // The traces of hosted tools are dropped together with the tools.
@@ -154,42 +168,19 @@ internal static class ResponsesTranslator
 
     private static string GetFunctionName(JsonElement call) => new DeclaredTool(RequireString(call, "name"), call.FindString("namespace"), false).FunctionName;
 
-    private static IEnumerable<PromptPart> ReadParts(JsonElement? content) =>
-        content?.ValueKind switch
-        {
-            JsonValueKind.String => [new(content.Value.GetString()!)],
-            JsonValueKind.Array or JsonValueKind.Null or null => content.EnumerateItems().Select(ReadPart),
-            _ => throw ModelRequestException.Invalid("Invalid content: expected a string or an array of parts."),
-        };
-
-    private static PromptPart ReadPart(JsonElement part) =>
-        part.FindString("type") switch
-        {
-            "input_text" or "output_text" or "text" => new(RequireString(part, "text")),
-            "refusal" => new(RequireString(part, "refusal")),
-            "input_image" => new(RequireString(part, "image_url"), IsImage: true),
-            var type => throw ModelRequestException.Invalid($"Unsupported content part '{type}'. Send text, or an image with an image_url."),
-        };
-
     // Hosted tools, such as web search, are dropped, because no backend has them.
-    private static void AddTools(ChatRequestBuilder chat, JsonElement parent, string? toolNamespace, Dictionary<string, DeclaredTool> tools)
-    {
-        foreach (var tool in parent.FindMember("tools").EnumerateItems())
-        {
-            var type = tool.FindString("type");
-            if (type == "namespace")
-            {
-                AddTools(chat, tool, RequireString(tool, "name"), tools);
-            }
-            else if (type is "function" or "custom")
-            {
-                var declared = new DeclaredTool(RequireString(tool, "name"), toolNamespace, type == "custom");
-                var parameters = declared.IsCustom ? CreateCustomParameters(tool) : ToNode(tool.FindMember("parameters"));
-                chat.AddTool(declared.FunctionName, tool.FindString("description"), parameters, tool.IsTrue("strict"));
-                tools[declared.FunctionName] = declared;
-            }
-        }
-    }
+    private static IEnumerable<(DeclaredTool Declared, JsonElement Json)> ReadTools(JsonElement parent, string? toolNamespace) =>
+        parent
+            .FindMember("tools")
+            .EnumerateItems()
+            .SelectMany(tool =>
+                tool.FindString("type") switch
+                {
+                    "namespace" => ReadTools(tool, RequireString(tool, "name")),
+                    ("function" or "custom") and var type => [(new DeclaredTool(RequireString(tool, "name"), toolNamespace, type == "custom"), tool)],
+                    _ => [],
+                }
+            );
 
     private static JsonObject CreateCustomParameters(JsonElement tool)
     {

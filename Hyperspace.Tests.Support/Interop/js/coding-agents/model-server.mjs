@@ -5,7 +5,7 @@
 //   { "text": "…" }                                   a final answer
 //   { "calls": [{ "name", "input", "namespace"? }] }  tool calls, optionally with "text"; a string input makes a free-form call
 //   { "status": 400 }                                 an API error
-// A request that offers no tools (a title, a summary) consumes no step.
+// A request that offers no tools (a title, a summary) consumes no step. Like OpenAI's, the chat API requires tool results directly after their calls.
 import { randomBytes } from "node:crypto";
 import { appendFileSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -67,7 +67,17 @@ function openAiResponses(response, body, { text, calls = [] }) {
   ]);
 }
 
+function hasOrderedResults(messages) {
+  const open = new Set();
+  for (const message of messages) {
+    if (message.role === "tool" ? !open.delete(message.tool_call_id) : open.size) return false;
+    for (const call of message.tool_calls ?? []) open.add(call.id);
+  }
+  return !open.size;
+}
+
 function chatCompletions(response, body, { text, calls = [] }) {
+  if (!hasOrderedResults(body.messages)) return sendJson(response, 400, { error: { message: "Each tool call must be followed by its result." } });
   const toolCalls = calls.map(({ name, input }, index) => ({ index, id: newId("call"), type: "function", function: { name, arguments: JSON.stringify(input) } }));
   const message = { role: "assistant", content: text ?? null, tool_calls: calls.length ? toolCalls : undefined };
   const choice = { index: 0, finish_reason: calls.length ? "tool_calls" : "stop" };
@@ -81,6 +91,9 @@ function geminiContent(response, body, { text, calls = [] }) {
   sendEvents(response, [{ candidates: [{ content: { role: "model", parts }, finishReason: "STOP" }] }]);
 }
 
+// The models that the pinned agents request, for a peer that sells this server.
+const models = ["gpt-6.3-astra", "gpt-6.2-sol", "gpt-5.5", "claude-opus-5-6", "scripted", "model"];
+
 const apis = [
   [/\/messages$/, anthropicMessages],
   [/\/responses$/, openAiResponses],
@@ -92,11 +105,12 @@ const server = createServer(async (request, response) => {
   const chunks = [];
   for await (const chunk of request) chunks.push(chunk);
   const path = new URL(request.url, "http://localhost").pathname;
+  if (path === "/v1/models") return sendJson(response, 200, { data: models.map((id) => ({ id })) });
   const api = request.method === "POST" && apis.find(([pattern]) => pattern.test(path))?.[1];
   if (!api) return sendJson(response, 404, { error: { type: "not_found_error", message: `Unknown path: ${path}` } });
 
   const body = JSON.parse(Buffer.concat(chunks));
-  const isScripted = body.tools?.length > 0;
+  const isScripted = body.tools?.length > 0 || body.input?.[0]?.type === "additional_tools";
   appendFileSync(requestsFile, `${JSON.stringify({ path, isScripted, body })}\n`);
   const step = isScripted ? (steps.shift() ?? { text: "The script has ended." }) : { text: "Summary." };
   if (step.status) return sendJson(response, step.status, { type: "error", error: { type: "invalid_request_error", message: "Scripted error." } });
