@@ -73,7 +73,13 @@ let targets: (string * string * string list * (unit -> unit)) list =
       fun () ->
           for project in [ "Hyperspace.Contracts"; "Hyperspace.Client" ] do
               dotnet ([ "pack"; project; "-o"; Path.Combine("artifacts", "release") ] @ release)
-      "release", "Build the release files in artifacts/release. Set DOWNLOAD_URL to the URL that will serve them.", [ "tool"; "libraries"; "pack" ],
+      "npm", "Pack @hyperspace/sdk and @hyperspace/bridge in artifacts/release.", [],
+      fun () ->
+          let output = Directory.CreateDirectory(Path.Combine(__SOURCE_DIRECTORY__, "artifacts", "release")).FullName
+          for package in [ "./sdk/typescript"; "./sdk/bridge" ] do
+              run "npm" [ "--prefix"; package; "ci"; "--no-audit"; "--no-fund"; "--ignore-scripts" ]
+              run "npm" [ "pack"; package; "--pack-destination"; output ]
+      "release", "Build the release files in artifacts/release. Set DOWNLOAD_URL to the URL that will serve them.", [ "tool"; "libraries"; "npm"; "pack" ],
       fun () ->
           let url = Environment.GetEnvironmentVariable "DOWNLOAD_URL" |> Option.ofObj |> Option.defaultValue ""
           run (Path.Combine("packaging", "release.sh")) [ Path.Combine("artifacts", "hyperspace"); runtime; Path.Combine("artifacts", "release"); url ]

@@ -16,6 +16,16 @@ public sealed class TypeScriptSdkTests(TypeScriptSdk sdk, AnnouncedNetwork netwo
         TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(TypeScriptSdk.Source, null, "node", "--test", "test/"));
     }
 
+    [ThoroughFact]
+    public async Task Bridge_package_moves_USDC_between_two_local_chains()
+    {
+        sdk.SkipIfUnavailable();
+        var folder = Path.GetFullPath(Path.Combine(TypeScriptSdk.Source, "..", "bridge"));
+        var missing = await NpmFolder.InstallAsync("anvil") ?? await NpmFolder.InstallAsync(folder);
+        Skip.If(missing is not null, missing);
+        TypeScriptSdk.AssertSuccess(await TypeScriptSdk.RunAsync(folder, network.Data, "npm", "test"));
+    }
+
     [SkippableFact]
     public async Task Stream_is_read_incrementally_and_paid_per_token()
     {
