@@ -162,12 +162,12 @@ public sealed class TypeScriptSamplesTests(TypeScriptSdk sdk, AnnouncedNetwork n
             const call = (params) => hyperspace.call('micropayments.fetch', { sessionId: session.id, url: '{{server.Url}}', ...params })
             const dear = await call({ maxPrice: 0.0001 }).catch(error => error.code)
             {{Mpp}}
-            const again = await hyperspace.bridge.settleMPP({ sessionId: session.id, amount: 0.05 }).catch(error => error.code)
+            const again = await hyperspace.bridge.settleMPP({ sessionId: session.id, amount: 0.05 })
             const elsewhere = await hyperspace.bridge.settleMPP({ sessionId: session.id, amount: 0.05, url: '{{server.Url}}' })
             """,
-            "[dear, again, elsewhere.body, (await hyperspace.state.get({ sessionId: session.id })).budget.spent]"
+            "[dear, again.payment, elsewhere.response.body, (await hyperspace.state.get({ sessionId: session.id })).budget.spent]"
         );
-        Assert.Equal("""["PAYMENT_REQUIRED","NOT_FOUND","42",0.002]""", value.ToJsonString());
+        Assert.Equal("""["PAYMENT_REQUIRED","none","42",0.002]""", value.ToJsonString());
         Assert.Equal(before + 2000, await chain.TokensOfAsync(server.Recipient));
     }
 

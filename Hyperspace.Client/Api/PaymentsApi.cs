@@ -107,16 +107,15 @@ public sealed record MicropaymentsFetch(
 ) : IRequest<Fetched>;
 
 /// <summary>
-/// Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response. If the url parameter is set,
-/// that URL is requested. Otherwise, this method resends the session's last request that required a payment but was not paid. As with micropayments.fetch, the
-/// payment is made on a configured chain or by card, within the session's budget.
+/// Pays a session's debts for purchases on credit, on a chain on which the seller accepts Machine Payments Protocol (MPP) charges. These transfers count
+/// against the daily limit. If no debt can be paid, resends and pays the session's last unpaid HTTP 402 request, like micropayments.fetch. If nothing is owed,
+/// returns the payment status "none".
 /// </summary>
 /// <param name="SessionId">The ID of the session to charge.</param>
-/// <param name="Amount">The maximum amount to pay. The server is paid the price that it requests. If that price exceeds this amount, nothing is paid.</param>
+/// <param name="Amount">The maximum amount to pay in total. A debt or price that exceeds it is not paid.</param>
 /// <param name="Currency">The currency of the amount. USD and USDC are treated as equal.</param>
 /// <param name="Url">
-/// The URL to request with GET: an https:// URL, or an http:// URL on this machine. If omitted, the session's last unpaid request is resent. That request is
-/// retained until the peer stops.
+/// A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine.
 /// </param>
 /// <param name="TimeoutMs">The timeout for each HTTP request, in milliseconds.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same response and does not pay again.</param>
@@ -128,7 +127,21 @@ public sealed record BridgeSettleMpp(
     [MaxLength(4096)] string? Url = null,
     [Range(1, 600_000)] int TimeoutMs = 30_000,
     [MaxLength(64), IdempotencyKey] string? IdempotencyKey = null
-) : IRequest<Fetched>;
+) : IRequest<SessionSettlement>;
+
+/// <summary>The result of settling a session.</summary>
+/// <param name="Payment">The payment status: "none" (nothing was owed), "paid", "refused", or "pending" (the payment continues in the background).</param>
+/// <param name="Paid">The confirmed amount that this call paid.</param>
+/// <param name="Transfers">The debt payments.</param>
+/// <param name="Response">The server's response, if an HTTP request was sent.</param>
+/// <param name="Problems">The debts that remain unpaid, each with its reason.</param>
+public sealed record SessionSettlement(
+    [AllowedValues("none", "paid", "refused", "pending")] string Payment,
+    decimal Paid,
+    IReadOnlyList<WalletTransfer> Transfers,
+    Fetched? Response,
+    IReadOnlyList<string> Problems
+);
 
 /// <summary>A payment channel, as seen by this peer.</summary>
 /// <param name="Side">This peer's role in the channel: "payer" or "payee".</param>

@@ -14,7 +14,7 @@ public static class TokenTransferCommands
     public sealed record Send(TransferOrder Order, string Approval);
 
     /// <summary>
-    /// Forwards earnings to the payout address, like <see cref="Send"/> but without an approval. No API method may send this command. The refusal
+    /// Forwards earnings or pays a session's debt, like <see cref="Send"/> but without an approval. An API method must apply the daily limit. The refusal
     /// ALREADY_SERVED means that a transfer with this ID was already executed on chain but is no longer in the journal.
     /// </summary>
     public sealed record Forward(TransferOrder Order);

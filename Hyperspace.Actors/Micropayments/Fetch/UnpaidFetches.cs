@@ -48,11 +48,7 @@ internal sealed class UnpaidFetches
 
         if (!_last.TryGetValue(session, out var fetch))
         {
-            return new Refusal(
-                ErrorCodes.NotFound,
-                $"Session '{session}' has had no unpaid request (one that still needs a payment) since this peer started. "
-                    + $"Pass 'url' to specify the resource to pay for."
-            );
+            return new Refusal(ErrorCodes.NotFound, $"Session '{session}' has no unpaid request.");
         }
 
         _settled.Add((session, key), fetch);

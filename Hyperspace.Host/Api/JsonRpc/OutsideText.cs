@@ -62,7 +62,7 @@ internal sealed partial class OutsideText(ExposureLog log, IPeerDirectory direct
             ToolInvoke call => OfTool(call.ToolId),
             ToolStream call => OfTool(call.ToolId),
             BridgeAgentCard call => OfTool(call.ToolId),
-            MicropaymentsFetch or BridgeSettleMpp { Url: not null } => TextOrigin.Web,
+            MicropaymentsFetch or BridgeSettleMpp { Url: not null } or SessionSettlement { Response: not null } => TextOrigin.Web,
             Tool tool => If(isStranger(tool.Provider)),
             Hit hit => If(isStranger(hit.Provider)),
             SkillContent content => If(!content.Trusted),

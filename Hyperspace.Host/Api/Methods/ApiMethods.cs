@@ -47,7 +47,7 @@ internal static class ApiMethods
             .. new MicropaymentsMethods(actors, services.GetRequiredService<IPeerDirectory>()).All(),
             .. ActivatorUtilities.CreateInstance<WalletMethods>(services).All(),
             .. WalletTransferMethods.All(actors),
-            .. FetchMethods.All(actors),
+            .. FetchMethods.All(actors, services.GetRequiredService<TimeProvider>()),
             .. ActivatorUtilities.CreateInstance<ReviewMethods>(services).All(),
             .. ActivatorUtilities.CreateInstance<LearningMethods>(services).All(),
             .. services.GetRequiredService<LessonResults>().All(),

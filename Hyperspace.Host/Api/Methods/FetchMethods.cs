@@ -1,23 +1,23 @@
 using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Dto = Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Api.Methods;
 
-/// <summary>
-/// Implements the <c>micropayments.fetch</c> and <c>bridge.settleMPP</c> API methods. A client can use <c>bridge.settleMPP</c> to pay for and resend an HTTP
-/// request that an earlier fetch left unpaid.
-/// </summary>
+/// <summary>Implements the <c>micropayments.fetch</c> and <c>bridge.settleMPP</c> API methods.</summary>
 internal static class FetchMethods
 {
     // A fetch sends its request up to six times and calls Stripe twice, with session and journal operations in between.
     private const int MaxRequests = 8;
     private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, TimeProvider time) =>
         [
             ApiMethod.Create(
                 async (Dto.MicropaymentsFetch request, CancellationToken ct) =>
@@ -35,20 +35,49 @@ internal static class FetchMethods
                     return await FetchAsync(actors, fetch, ct);
                 }
             ),
-            ApiMethod.Create(
-                async (Dto.BridgeSettleMpp request, CancellationToken ct) =>
-                {
-                    // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
-                    var owed = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
-                    var (session, timeout) = ((await actors.GetSessionAsync(request.SessionId, ct)).Id, TimeSpan.FromMilliseconds(request.TimeoutMs));
-                    var key = request.IdempotencyKey ?? CreateIdempotencyKey();
-                    var fetch = request.Url is { } url
-                        ? new FetchCommands.Fetch(session, url, "GET", new Dictionary<string, string>(), null, owed, key, timeout)
-                        : await actors.AskAsync<ActorKeys.Fetches, FetchCommands.Fetch>(new FetchCommands.GetUnpaid(session, key), cancellationToken: ct);
-                    return await FetchAsync(actors, fetch with { MaxPrice = owed, Timeout = timeout }, ct);
-                }
-            ),
+            ApiMethod.Create((Dto.BridgeSettleMpp request, CancellationToken ct) => SettleAsync(actors, time, request, ct)),
         ];
+
+    private static async Task<Dto.SessionSettlement> SettleAsync(PeerActors actors, TimeProvider time, Dto.BridgeSettleMpp request, CancellationToken ct)
+    {
+        // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
+        var max = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
+        var (session, timeout) = (await actors.GetSessionAsync(request.SessionId, ct), TimeSpan.FromMilliseconds(request.TimeoutMs));
+        var key = request.IdempotencyKey ?? CreateIdempotencyKey();
+        var debts = new SessionDebts(actors, session, key, ct);
+        await (request.Url is null ? debts.PayAsync(max) : Task.CompletedTask);
+        var (problems, started) = (debts.Problems.ConvertAll(problem => problem.Message), time.GetTimestamp());
+        while (request.Url is null && await debts.GetTransfersAsync() is [_, ..] transfers)
+        {
+            var byStatus = transfers.ToLookup(t =>
+                t.Status switch
+                {
+                    TokenTransferStatus.Pending => "pending",
+                    TokenTransferStatus.Failed => "refused",
+                    _ => "paid",
+                }
+            );
+            var status = ((string[])["pending", "refused", "paid"]).First(byStatus.Contains);
+            if (status != "pending" || time.GetElapsedTime(started) >= timeout)
+            {
+                return new(status, byStatus["paid"].Sum(t => t.Amount.ToDecimal()), transfers.ConvertAll(WalletTransferMethods.ToApi), null, problems);
+            }
+
+            await Task.Delay(PollInterval, time, ct);
+        }
+
+        var unpaid = request.Url is { } url
+            ? new FetchCommands.Fetch(session.Id, url, "GET", new Dictionary<string, string>(), null, max, key, timeout)
+            : await actors.AskAsync<ActorKeys.Fetches, object>(new FetchCommands.GetUnpaid(session.Id, key), cancellationToken: ct);
+        if (unpaid is not FetchCommands.Fetch fetch)
+        {
+            var failure = unpaid is Refusal { Code: not ErrorCodes.NotFound } refusal ? refusal : debts.Problems.FirstOrDefault();
+            return failure is null ? new("none", 0, [], null, []) : throw JsonRpcException.FromRefusal(failure);
+        }
+
+        var response = await FetchAsync(actors, fetch with { MaxPrice = max, Timeout = timeout }, ct);
+        return new(response.Payment, response.Payment == "paid" ? response.Receipt!.Amount : 0, [], response, problems);
+    }
 
     private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FetchCommands.Fetch fetch, CancellationToken cancellationToken) =>
         ToApi(await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(fetch, (fetch.Timeout * MaxRequests) + TimeoutMargin, cancellationToken));

@@ -50,7 +50,7 @@ internal static class WalletTransferMethods
 
     private static Dto.Debt ToApi(DebtView d) => new(d.Creditor, d.Owed.Currency.Code, d.Owed.ToDecimal(), d.Payable.ToDecimal(), d.ChainId, d.To, d.Problem);
 
-    private static Dto.WalletTransfer ToApi(TokenTransferView t) =>
+    public static Dto.WalletTransfer ToApi(TokenTransferView t) =>
         new(
             t.Order.Id,
             t.Order.ChainId,

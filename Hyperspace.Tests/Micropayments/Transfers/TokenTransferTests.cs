@@ -257,6 +257,69 @@ public sealed class TokenTransferTests(BaseChainFixture fixture) : RealTimeTest(
         }
     }
 
+    [SkippableFact]
+    public async Task Settling_a_session_pays_only_its_own_debt_once_and_within_both_limits()
+    {
+        await StartAsync();
+        var channel = await _debtor.OpenChannelAsync(_creditor, 4);
+        var (small, large) = (await SpendAsync(0.03m), await SpendAsync(3));
+        var toolId = $"{_creditor.Id}/count";
+        await _debtor.CallAsync(
+            "tool.invoke",
+            new
+            {
+                toolId,
+                sessionId = small,
+                @params = new { number = 1 },
+            }
+        );
+        var plan = new
+        {
+            steps = new[]
+            {
+                new
+                {
+                    id = "a",
+                    tool = toolId,
+                    input = new { number = 2 },
+                },
+            },
+        };
+        await _debtor.CallAsync(
+            "recursive.run",
+            new
+            {
+                task = "Count",
+                plan,
+                sessionId = small,
+            }
+        );
+        var owed = (decimal)(await _debtor.CallAsync("state.get", new { sessionId = small }))["budget"]!["spent"]!;
+        Assert.Equal(0.03m + (2 * Trading.Price), owed);
+
+        Assert.Contains("Increase 'amount'", (await Assert.ThrowsAnyAsync<Exception>(() => SettleAsync(small, 0.03m, "a"))).Message, StringComparison.Ordinal);
+        Assert.Contains("daily limit", (await Assert.ThrowsAnyAsync<Exception>(() => SettleAsync(large, 3, "a"))).Message, StringComparison.Ordinal);
+        Assert.All(await Task.WhenAll(SettleAsync(small, 1, "b"), SettleAsync(small, 1, "b")), result => Assert.Equal(("paid", owed), result));
+        Assert.Equal(("paid", owed), await SettleAsync(small, 1, "b"));
+        Assert.Equal(("none", 0m), await SettleAsync(small, 1, "c"));
+        Assert.Equal((long)(owed * 1e6m), await _chain.TokensOfAsync(_payout));
+        await Eventually.PollAsync(() => _creditor.CallAsync("ledger.credit", new { peer = _debtor.Id }), credit => (decimal)credit[0]!["position"]! == 3);
+        await _debtor.AuditAsync();
+
+        async Task<string> SpendAsync(decimal amount)
+        {
+            var session = await _debtor.CallAsync(new Hyperspace.Client.Api.StateBegin(new(4)));
+            await _debtor.CallAsync(new Hyperspace.Client.Api.MicropaymentsChannelPay(channel, amount, SessionId: session.Id));
+            return session.Id;
+        }
+
+        async Task<(string, decimal)> SettleAsync(string session, decimal amount, string key)
+        {
+            var result = await _debtor.CallAsync(new Hyperspace.Client.Api.BridgeSettleMpp(session, amount, TimeoutMs: 600_000, IdempotencyKey: key));
+            return (result.Payment, result.Paid);
+        }
+    }
+
     private static byte[] NewAddress() => RandomNumberGenerator.GetBytes(20);
 
     private static TransferOrder NewOrder(ulong micro) => new(TransferClient.CreateId(), 8453, Hex.Checksummed(NewAddress()), micro);

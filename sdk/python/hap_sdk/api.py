@@ -1854,6 +1854,21 @@ class Session(Record):
     """The operations performed in the session, in order."""
 
 
+class SessionSettlement(Record):
+    """The result of settling a session."""
+
+    payment: Literal["none", "paid", "refused", "pending"]
+    """The payment status: "none" (nothing was owed), "paid", "refused", or "pending" (the payment continues in the background)."""
+    paid: float
+    """The confirmed amount that this call paid."""
+    transfers: List[WalletTransfer]
+    """The debt payments."""
+    response: Optional[Fetched]
+    """The server's response, if an HTTP request was sent."""
+    problems: List[str]
+    """The debts that remain unpaid, each with its reason."""
+
+
 class Settlement(Record):
     """A peer's statement of its net debts with other peers for one settlement period (round)."""
 
@@ -2524,6 +2539,7 @@ Run._records = {"steps": KnownStep}
 RunContext._records = {"bullets": Bullet, "exemplars": Run, "notes": RecalledMemory, "publicBullets": PublicBullet}
 RunPreview._records = {"run": Run, "replacements": Replacement, "outline": Run}
 Session._records = {"budget": Budget, "trace": TraceStep}
+SessionSettlement._records = {"transfers": WalletTransfer, "response": Fetched}
 Settlement._records = {"lines": SettlementLine}
 Settlements._records = {"own": Settlement, "heard": Settlement, "pairs": SettlementPair}
 SkillContent._records = {"skill": SkillInfo}

@@ -356,10 +356,9 @@ class RealPeers(unittest.TestCase):
         self.assertIn("supportedInterfaces", announced.note or "")
         self.assertEqual({"name": "researcher", "skills": []}, self.peer.bridge.agent_card(tool_id=announced.tool_id).card)
 
-    def test_settling_a_session_without_debt_fails(self) -> None:
+    def test_settling_a_session_without_debt_pays_nothing(self) -> None:
         session = self.peer.state.begin(budget={"max": 1})
-        with self.assertRaisesRegex(Exception, "NOT_FOUND: .* has had no unpaid request"):
-            self.peer.bridge.settle_mpp(session_id=session.id, amount=0.05, currency="USD")
+        self.assertEqual("none", self.peer.bridge.settle_mpp(session_id=session.id, amount=0.05, currency="USD").payment)
 
     def test_concurrent_autostarts_share_one_peer_and_restart_it_after_a_crash(self) -> None:
         async def run() -> None:

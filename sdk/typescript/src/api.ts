@@ -205,8 +205,8 @@ export interface Api {
     announceA2AAgent(params: BridgeAnnounceA2AAgentParams, options?: CallOptions): Promise<AnnouncedAgent>
     /** Registers an MCP server and offers selected tools from it to an audience. The "tools" parameter selects the tools. If that parameter is omitted, nothing is offered, and the result lists the available tools. The call returns after the server has started. Startup takes longer if the server must be downloaded first. */
     registerMCPServer(params: BridgeRegisterMCPServerParams, options?: CallOptions): Promise<BridgedTools>
-    /** Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response. If the url parameter is set, that URL is requested. Otherwise, this method resends the session's last request that required a payment but was not paid. As with micropayments.fetch, the payment is made on a configured chain or by card, within the session's budget. */
-    settleMPP(params: BridgeSettleMPPParams, options?: CallOptions): Promise<Fetched>
+    /** Pays a session's debts for purchases on credit, on a chain on which the seller accepts Machine Payments Protocol (MPP) charges. These transfers count against the daily limit. If no debt can be paid, resends and pays the session's last unpaid HTTP 402 request, like micropayments.fetch. If nothing is owed, returns the payment status "none". */
+    settleMPP(params: BridgeSettleMPPParams, options?: CallOptions): Promise<SessionSettlement>
     /** Stores the OAuth login for a remote MCP server, and reconnects the registered servers that have this URL. The peer refreshes the tokens and never displays them. 'hyperspace tools login' obtains a login and calls this method. */
     storeMCPLogin(params: BridgeStoreMCPLoginParams, options?: CallOptions): Promise<StoredLogin>
   }
@@ -594,11 +594,11 @@ export interface BridgeRegisterMCPServerParams {
 export interface BridgeSettleMPPParams {
   /** The ID of the session to charge. */
   sessionId: string
-  /** The maximum amount to pay. The server is paid the price that it requests. If that price exceeds this amount, nothing is paid. */
+  /** The maximum amount to pay in total. A debt or price that exceeds it is not paid. */
   amount: number | string
   /** The currency of the amount. USD and USDC are treated as equal. Default: "USD". */
   currency?: string | null | undefined
-  /** The URL to request with GET: an https:// URL, or an http:// URL on this machine. If omitted, the session's last unpaid request is resent. That request is retained until the peer stops. */
+  /** A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine. */
   url?: string | null | undefined
   /** The timeout for each HTTP request, in milliseconds. Default: 30000. */
   timeoutMs?: number | null | undefined
@@ -3546,6 +3546,20 @@ export interface Session {
   result: unknown
   /** The operations performed in the session, in order. */
   trace: TraceStep[]
+}
+
+/** The result of settling a session. */
+export interface SessionSettlement {
+  /** The payment status: "none" (nothing was owed), "paid", "refused", or "pending" (the payment continues in the background). */
+  payment: "none" | "paid" | "refused" | "pending"
+  /** The confirmed amount that this call paid. */
+  paid: number
+  /** The debt payments. */
+  transfers: WalletTransfer[]
+  /** The server's response, if an HTTP request was sent. */
+  response: Fetched | null
+  /** The debts that remain unpaid, each with its reason. */
+  problems: string[]
 }
 
 /** A peer's statement of its net debts with other peers for one settlement period (round). */

@@ -153,18 +153,15 @@ class BridgeMethods(Methods):
         url: Optional[str] = None,
         timeout_ms: Optional[int] = None,
         idempotency_key: Optional[str] = None,
-    ) -> api.Fetched:
-        """Pays a server that requires payment (HTTP 402) through the Machine Payments Protocol (MPP), and returns the server's response.
-        If the url parameter is set, that URL is requested. Otherwise, this method resends the session's last request that required a
-        payment but was not paid. As with micropayments.fetch, the payment is made on a configured chain or by card, within the
-        session's budget.
+    ) -> api.SessionSettlement:
+        """Pays a session's debts for purchases on credit, on a chain on which the seller accepts Machine Payments Protocol (MPP)
+        charges. These transfers count against the daily limit. If no debt can be paid, resends and pays the session's last unpaid
+        HTTP 402 request, like micropayments.fetch. If nothing is owed, returns the payment status "none".
 
         session_id: The ID of the session to charge.
-        amount: The maximum amount to pay. The server is paid the price that it requests. If that price exceeds this amount, nothing is
-            paid.
+        amount: The maximum amount to pay in total. A debt or price that exceeds it is not paid.
         currency: The currency of the amount. USD and USDC are treated as equal. Default: USD.
-        url: The URL to request with GET: an https:// URL, or an http:// URL on this machine. If omitted, the session's last unpaid
-            request is resent. That request is retained until the peer stops.
+        url: A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine.
         timeout_ms: The timeout for each HTTP request, in milliseconds. Default: 30000.
         idempotency_key: The idempotency key. A retry with the same key returns the same response and does not pay again.
         """
@@ -176,7 +173,7 @@ class BridgeMethods(Methods):
             "timeoutMs": timeout_ms,
             "idempotencyKey": idempotency_key,
         }
-        return await self._caller.call("bridge.settleMPP", params, api.Fetched)
+        return await self._caller.call("bridge.settleMPP", params, api.SessionSettlement)
 
     async def store_mcp_login(self, url: str, login: Mapping[str, Any]) -> api.StoredLogin:
         """Stores the OAuth login for a remote MCP server, and reconnects the registered servers that have this URL. The peer refreshes

@@ -1,0 +1,113 @@
+using System.Security.Cryptography;
+using System.Text;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.State;
+using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Libp2p;
+
+namespace Hyperspace.Host.Api.Methods;
+
+/// <summary>
+/// Pays for a session's purchases on credit, with the EIP-3009 authorization that MPP's <c>evm/charge</c> uses. A transfer's ID identifies the session and the
+/// idempotency key, so the wallet's transfers are the only record.
+/// </summary>
+internal sealed class SessionDebts(PeerActors actors, SessionView session, string key, CancellationToken cancellationToken)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
+
+    private string SessionPrefix => $"session-{Hash(session.Id.Value)}-";
+
+    private string CallPrefix => $"{SessionPrefix}{Hash(key)}-";
+
+    /// <summary>The reason for each debt that was not paid.</summary>
+    public List<Refusal> Problems { get; } = [];
+
+    /// <summary>Starts one transfer to each creditor, within a total of <paramref name="max"/>. A retry starts only the missing transfers.</summary>
+    public async Task PayAsync(Amount max)
+    {
+        var left = (long)max.MicroUnits - (await ListAsync(CallPrefix)).Sum(transfer => (long)transfer.Order.AmountMicro);
+        foreach (var costs in (await GetCostsAsync(session)).GroupBy(cost => cost.Seller, cost => cost.Micro))
+        {
+            var (seller, id) = (costs.Key, CallPrefix + Hash(costs.Key));
+            var debt = (await AskAsync<DebtList>(new TokenTransferCommands.GetDebts(seller))).Debts.FirstOrDefault(d =>
+                d.Owed.Currency == session.Budget.Max.Currency
+            );
+            var earlier = (await ListAsync(SessionPrefix)).FindAll(transfer => transfer.Order.Creditor == seller);
+            var unpaid = costs.Sum() - earlier.Where(t => t.Status != TokenTransferStatus.Failed).Sum(t => (long)t.Order.AmountMicro);
+            var due = debt is null ? 0 : Math.Min(unpaid, (long)(debt.Problem is null ? debt.Payable : debt.Owed).MicroUnits);
+            if (due <= 0 || earlier.Exists(transfer => transfer.Order.Id == id))
+            {
+                continue;
+            }
+
+            var owed = new Amount((ulong)due, debt!.Owed.Currency);
+            var problem = debt.Problem
+                ?? (due > left || owed.Currency != max.Currency ? $"{max} does not cover the session's debts. Increase 'amount'." : null);
+            var refusal = problem is null
+                ? await SendAsync(new(id, debt.ChainId!.Value, debt.To!, owed.MicroUnits, seller))
+                : new(ErrorCodes.PaymentRequired, problem);
+            left -= problem is null ? due : 0;
+            if (refusal is not null)
+            {
+                Problems.Add(new(refusal.Code, $"The session owes {owed} to {seller}. {refusal.Message}"));
+            }
+        }
+    }
+
+    /// <summary>Returns this call's transfers, and the session's other pending transfers.</summary>
+    public async Task<List<TokenTransferView>> GetTransfersAsync() =>
+        (await ListAsync(SessionPrefix)).FindAll(t => t.Status == TokenTransferStatus.Pending || t.Order.Id.StartsWith(CallPrefix, StringComparison.Ordinal));
+
+    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 10);
+
+    // The wallet key has not approved the transfer, so it counts against the daily limit.
+    private async Task<Refusal?> SendAsync(TransferOrder order)
+    {
+        var lease = await actors.AskAsync<ActorKeys.Quotas, QuotaLease>(new QuotaCommands.Lease(QuotaKind.Spending, order.AmountMicro, order.AmountMicro));
+        if (lease.Units == 0)
+        {
+            return new(ErrorCodes.DailyLimitExceeded, "The payment would exceed the daily limit and was not made. Run 'hyperspace ledger settle'.");
+        }
+
+        var refusal = await AskAsync<object>(new TokenTransferCommands.Forward(order)) as Refusal;
+        if (refusal is { Code: not (ErrorCodes.Timeout or ErrorCodes.JournalFailed) })
+        {
+            (await actors.GetAsync<ActorKeys.Quotas>(cancellationToken)).Tell(
+                new QuotaCommands.Adjust(QuotaKind.Spending, -(long)lease.Units, lease.Day),
+                null
+            );
+        }
+
+        return refusal;
+    }
+
+    private async Task<List<(string Seller, long Micro)>> GetCostsAsync(SessionView view)
+    {
+        List<(string, long)> costs = [];
+        foreach (var step in view.Trace.Where(step => !step.Cost.IsZero))
+        {
+            if (step.Kind == StepKinds.Task)
+            {
+                costs.AddRange(await GetCostsAsync(await actors.GetSessionAsync($"ses_{step.Name}", cancellationToken)));
+            }
+            else if (step.Name.Split('/')[0].Split(':')[^1] is var seller && PeerId.TryParse(seller, out _))
+            {
+                costs.Add((seller, (long)step.Cost.MicroUnits));
+            }
+        }
+
+        return costs;
+    }
+
+    private async Task<List<TokenTransferView>> ListAsync(string prefix) =>
+        [
+            .. (await AskAsync<TokenTransferList>(new TokenTransferCommands.List())).Transfers.Where(t =>
+                t.Order.Id.StartsWith(prefix, StringComparison.Ordinal)
+            ),
+        ];
+
+    private Task<T> AskAsync<T>(object command) => actors.AskAsync<ActorKeys.TokenTransfers, T>(command, Timeout, cancellationToken);
+}
