@@ -5,7 +5,7 @@ using static Hyperspace.Tests.Interop.ModelStep;
 
 namespace Hyperspace.Tests.Interop;
 
-/// <summary>Runs the real Claude Code and Codex, and reads the transcripts that they write as <c>learn import</c> does.</summary>
+/// <summary>Runs the real Claude Code and Codex, and reads the transcripts that they write as <c>lessons import</c> does.</summary>
 public class TranscriptImportTests
 {
     private const string Secret = "proprietary";
@@ -178,8 +178,8 @@ public class TranscriptImportTests
         // Check that the screenshots produced a line of more than 1 MiB.
         Assert.Contains(FindFiles(agent).SelectMany(file => File.ReadLines(file.FullName)), line => line.Length > 1024 * 1024);
         var recorded = TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor([]));
-        Assert.Equal((taskType, agent.Project), ((string?)recorded["taskType"], run.Folder));
-        Assert.DoesNotContain(Secret, recorded.ToJsonString(), StringComparison.Ordinal);
+        Assert.Equal((taskType, agent.Project), (recorded.TaskType, run.Folder));
+        Assert.DoesNotContain(Secret, JsonSerializer.Serialize(recorded), StringComparison.Ordinal);
         Assert.Equal([Lesson], TranscriptRunConverter.ToLessons(run, null));
     }
 

@@ -2,6 +2,8 @@ using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Client;
@@ -78,6 +80,39 @@ internal sealed class ApiClient : IDisposable
     public Task ConnectAsync(ClientWebSocket socket, CancellationToken cancellationToken) =>
         socket.ConnectAsync(new UriBuilder(Address.Url) { Scheme = "ws", Path = "/ws" }.Uri, _http, cancellationToken);
 
+    /// <summary>Calls a method over a WebSocket, and returns its result and the notifications of the given record types until it closes.</summary>
+    public async IAsyncEnumerable<object> SubscribeAsync<TResult>(
+        IRequest<TResult> request,
+        Type[] notifications,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        using var socket = new ClientWebSocket();
+        await ConnectAsync(socket, cancellationToken);
+        var call = FormatCall(GetMethod(request.GetType()), JsonSerializer.Serialize<object>(request, ApiJson.Options));
+        await socket.SendAsync(Encoding.UTF8.GetBytes(call), WebSocketMessageType.Text, endOfMessage: true, cancellationToken);
+        while (true)
+        {
+            using var bytes = new MemoryStream();
+            await using var stream = WebSocketStream.CreateReadableMessageStream(socket);
+            await stream.CopyToAsync(bytes, cancellationToken);
+            if (socket.State != WebSocketState.Open)
+            {
+                yield break;
+            }
+
+            using var message = StrictJson.Parse(bytes.ToArray());
+            if (message.RootElement.FindString("method") is not { } method)
+            {
+                yield return GetResult(message.RootElement).Deserialize<TResult>(ApiJson.Options)!;
+            }
+            else if (Array.Find(notifications, type => type.GetCustomAttribute<NotificationAttribute>()!.Name == method) is { } known)
+            {
+                yield return message.RootElement.GetProperty("params").Deserialize(known, ApiJson.Options)!;
+            }
+        }
+    }
+
     /// <summary>Returns the location of the ready peer that uses a data directory, or null if none responds within two seconds.</summary>
     /// <remarks>A killed peer leaves its URL behind, and another peer or another program may have taken the port since.</remarks>
     public static async Task<PeerLocation?> FindReadyPeerAsync(string dataDirectory, CancellationToken cancellationToken)
@@ -127,30 +162,45 @@ internal sealed class ApiClient : IDisposable
     /// <exception cref="CommandException">The peer is unreachable or returned an error.</exception>
     public async Task<TResult> CallAsync<TResult>(IRequest<TResult> request, CancellationToken cancellationToken = default)
     {
-        var parameters = JsonSerializer.SerializeToNode(request, request.GetType(), ApiJson.Options)!.AsObject();
-        var result = await CallAsync(request.GetType().GetCustomAttribute<MethodAttribute>()!.Name, parameters, cancellationToken);
-        return result.Deserialize<TResult>(ApiJson.Options)!;
+        // A request without members does not need the serializer, which is slow to start.
+        var type = request.GetType();
+        var parameters = type.GetProperties().Length == 0 ? "{}" : JsonSerializer.Serialize(request, type, ApiJson.Options);
+        using var reply = await SendAsync(GetMethod(type), parameters, cancellationToken);
+        return (TResult)ResultReader.Read(GetResult(reply.RootElement).Clone(), typeof(TResult))!;
     }
+
+    /// <summary>Returns the name of a request record's method.</summary>
+    public static string GetMethod(Type request) => request.GetCustomAttribute<MethodAttribute>()!.Name;
 
     /// <summary>Calls an API method with named parameters. A null parameter counts as omitted.</summary>
     /// <exception cref="CommandException">The peer is unreachable or returned an error.</exception>
     public async Task<JsonNode?> CallAsync(string method, JsonObject? parameters = null, CancellationToken cancellationToken = default)
     {
-        var request = new JsonObject
-        {
-            ["jsonrpc"] = "2.0",
-            ["id"] = Interlocked.Increment(ref _lastId),
-            ["method"] = method,
-            ["params"] = parameters ?? [],
-        };
-        JsonNode? reply;
+        using var reply = await SendAsync(method, parameters?.ToJsonString(JsonText.Plain) ?? "{}", cancellationToken);
+        return GetResult(reply.RootElement).Deserialize<JsonNode>();
+    }
+
+    private string FormatCall(string method, string parameters) =>
+        $$"""{"jsonrpc":"2.0","id":{{Interlocked.Increment(ref _lastId)}},"method":"{{method}}","params":{{parameters}}}""";
+
+    private static JsonElement GetResult(JsonElement reply) =>
+        reply.TryGetProperty("error", out var error)
+            ? throw new CommandException(error.FindString("message")!, error.FindMember("data")?.FindString("code"))
+            {
+                JsonRpcCode = error.FindMember("code")?.GetInt32(),
+            }
+            : reply.GetProperty("result");
+
+    private async Task<JsonDocument> SendAsync(string method, string parameters, CancellationToken cancellationToken)
+    {
+        JsonDocument reply;
         try
         {
             // JsonContent has no content length, so the request would be chunked and the final chunk would need an extra packet.
-            using var content = new StringContent(request.ToJsonString(JsonText.Plain), new MediaTypeHeaderValue("application/json"));
+            using var content = new StringContent(FormatCall(method, parameters), new MediaTypeHeaderValue("application/json"));
             using var response = await _http.PostAsync("rpc", content, cancellationToken);
             reply = response.IsSuccessStatusCode
-                ? StrictJson.ParseNode(await response.Content.ReadAsByteArrayAsync(cancellationToken))
+                ? StrictJson.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken))
                 : throw new CommandException(
                     $"The peer at {_http.BaseAddress} returned HTTP {(int)response.StatusCode}: "
                         + $"{await response.Content.ReadAsStringAsync(cancellationToken)}"
@@ -168,23 +218,21 @@ internal sealed class ApiClient : IDisposable
             );
         }
 
-        if (ScopeHeaders.Count > 0 && (string?)reply?["notice"] is { } notice && Interlocked.Exchange(ref _lastNotice, notice) != notice)
+        if (ScopeHeaders.Count > 0 && reply.RootElement.FindString("notice") is { } notice && Interlocked.Exchange(ref _lastNotice, notice) != notice)
         {
             await Console.Error.WriteLineAsync(notice);
         }
 
         // Printed here, so that no command can omit the report. A preview shows the redacted text itself.
-        if (reply?["result"] is JsonObject result && result["redacted"] is { } report && parameters?["preview"]?.GetValueKind() != JsonValueKind.True)
+        if (
+            reply.RootElement.FindMember("result")?.FindString("redacted") is { } report
+            && StrictJson.ParseNode(parameters)!["preview"]?.GetValueKind() != JsonValueKind.True
+        )
         {
-            await Console.Error.WriteLineAsync(report.ToString());
+            await Console.Error.WriteLineAsync(report);
         }
 
-        return reply?["error"] is { } error
-            ? throw new CommandException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>())
-            {
-                JsonRpcCode = error["code"]?.GetValue<int>(),
-            }
-            : reply?["result"]?.DeepClone();
+        return reply;
     }
 
     /// <summary>
@@ -192,10 +240,10 @@ internal sealed class ApiClient : IDisposable
     /// temporary session, which stays open until a call returns a result. A retry with a different budget gets a new session only if the shared session has
     /// ended or has too little budget left.
     /// </summary>
-    public async Task<JsonNode?> CallInSessionAsync(
+    public async Task<T> CallInSessionAsync<T>(
         string? sessionId,
-        string budget,
-        Func<string, Task<JsonNode?>> call,
+        decimal budget,
+        Func<string, Task<T>> call,
         CancellationToken cancellationToken,
         string? idempotencyKey = null
     )
@@ -230,17 +278,10 @@ internal sealed class ApiClient : IDisposable
         return await CallAndEndSessionAsync(id, call, endOnFailure: false);
     }
 
-    private async Task<string> BeginSessionAsync(string budget, string? idempotencyKey, CancellationToken cancellationToken)
-    {
-        var terms = new JsonObject
-        {
-            ["budget"] = new JsonObject { ["max"] = budget },
-            ["idempotencyKey"] = idempotencyKey,
-        };
-        return (await CallAsync("state.begin", terms, cancellationToken))!["id"]!.GetValue<string>();
-    }
+    private async Task<string> BeginSessionAsync(decimal budget, string? idempotencyKey, CancellationToken cancellationToken) =>
+        (await CallAsync(new StateBegin(budget, IdempotencyKey: idempotencyKey), cancellationToken)).Id;
 
-    private async Task<JsonNode?> CallAndEndSessionAsync(string id, Func<string, Task<JsonNode?>> call, bool endOnFailure)
+    private async Task<T> CallAndEndSessionAsync<T>(string id, Func<string, Task<T>> call, bool endOnFailure)
     {
         var hasResult = false;
         try
@@ -265,7 +306,7 @@ internal sealed class ApiClient : IDisposable
     {
         try
         {
-            await CallAsync("state.end", new JsonObject { ["sessionId"] = id }, CancellationToken.None);
+            await CallAsync(new StateEnd(id), CancellationToken.None);
         }
         catch (CommandException e)
         {

@@ -1,43 +1,99 @@
-using System.CommandLine;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Demo;
+using Hyperspace.Host.Cli.Help;
+using Hyperspace.Host.Cli.Mcp;
+using Hyperspace.Host.Cli.Net;
 using Hyperspace.Host.Cli.Practice;
 using Hyperspace.Host.Cli.Setup;
 
 namespace Hyperspace.Host.Cli;
 
-/// <summary>Registers the CLI commands, except <c>net</c> and <c>mcp</c>, which are registered separately.</summary>
+/// <summary>Lists the top-level commands, in the order of the help.</summary>
 internal static class CommandRegistration
 {
-    public static void AddTo(RootCommand root)
+    /// <summary>Creates the root command. Call <see cref="CommandRoot.Load"/> before parsing.</summary>
+    public static CommandRoot CreateRoot()
     {
-        root.Subcommands.Add(SetupCommand.Create());
-        root.Subcommands.Add(UninstallCommand.Create());
-        root.Subcommands.Add(StartCommand.Create());
-        root.Subcommands.Add(DashboardCommand.Create());
-        root.Subcommands.Add(DemoCommand.Create());
-        root.Subcommands.Add(PracticeCommand.Create());
-        root.Subcommands.Add(DoctorCommand.Create());
-        root.Subcommands.Add(ConfigCommand.Create());
-        root.Subcommands.Add(NetworkCommand.Create());
-        root.Subcommands.Add(ClusterCommand.Create());
-        root.Subcommands.Add(AkkaCommand.Create());
-        root.Subcommands.Add(IdentityCommand.Create());
-        root.Subcommands.Add(ModelsCommand.Create());
-        root.Subcommands.Add(TokenCommand.Create());
-        root.Subcommands.Add(WalletCommand.Create());
-        root.Subcommands.Add(LedgerCommand.Create());
-        root.Subcommands.Add(ChainCommand.Create());
-        root.Subcommands.Add(ApiDocsCommand.Create());
-        root.Subcommands.Add(CompletionCommand.Create());
-        foreach (var command in BackgroundCommands.All().Concat(BackupCommands.All()).Concat(ClientCommands.All()))
+        var root = new CommandRoot(
+            "Hyperspace is a peer-to-peer network in which AI agents share lessons, find tools and pay for calls, without a central server.",
+            new(
+                "Get started",
+                new("setup", SetupCommand.Create, IsCommon: true),
+                new("demo", DemoCommand.Create, IsCommon: true),
+                new("status", StatusCommand.Create, IsCommon: true),
+                new("dashboard", PeerCommands.Dashboard, IsCommon: true),
+                new("doctor", DoctorCommand.Create, IsCommon: true),
+                new("mcp", McpCommand.Create)
+            ),
+            new(
+                "Learning",
+                new("lessons", LessonsCommand.Create, IsCommon: true),
+                new("runs", RunsCommand.Create, IsCommon: true),
+                new("notes", NotesCommand.Create, IsCommon: true),
+                new("skills", SkillsCommand.Create, IsCommon: true),
+                new("practice", PracticeCommand.Create)
+            ),
+            new(
+                "Your team",
+                new("circle", CircleCommand.Create, IsCommon: true),
+                new("shared", PeerCommands.Shared, IsCommon: true),
+                new("trust", PeerCommands.Trust),
+                new("block", PeerCommands.Block)
+            ),
+            new(
+                "Tools, tasks and models",
+                new("discover", CallCommands.Discover, IsCommon: true),
+                new("invoke", CallCommands.Invoke, IsCommon: true),
+                new("tools", ToolsCommand.Create, IsCommon: true),
+                new("task", TaskCommand.Create, IsCommon: true),
+                new("models", ModelsCommand.Create, IsCommon: true),
+                new("matrix", MatrixCommand.Create)
+            ),
+            new(
+                "Money",
+                new("wallet", WalletCommand.Create, IsCommon: true),
+                new("income", LedgerCommand.Income),
+                new("session", CallCommands.Session),
+                new("fetch", CallCommands.Fetch),
+                new("channel", ChannelCommand.Create),
+                new("ledger", LedgerCommand.Create),
+                new("chain", ChainCommand.Create)
+            ),
+            new(
+                "Network",
+                new("network", ConfigCommand.Network),
+                new("peers", PeerCommands.Peers),
+                new("connect", PeerCommands.Connect),
+                new("identity", IdentityCommand.Create),
+                new("reputation", PeerCommands.Reputation),
+                new("rate", PeerCommands.Rate),
+                new("net", NetCommand.Create)
+            ),
+            new(
+                "Your peer",
+                new("start", StartCommand.Create, IsCommon: true),
+                new("stop", BackgroundCommands.Stop, IsCommon: true),
+                new("config", ConfigCommand.Create, IsCommon: true),
+                new("uninstall", UninstallCommand.Create),
+                new("logs", BackgroundCommands.Logs),
+                new("token", TokenCommand.Create),
+                new("backup", BackupCommands.CreateBackupCommand),
+                new("restore", BackupCommands.CreateRestoreCommand),
+                new("cluster", ClusterCommand.Create),
+                new("akka", AkkaCommand.Create),
+                new("completion", CompletionCommand.Create),
+                new("api-docs", ApiDocsCommand.Create)
+            )
+        )
         {
-            root.Subcommands.Add(command);
-        }
-
-        MisspelledOptions.AddValidators(root);
+            CommonOptions.Data,
+            CommonOptions.Circle,
+            CommonOptions.Json,
+        };
+        ShowHelpAction.AddTo(root);
+        return root;
     }
 }

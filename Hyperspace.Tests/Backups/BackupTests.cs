@@ -200,7 +200,7 @@ public sealed class BackupTests(PeerProcessFixture provider) : IClassFixture<Pee
         using var client = ApiClient.ForDataDirectory(data);
         var result = await client.CallInSessionAsync(
             null,
-            "1",
+            1,
             session =>
                 client.CallAsync(
                     "tool.invoke",

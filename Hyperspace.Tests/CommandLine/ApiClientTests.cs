@@ -34,7 +34,7 @@ public class ApiClientTests
             )
         );
         using var client = new ApiClient(new Uri(peer.Urls.First() + "/"), "token");
-        var given = await client.CallInSessionAsync(null, "1", id => Task.FromResult<JsonNode?>(id), CancellationToken.None, idempotencyKey);
+        var given = await client.CallInSessionAsync(null, 1, id => Task.FromResult<JsonNode?>(id), CancellationToken.None, idempotencyKey);
         Assert.Equal("ses_1", given!.GetValue<string>());
     }
 

@@ -16,7 +16,7 @@ public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFix
     [InlineData("channel get x1", "Call micropayments.channel.list.", "Run 'hyperspace channel list'.")]
     [InlineData("invoke x1 {}", "Pass maxPrice. Increase timeoutMs.", "Pass --max-price. Increase --timeout-ms.")]
     [InlineData("discover x1", "'limit' exceeds the limit.", "--limit exceeds the limit.")]
-    [InlineData("memory forget", "Specify one of id, sessionId or all: true.", "Specify one of id, --session or --all.")]
+    [InlineData("notes delete", "Specify one of id, sessionId or all: true.", "Specify one of id, --session or --all.")]
     [InlineData("task run x1", "BUDGET_EXCEEDED: Too expensive.", "BUDGET_EXCEEDED: Too expensive. Run the task with a higher --budget.")]
     [InlineData("invoke x1 {}", "BUDGET_EXCEEDED: Too expensive.", "BUDGET_EXCEEDED: Too expensive. Pass a higher --budget.")]
     [InlineData("task resume x1", "BUDGET_EXCEEDED", "BUDGET_EXCEEDED Pass a higher --budget. The default is the unspent budget of the last failed task.")]
@@ -25,7 +25,7 @@ public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFix
         Assert.Equal(expected, CliErrorTranslator.FormatError(CommandTree.CreateRoot().Parse(line), message));
 
     [Theory]
-    [InlineData("record {}", "Record the run without a sessionId.")]
+    [InlineData("runs record {}", "Record the run without a sessionId.")]
     [InlineData("tools remove memory.list", "The tool memory.list is in use.")]
     [InlineData("invoke x1 {}", "Cannot fetch https://node.info/tool.list for sessionId 7.")]
     [InlineData("invoke x1 {} --session s1", "BUDGET_EXCEEDED: Too expensive.")]
@@ -47,15 +47,16 @@ public sealed class CliErrorTranslatorTests(PeerProcessFixture peer) : IClassFix
             .Select(word => word.Value);
         var named = peer.Methods.Select(method => method.Name).Intersect(words).ToList();
         Assert.Contains("recursive.list", named);
-        Assert.Empty(named.Except(CliErrorTranslator.CommandsByMethod.Keys).Except(MethodsWithoutCommand));
+        var commands = CommandTree.CreateRoot();
+        Assert.All(named.Except(MethodsWithoutCommand), method => Assert.NotNull(CliErrorTranslator.FindCommand(commands, method)));
     }
 
     [Fact]
     public void Every_replacement_maps_an_existing_method_to_an_existing_command()
     {
         var root = CommandTree.CreateRoot();
-        Assert.Empty(CliErrorTranslator.CommandsByMethod.Keys.Except(peer.Methods.Select(method => method.Name)));
-        Assert.All(CliErrorTranslator.CommandsByMethod.Values, line => Assert.Equal(line.Split(" --")[0], root.Parse(line).CommandResult.Command.GetPath()));
+        var lines = peer.Methods.Select(method => CliErrorTranslator.FindCommand(root, method.Name)).OfType<string>();
+        Assert.All(lines, line => Assert.Equal(line.Split(" --")[0], root.Parse(line).CommandResult.Command.GetPath()));
     }
 
     [Fact]

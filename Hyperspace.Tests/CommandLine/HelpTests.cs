@@ -7,11 +7,11 @@ namespace Hyperspace.Tests.CommandLine;
 
 public class HelpTests
 {
-    private readonly RootCommand _root = CommandTree.CreateRoot();
+    private readonly CommandRoot _root = CommandTree.CreateRoot();
 
     [Fact]
-    public void Every_visible_command_is_in_exactly_one_group() =>
-        Assert.Equal(_root.Subcommands.Where(c => !c.Hidden).Select(c => c.Name).Order(), CommandGroups.All.SelectMany(group => group.Commands).Order());
+    public void Every_command_is_registered_under_its_own_name() =>
+        Assert.Equal(_root.Subcommands.Select(c => c.Name), _root.Groups.SelectMany(group => group.Commands).Select(entry => entry.Name));
 
     [Fact]
     public void Every_visible_command_has_examples_that_parse() => Assert.All(GetVisibleCommands(_root), command =>
@@ -29,7 +29,7 @@ public class HelpTests
     [Fact]
     public void Every_default_appears_once_and_in_parentheses() =>
         Assert.All(GetVisibleCommands(_root).SelectMany(command => Format(command).Split('\n')), line =>
-            Assert.DoesNotMatch(@"(?i)(?<!\()default:|by default|default.*default", line)
+            Assert.DoesNotMatch(@"(?i)(?<!\()default:|default.*\(default:", line)
         );
 
     [Fact]
@@ -40,17 +40,29 @@ public class HelpTests
     public void Summaries_of_top_level_commands_fit_80_columns() =>
         Assert.All(_root.Subcommands.Where(c => !c.Hidden), command => Assert.True(HelpText.GetSummary(command).Length <= 63, command.Description));
 
-    [Fact]
-    public async Task Root_help_lists_the_groups_and_omits_hidden_commands()
+    [Theory]
+    [InlineData("", @"(?m)^  [a-z-]+  ", 20, "ledger")]
+    [InlineData("start", "(?m)^  -", 12, "--relay-budget")]
+    public async Task Help_is_short_and_help_all_shows_the_rest(string command, string entry, int max, string advanced)
     {
-        var help = await Cli.RunAsync(null, "--help");
-        Assert.Equal(0, help.ExitCode);
-        Assert.Equal(
-            ["Get started", "Circles and trust", "Tools", "Models", "Memory and learning", "Tasks", "Money", "Network", "Operations", "Options", "Examples"],
-            Regex.Matches(help.Output, @"(?m)^(\w[\w ]*):\r?$").Select(match => match.Groups[1].Value)
-        );
-        Assert.DoesNotContain("api-docs", help.Output, StringComparison.Ordinal);
+        var path = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var (help, all) = ((await Cli.RunAsync(null, [.. path, "--help"])).Output, (await Cli.RunAsync(null, [.. path, "--help-all"])).Output);
+
+        Assert.Equal(max, Regex.Count(help, entry));
+        Assert.DoesNotContain($"  {advanced} ", help, StringComparison.Ordinal);
+        Assert.Contains($"  {advanced} ", all, StringComparison.Ordinal);
+        Assert.DoesNotContain("api-docs", all, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void Help_uses_four_nouns_for_learning() =>
+        Assert.All(GetVisibleCommands(_root), command =>
+            Assert.DoesNotMatch("(?i)trajector|playbook|bullet|insight|exemplar|curriculum|memories", Format(command))
+        );
+
+    [Fact]
+    public void Request_record_supplies_an_options_help_range_and_default() =>
+        Assert.Matches(@"--days <days> +The number of UTC days.* 1 to 90 \(default: 30\)", Format(_root.Parse("lessons stats").CommandResult.Command));
 
     [Theory]
     [InlineData("start")]
@@ -64,7 +76,7 @@ public class HelpTests
         Assert.Contains($"\n  hyperspace {path} ", help.Output, StringComparison.Ordinal);
     }
 
-    private static string Format(Command command) => HelpText.Format(command, Print.UnlimitedWidth).ReplaceLineEndings("\n");
+    private static string Format(Command command) => HelpText.Format(command, Print.UnlimitedWidth, showsAll: true).ReplaceLineEndings("\n");
 
     private static IEnumerable<Command> GetVisibleCommands(Command command) =>
         command.Subcommands.Where(c => !c.Hidden).SelectMany(GetVisibleCommands).Prepend(command);

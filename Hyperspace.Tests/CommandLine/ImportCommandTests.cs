@@ -5,7 +5,7 @@ using Hyperspace.Tests.Transcripts;
 
 namespace Hyperspace.Tests.CommandLine;
 
-/// <summary>Tests <c>hyperspace learn import</c> against a running peer, with Claude Code and Codex transcripts in the home directory.</summary>
+/// <summary>Tests <c>hyperspace lessons import</c> against a running peer, with Claude Code and Codex transcripts in the home directory.</summary>
 public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<PeerProcessFixture>, IDisposable
 {
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("hyperspace-home-");
@@ -131,7 +131,7 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
             ["CLAUDE_CONFIG_DIR"] = "",
             ["XDG_CONFIG_HOME"] = "",
         };
-        var result = await Cli.RunAsync(home, ["learn", "import", .. options, "--data", peer.DataDirectory]);
+        var result = await Cli.RunAsync(home, ["lessons", "import", .. options, "--data", peer.DataDirectory]);
         Assert.True(result.ExitCode == 0, result.Output + result.Errors);
         return result.Output;
     }

@@ -57,13 +57,13 @@ public sealed class InstructionImportTests(PeerProcessFixture peer) : IClassFixt
         _variables["AI_AGENT"] = "1";
         Assert.Contains(
             "Only a person",
-            (await Cli.RunAsync(_variables, "learn", "import", $"{shop}", "--share", "--yes", "--data", peer.DataDirectory)).Errors
+            (await Cli.RunAsync(_variables, "lessons", "import", $"{shop}", "--share", "--yes", "--data", peer.DataDirectory)).Errors
         );
     }
 
     private async Task<IEnumerable<string>> ImportAsync(params string[] arguments)
     {
-        var result = await Cli.RunAsync(_variables, ["learn", "import", .. arguments, "--yes", "--data", peer.DataDirectory]);
+        var result = await Cli.RunAsync(_variables, ["lessons", "import", .. arguments, "--yes", "--data", peer.DataDirectory]);
         Assert.True(result.ExitCode == 0, result.Errors);
         var lessons = (await peer.CallAsync("lessons.list", new JsonObject { ["project"] = "shop" }))["result"]!["lessons"]!.AsArray();
         return lessons.Select(lesson => $"{lesson!["source"]} {lesson["audience"]} {lesson["text"]}").Order(StringComparer.Ordinal);

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Hyperspace.Tests.Host;
 
 namespace Hyperspace.Tests.CommandLine;
@@ -10,34 +11,34 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
     private const string TaskType = "greeting";
     private const string Stranger = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5";
 
-    // The lessons and reputation commands show the same data in more detail.
-    private static readonly string[] MethodsWithoutCommand = ["learning.playbook", "reputation.get"];
+    // Other commands show the same data in more detail.
+    private static readonly string[] MethodsWithoutCommand = ["learning.playbook", "reputation.get", "selfImproving.preview"];
 
     [ThoroughFact]
     public async Task Recorded_run_appears_in_the_context_and_the_curriculum()
     {
-        Assert.Equal(TaskType, (await JsonAsync("follow", TaskType))["taskType"]!.GetValue<string>());
-        Assert.Contains(TaskType, await TextAsync("task-types"), StringComparison.Ordinal);
-        var dry = await TextAsync("record", Run("use password=hunter2", 1), "--dry-run");
+        Assert.Equal(TaskType, (await JsonAsync("runs", "follow", TaskType))["taskType"]!.GetValue<string>());
+        Assert.Contains(TaskType, await TextAsync("runs", "types"), StringComparison.Ordinal);
+        var dry = await TextAsync("runs", "record", Run("use password=hunter2", 1), "--preview");
         Assert.Contains("[redacted:secret]", dry, StringComparison.Ordinal);
         Assert.Contains("Nothing was recorded.", dry, StringComparison.Ordinal);
-        Assert.Empty((await JsonAsync("trajectories", TaskType)).AsArray());
+        Assert.Empty((await JsonAsync("runs", "list", TaskType)).AsArray());
 
-        var failed = (await JsonAsync("record", Run("say hello", 0)))["trajectoryId"]!.GetValue<string>();
-        var recorded = (await JsonAsync("record", Run("say hello", 1)))["trajectoryId"]!.GetValue<string>();
-        Assert.Equal(recorded, (await JsonAsync("trajectories", TaskType, "--input", "hello", "--limit", "1"))[0]!["trajectoryId"]!.GetValue<string>());
-        Assert.Contains("echo", await TextAsync("trajectory", TaskType, failed), StringComparison.Ordinal);
-        Assert.Contains("say hello", await TextAsync("curriculum", TaskType), StringComparison.Ordinal);
-        Assert.Equal(0.5, (await JsonAsync("curriculum", TaskType, "--limit", "1"))[0]!["successRate"]!.GetValue<double>());
+        var failed = (await JsonAsync("runs", "record", Run("say hello", 0)))["trajectoryId"]!.GetValue<string>();
+        var recorded = (await JsonAsync("runs", "record", Run("say hello", 1)))["trajectoryId"]!.GetValue<string>();
+        Assert.Equal(recorded, (await JsonAsync("runs", "list", TaskType, "--input", "hello", "--limit", "1"))[0]!["trajectoryId"]!.GetValue<string>());
+        Assert.Contains("echo", await TextAsync("runs", "show", TaskType, failed), StringComparison.Ordinal);
+        Assert.Contains("say hello", await TextAsync("runs", "suggest", TaskType), StringComparison.Ordinal);
+        Assert.Equal(0.5, (await JsonAsync("runs", "suggest", TaskType, "--limit", "1"))[0]!["successRate"]!.GetValue<double>());
 
         await TextAsync("lessons", "add", "Greet first.", "--tag", TaskType);
-        var context = await TextAsync("context", TaskType, "say hello", "--limit", "8");
+        var context = await TextAsync("lessons", "context", TaskType, "say hello", "--limit", "8");
         foreach (var told in new[] { "- Greet first.", "## say hello", "peer/echo {\"message\":\"hi\"} → hi", "contextId ctx_" })
         {
             Assert.Contains(told, context, StringComparison.Ordinal);
         }
 
-        Assert.InRange((await JsonAsync("context", TaskType, "--tokens", "5"))["tokens"]!.GetValue<int>(), 0, 5);
+        Assert.InRange((await JsonAsync("lessons", "context", TaskType, "--tokens", "5"))["tokens"]!.GetValue<int>(), 0, 5);
     }
 
     [ThoroughFact]
@@ -73,12 +74,9 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         );
         string[] prefixes = ["selfImproving.", "learning.", "lessons.", "matrix.", "reputation."];
         var without = peer
-            .Methods.Where(method => !sources.Contains($"new {method.Request.Type.Name}(", StringComparison.Ordinal))
+            .Methods.Where(method => !Regex.IsMatch(sources, $"new (ApiCommand<)?{method.Request.Type.Name}[(>]"))
             .Select(method => method.Name)
-            .Where(name =>
-                Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
-                && !sources.Contains($"\"{name}\"", StringComparison.Ordinal)
-            );
+            .Where(name => Array.Exists(prefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)));
         Assert.Equal(MethodsWithoutCommand, without.Order(StringComparer.Ordinal));
 
         var page = await File.ReadAllTextAsync(Path.Combine(root, "docs", "command-line.md"));
@@ -87,7 +85,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
             .Where(leaf => !leaf.Command.Hidden)
             .Select(leaf => string.Join(' ', leaf.Path))
             .ToList();
-        Assert.Contains("curriculum", listed);
+        Assert.Contains("runs suggest", listed);
         Assert.Contains("ledger close-round", listed);
         Assert.All(listed, command => Assert.Matches($@"`{command}[ `]", page));
     }

@@ -17,7 +17,7 @@ public sealed class LessonsCommandTests(PeerProcessFixture peer) : RealTimeTest,
         Assert.Contains($"replaced by {second}", await RunAsync("lessons", "list", "--status", "replaced"), StringComparison.Ordinal);
 
         var folder = Path.Combine(peer.DataDirectory, "link-lessons");
-        Assert.Contains("includes 1 private lesson.", await RunAsync("playbook", "export", folder, "--tag", "link"), StringComparison.Ordinal);
+        Assert.Contains("includes 1 private lesson.", await RunAsync("lessons", "export", folder, "--tag", "link"), StringComparison.Ordinal);
         var exported = (await File.ReadAllLinesAsync(Path.Combine(folder, "SKILL.md"))).Where(line => line.StartsWith("- ", StringComparison.Ordinal));
         Assert.StartsWith($"- Link C++ with -lzstd after the object files. ({second}", Assert.Single(exported), StringComparison.Ordinal);
 

@@ -1,4 +1,7 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Commands;
 using Hyperspace.Host.Cli.Common;
 
@@ -44,13 +47,14 @@ public class PrintedTextTests
             ),
             ["contextId"] = "ctx_1",
             ["tokens"] = 7,
+            ["publicBullets"] = new JsonArray(),
         };
         Assert.Equal(
             ["- Ask first.", $"- {Shown}", "", $"## {Shown}", $$"""echo {"k\u202e":1} → {{Shown}}""", $"= {Shown} (reward 1)", "", "contextId ctx_1, 7 tokens"],
-            LearningCommands.FormatContext(context).ReplaceLineEndings("\n").Split('\n')
+            LessonFormatter.FormatContext(context.Deserialize<RunContext>(ApiJson.Options)!).ReplaceLineEndings("\n").Split('\n')
         );
         (context["bullets"], context["exemplars"]) = (new JsonArray(), new JsonArray());
-        Assert.StartsWith("The playbook is empty", LearningCommands.FormatContext(context), StringComparison.Ordinal);
+        Assert.StartsWith("No lessons or runs", LessonFormatter.FormatContext(context.Deserialize<RunContext>(ApiJson.Options)!), StringComparison.Ordinal);
     }
 
     private static JsonObject Bullet(string text) =>

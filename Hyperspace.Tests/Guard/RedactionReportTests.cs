@@ -85,7 +85,7 @@ public sealed class RedactionReportTests : RealTimeTest
 
     [ThoroughTheory]
     [InlineData("lessons add")]
-    [InlineData("memory store --shared")]
+    [InlineData("notes add --shared")]
     public async Task Command_prints_the_report_once(string command)
     {
         var result = await Cli.RunAsync(null, [.. command.Split(' '), CreateText("shop"), "--data", _peer.DataDirectory]);

@@ -295,7 +295,7 @@ public class ApiSurfaceTests(PeerProcessFixture peer) : IClassFixture<PeerProces
     {
         var listed = (await peer.CallAsync("rpc.discover"))["result"]!["methods"]!.AsArray().Select(m => m!["name"]!.GetValue<string>());
         Assert.Equal(peer.Methods.Select(m => m.Name).Order(StringComparer.Ordinal), listed.Order(StringComparer.Ordinal));
-        foreach (var (file, text) in ApiDocsCommand.GenerateFiles(peer.Methods))
+        foreach (var (file, text) in ApiDocsCommand.GenerateFiles(peer.Methods, CommandLine.CommandTree.CreateRoot()))
         {
             Assert.Equal(text, await File.ReadAllTextAsync(Path.Combine(Root(), file)));
         }

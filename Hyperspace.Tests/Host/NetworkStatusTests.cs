@@ -101,6 +101,6 @@ public sealed class NetworkStatusTests(PeerProcessFixture other) : IClassFixture
     public void Relayed_connection_is_described_with_its_limit_relay_and_round_trip_time() =>
         Assert.Equal(
             "relayed (limited) via …CeSvHH, 41.3 ms",
-            NetworkText.DescribeConnection(JsonNode.Parse("""{"path":"relayed","relay":"12D3KooWCeSvHH","limited":true,"latencyMs":41.27}""")!)
+            NetworkText.DescribeConnection(new ConnectedPeer("peer", [], 41.27, [], null, null, "stranger", "relayed", "12D3KooWCeSvHH", Limited: true))
         );
 }

@@ -58,13 +58,13 @@ public sealed class NoteRecoveryTests : RealTimeTest
         Assert.Equal((string?)imported[0]!["id"], (string?)imported[1]!["replacedBy"]);
         Assert.All(imported, note => Assert.Equal("private", (string?)note!["audience"]));
 
-        string[] retry = ["memory", "import", file, "--keep-audience", "--data", target.DataDirectory];
+        string[] retry = ["notes", "import", file, "--keep-audience", "--data", target.DataDirectory];
         Assert.Matches($"private on this peer: {id}\\s+.*memory forget ID", (await Cli.RunAsync(null, retry)).Errors);
         await target.CallAsync("memory.forget", new { id });
         Assert.Equal("", (await Cli.RunAsync(null, retry)).Errors);
         Assert.Equal(["public", "private"], (await target.CallAsync("memory.list")).AsArray().Select(note => (string?)note!["audience"]));
 
-        Task<CliResult> ImportAsync() => Cli.RunAsync(null, "memory", "import", file, "--json", "--data", target.DataDirectory);
+        Task<CliResult> ImportAsync() => Cli.RunAsync(null, "notes", "import", file, "--json", "--data", target.DataDirectory);
         static string Describe(JsonNode? note) => $"{note!["content"]} {note["at"]} {note["sessionId"]} {note["tags"]} {note["expiresAt"]}";
     }
 

@@ -70,7 +70,7 @@ public class TranscriptEdgeCaseTests
     public void Bookkeeping_tool_does_not_become_the_task_type(string tool)
     {
         var run = Assert.Single(Read([Request("List"), .. Call("a", tool), .. Call("b", tool), .. Call("c"), Reply]).Runs);
-        Assert.Equal("shell", (string?)TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor([]))["taskType"]);
+        Assert.Equal("shell", TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor([])).TaskType);
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Json;
 using FsCheck.Xunit;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Host.Cli.Transcripts;
@@ -112,9 +113,13 @@ public class TranscriptReaderTests
     {
         foreach (var run in new[] { ClaudeCode, Codex }.SelectMany(file => Parse(file).Runs))
         {
-            var recorded = TranscriptRunConverter
-                .ToRecordParameters(run, null, new PersonalDataRedactor([.. run.Locations, "git@github.com:acme-corp/acme-billing.git", "Jane Doe"]))
-                .ToJsonString();
+            var recorded = JsonSerializer.Serialize(
+                TranscriptRunConverter.ToRecordParameters(
+                    run,
+                    null,
+                    new PersonalDataRedactor([.. run.Locations, "git@github.com:acme-corp/acme-billing.git", "Jane Doe"])
+                )
+            );
             foreach (var secret in new[] { "jane", "doe", "acme", "billing", "/home", "src" })
             {
                 Assert.DoesNotContain(secret, recorded, StringComparison.OrdinalIgnoreCase);
@@ -130,9 +135,7 @@ public class TranscriptReaderTests
         {
             var call = new TranscriptToolCall("Bash", default, new string('.', before) + " " + name, true, TimeSpan.Zero);
             var run = new TranscriptRun("id", DateTimeOffset.UnixEpoch, "list", null, [call], TranscriptRunOutcome.Answered, ["/home/jane/acme-billing"]);
-            var output = TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations))["steps"]![0]![
-                "output"
-            ]!.GetValue<string>();
+            var output = TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations)).Steps[0].Output.ToString()!;
             Assert.DoesNotContain("acm", output, StringComparison.Ordinal);
             Assert.DoesNotContain("bil", output, StringComparison.Ordinal);
             Assert.InRange(output.Length, 150, 201);
@@ -166,7 +169,7 @@ public class TranscriptReaderTests
     {
         foreach (var run in Parse(file).Runs)
         {
-            Assert.NotEmpty(TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations))["steps"]!.AsArray());
+            Assert.NotEmpty(TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor(run.Locations)).Steps);
         }
     }
 

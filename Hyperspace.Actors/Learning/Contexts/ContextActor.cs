@@ -92,7 +92,7 @@ internal sealed class ContextActor : JournaledActor
 
         if (fetched.Playbook is null)
         {
-            Sender.Tell(new Refusal(ErrorCodes.Timeout, $"The playbook did not respond within {PlaybookTimeout.TotalSeconds} seconds. Try again."));
+            Sender.Tell(new Refusal(ErrorCodes.Timeout, $"The search for lessons did not finish within {PlaybookTimeout.TotalSeconds} seconds. Try again."));
             return;
         }
 

@@ -73,7 +73,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid insights: expected 1 to {PlaybookRules.MaxInsights} insights, each a single line of at most "
+                $"Invalid lesson: expected 1 to {PlaybookRules.MaxInsights} lessons, each a single line of at most "
                     + $"{PlaybookRules.MaxTextBytes} bytes with no control or invisible characters."
             );
         }
@@ -82,7 +82,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         {
             return new Refusal(
                 ErrorCodes.TooLarge,
-                $"The description of the execution exceeds the maximum of {MaxExecutionLength} characters. Pass the run's trajectory id instead."
+                $"The description of the execution exceeds the maximum of {MaxExecutionLength} characters. Pass the run's ID instead."
             );
         }
 

@@ -120,7 +120,7 @@ internal sealed class RunBodyService(PeerId self, IRpc rpc, ISwitch network, Tra
         }
         catch (InvalidProtocolBufferException e)
         {
-            return (null, new Refusal(ErrorCodes.BadEnvelope, "The body that the signed record refers to is not a valid trajectory: " + e.Message));
+            return (null, new Refusal(ErrorCodes.BadEnvelope, "The body that the signed record refers to is not a valid run: " + e.Message));
         }
 
         var matchesRecord =

@@ -237,7 +237,7 @@ internal sealed class StoredTrajectory
         var run = envelope.Type == EnvelopeTypes.Trajectory ? envelope.TryParse(Trajectory.Parser) : null;
         var error = run switch
         {
-            null => "The record is not a valid trajectory.",
+            null => "The record is not a valid run.",
             _ when run.TaskType != (taskType ?? run.TaskType) => "The run is for a different task type than the gossip topic that it was sent on.",
 
             // A slot would evade a takedown, and a separate body would evade review.

@@ -48,7 +48,7 @@ internal static class TrajectoryMapper
 
         if (record.Repairs is { } repairs && !TrajectoryRules.IsTrajectoryId(repairs))
         {
-            refusal = new Refusal(ErrorCodes.InvalidParams, "Invalid 'repairs': expected the trajectory id of the failed run.");
+            refusal = new Refusal(ErrorCodes.InvalidParams, "Invalid 'repairs': expected the ID of the failed run.");
             return null;
         }
 

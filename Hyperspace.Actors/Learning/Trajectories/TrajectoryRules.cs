@@ -85,12 +85,12 @@ public static class TrajectoryRules
 
         if (run.Repairs.Length is not (0 or IdBytes))
         {
-            return Invalid("Invalid 'repairs': expected the trajectory id of the failed run.");
+            return Invalid("Invalid 'repairs': expected the ID of the failed run.");
         }
 
         if (run.Retracts.Length is not (0 or IdBytes))
         {
-            return Invalid("Invalid retraction: expected the trajectory id of the retracted run.");
+            return Invalid("Invalid retraction: expected the ID of the retracted run.");
         }
 
         return run.Steps.Count > MaxSteps

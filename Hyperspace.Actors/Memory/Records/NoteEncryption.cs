@@ -61,7 +61,7 @@ internal sealed class NoteEncryption : IDisposable
     public static string? DescribeLoss(string directory) =>
         !File.Exists(Path.Combine(directory, FileName)) && HasPrivateNotes(Path.Combine(directory, RecordStore.FileName))
             ? $"{directory} contains private notes, but their key file {FileName} is missing. Restore the file from a backup, or write the output of "
-                + "'hyperspace memory export --key' to it. To start without the private notes, write 64 random hex digits to the file."
+                + "'hyperspace notes export --key' to it. To start without the private notes, write 64 random hex digits to the file."
             : null;
 
     /// <summary>Parses an exported key. Returns null if the key is invalid.</summary>

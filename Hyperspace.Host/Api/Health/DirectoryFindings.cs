@@ -119,8 +119,8 @@ internal static class DirectoryFindings
             : Findings.Warning(
                 "keys",
                 $"memory.key cannot decrypt {count} of this peer's private notes, so they are hidden.",
-                "Run 'hyperspace memory restore --key KEY' with their key. If the key is lost, export the other notes, "
-                    + "run 'hyperspace memory forget --all' and import them again."
+                "Run 'hyperspace notes restore --key KEY' with their key. If the key is lost, export the other notes, "
+                    + "run 'hyperspace notes delete --all' and import them again."
             );
 
     /// <summary>Returns the unusable databases and the notices of lost data. Large files are read only if the peer is stopped.</summary>

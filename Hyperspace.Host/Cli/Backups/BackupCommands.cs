@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -17,96 +16,84 @@ internal static class BackupCommands
 
     private const long Megabyte = 1_000_000;
 
-    public static IEnumerable<Command> All() => [CreateBackupCommand(), CreateRestoreCommand()];
-
-    private static Command CreateBackupCommand()
+    public static Command CreateBackupCommand()
     {
         var file = new Argument<string>("FILE")
         {
             Description =
                 "The archive file to create. The file must not exist yet. Use - to write to standard output, for example to pipe into an encryption tool.",
         };
-        return new Command("backup", "Back up the peer's keys, settings and databases to one file. The peer can keep running.") { file }.WithHandler(
-            async (parsed, cancellationToken) =>
+        return new Command("backup", "Back up the peer's keys, settings and databases to one file. The peer can keep running.") { file }.Runs(async cli =>
+        {
+            var (data, target) = (cli.Data, cli.Get(file)!);
+            if (target == Pipe)
             {
-                var (data, target) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
-                if (target == Pipe)
-                {
-                    await using var output = Console.OpenStandardOutput();
-                    await Backup.WriteAsync(data, output, ReportProgress, cancellationToken);
-                    return 0;
-                }
-
-                // Write to a temporary file and rename it, so that the target is never a partial archive.
-                var temporaryPath = Path.GetFullPath(target) + ".unfinished";
-                BackupManifest manifest;
-                try
-                {
-                    await using (var archive = new FileStream(temporaryPath, CreateOwnerOnlyOptions()))
-                    {
-                        manifest = await Backup.WriteAsync(data, archive, ReportProgress, cancellationToken);
-                        archive.Flush(flushToDisk: true);
-                    }
-
-                    File.Move(temporaryPath, target, overwrite: false);
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    throw new CommandException($"Cannot write the backup: {e.Message}");
-                }
-                finally
-                {
-                    if (File.Exists(temporaryPath))
-                    {
-                        File.Delete(temporaryPath);
-                    }
-                }
-
-                PrintResult(
-                    parsed,
-                    manifest,
-                    target,
-                    $"Wrote {target}, a backup of {manifest.PeerId}{DescribeExternalJournals(data)}. "
-                        + $"The file contains the keys to the peer's funds and is readable only by you. Keep every copy private."
-                );
-                return 0;
+                await using var output = Console.OpenStandardOutput();
+                await Backup.WriteAsync(data, output, ReportProgress, cli.Token);
+                return;
             }
-        );
+
+            // Write to a temporary file and rename it, so that the target is never a partial archive.
+            var temporaryPath = Path.GetFullPath(target) + ".unfinished";
+            BackupManifest manifest;
+            try
+            {
+                await using (var archive = new FileStream(temporaryPath, CreateOwnerOnlyOptions()))
+                {
+                    manifest = await Backup.WriteAsync(data, archive, ReportProgress, cli.Token);
+                    archive.Flush(flushToDisk: true);
+                }
+
+                File.Move(temporaryPath, target, overwrite: false);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                throw new CommandException($"Cannot write the backup: {e.Message}");
+            }
+            finally
+            {
+                if (File.Exists(temporaryPath))
+                {
+                    File.Delete(temporaryPath);
+                }
+            }
+
+            await cli.ReportAsync(
+                new Archive(manifest.PeerId, manifest.CreatedAt, target),
+                $"Wrote {target}, a backup of {manifest.PeerId}{DescribeExternalJournals(data)}. "
+                    + $"The file contains the keys to the peer's funds and is readable only by you. Keep every copy private."
+            );
+        });
     }
 
-    private static Command CreateRestoreCommand()
+    public static Command CreateRestoreCommand()
     {
         var file = new Argument<string>("FILE") { Description = "The archive to restore. Use - to read from standard input." };
-        return new Command("restore", "Restore a peer's data directory from a backup.") { file }.WithHandler(
-            async (parsed, cancellationToken) =>
+        return new Command("restore", "Restore a peer's data directory from a backup.") { file }.Runs(async cli =>
+        {
+            var (data, source) = (cli.Data, cli.Get(file)!);
+            try
             {
-                var (data, source) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
-                try
-                {
-                    await using var archive = source == Pipe ? await BufferStandardInputAsync(cancellationToken) : File.OpenRead(source);
-                    var manifest = await Backup.RestoreAsync(archive, data, ReportProgress, cancellationToken);
-                    await SettingsUpgrade.RunAsync(data, cancellationToken);
-                    PrintResult(
-                        parsed,
-                        manifest,
-                        source,
-                        manifest.ReplacedJournals.Count > 0
-                            ? $"Restored {string.Join(" and ", manifest.ReplacedJournals)} from the backup made at {manifest.CreatedAt:u}. "
-                                + "All other data is unchanged. Repeat any later change to tokens, tools and trusted or blocked peers."
-                            : $"Restored {manifest.PeerId} to {data} from the backup made at {manifest.CreatedAt:u}. Before you start the restored peer, "
-                                + $"make sure that the original peer is not running anywhere else. Two peers with the same keys would spend the same funds. "
-                                + "The settings are those of the backup. Review them with 'hyperspace config get'. "
-                                + "Newer records return from your circles, but newer private lessons and notes do not. "
-                                + "To keep them, copy records.db* from the peer's previous directory before you start."
-                    );
-                    return 0;
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    throw new CommandException($"Cannot restore the backup: {e.Message}");
-                }
+                await using var archive = source == Pipe ? await BufferStandardInputAsync(cli.Token) : File.OpenRead(source);
+                var manifest = await Backup.RestoreAsync(archive, data, ReportProgress, cli.Token);
+                await SettingsUpgrade.RunAsync(data, cli.Token);
+                await cli.ReportAsync(
+                    new Archive(manifest.PeerId, manifest.CreatedAt, source),
+                    manifest.ReplacedJournals.Count > 0
+                        ? $"Restored {string.Join(" and ", manifest.ReplacedJournals)} from the backup made at {manifest.CreatedAt:u}. "
+                            + "All other data is unchanged. Repeat any later change to tokens, tools and trusted or blocked peers."
+                        : $"Restored {manifest.PeerId} to {data} from the backup made at {manifest.CreatedAt:u}. Before you start the restored peer, "
+                            + $"make sure that the original peer is not running anywhere else. Two peers with the same keys would spend the same funds. "
+                            + "The settings are those of the backup. Review them with 'hyperspace config get'. "
+                            + "Newer records return from your circles, but newer private lessons and notes do not. "
+                            + "To keep them, copy records.db* from the peer's previous directory before you start."
+                );
             }
-        );
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                throw new CommandException($"Cannot restore the backup: {e.Message}");
+            }
+        });
     }
 
     private static string DescribeExternalJournals(string dataDirectory)
@@ -147,21 +134,5 @@ internal static class BackupCommands
         }
     }
 
-    private static void PrintResult(ParseResult parsed, BackupManifest manifest, string file, string message)
-    {
-        if (parsed.GetValue(CommonOptions.Json))
-        {
-            var fields = new JsonObject
-            {
-                ["peerId"] = manifest.PeerId,
-                ["createdAt"] = manifest.CreatedAt,
-                ["file"] = file,
-            };
-            Print.Fields(fields, json: true);
-        }
-        else
-        {
-            Console.Out.WriteLine(message);
-        }
-    }
+    private sealed record Archive(string PeerId, DateTimeOffset CreatedAt, string File);
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
@@ -28,65 +27,51 @@ internal static class AkkaCommand
     {
         var name = new Argument<string>("NAME") { Description = "A name for the actor system." };
         var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create. The file must not exist yet." };
-        return new Command("allow", "Grant an Akka.NET actor system access to this peer, and create a key for that system.") { name, file }.WithHandler(
-            (parsed, _) =>
+        return new Command("allow", "Grant an Akka.NET actor system access to this peer, and create a key for that system.") { name, file }.Runs(async cli =>
+        {
+            var (client, target) = (cli.Get(name)!, cli.Get(file)!);
+            if (Path.Exists(target))
             {
-                var (client, target) = (parsed.GetValue(name)!, parsed.GetValue(file)!);
-                if (Path.Exists(target))
-                {
-                    throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
-                }
-
-                var clients = OpenRemoteClients(parsed);
-                var key = clients.Allow(client);
-                try
-                {
-                    PrivateFiles.Write(target, key);
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    clients.Revoke(client);
-                    throw new CommandException($"Cannot write the key file, so '{client}' was not granted access. Specify another file. Reason: {e.Message}");
-                }
-
-                PrintResult(
-                    parsed,
-                    client,
-                    $"Granted '{client}' access and wrote its key to {target}. Anyone with this file can spend this peer's funds. "
-                        + $"To revoke access, run 'hyperspace akka withdraw {client}'."
-                );
-                return Task.FromResult(0);
+                throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
             }
-        );
+
+            var clients = OpenRemoteClients(cli.Parsed);
+            var key = clients.Allow(client);
+            try
+            {
+                PrivateFiles.Write(target, key);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                clients.Revoke(client);
+                throw new CommandException($"Cannot write the key file, so '{client}' was not granted access. Specify another file. Reason: {e.Message}");
+            }
+
+            await cli.ReportAsync(
+                new { name = client },
+                $"Granted '{client}' access and wrote its key to {target}. Anyone with this file can spend this peer's funds. "
+                    + $"To revoke access, run 'hyperspace akka withdraw {client}'."
+            );
+        });
     }
 
     private static Command Withdraw()
     {
         var name = new Argument<string>("NAME") { Description = "The name of the actor system." };
-        return new Command("withdraw", "Revoke an actor system's access. Its connections are closed within a second.") { name }.WithHandler(
-            (parsed, _) =>
-            {
-                var client = parsed.GetValue(name)!;
-                OpenRemoteClients(parsed).Revoke(client);
-                PrintResult(parsed, client, $"Revoked access for '{client}'.");
-                return Task.FromResult(0);
-            }
-        );
+        return new Command("withdraw", "Revoke an actor system's access. Its connections are closed within a second.") { name }.Runs(async cli =>
+        {
+            var client = cli.Get(name)!;
+            OpenRemoteClients(cli.Parsed).Revoke(client);
+            await cli.ReportAsync(new { name = client }, $"Revoked access for '{client}'.");
+        });
     }
 
     private static Command List() =>
-        new Command("list", "List the actor systems that have access.").WithHandler(
-            (parsed, _) =>
-            {
-                var names = OpenRemoteClients(parsed).Read().Keys;
-                Console.Out.WriteLine(
-                    parsed.GetValue(CommonOptions.Json) ? new JsonArray([.. names.Select(n => (JsonNode?)n)]).ToJsonString(JsonText.Plain)
-                    : names.Any() ? string.Join('\n', names)
-                    : "none"
-                );
-                return Task.FromResult(0);
-            }
-        );
+        new Command("list", "List the actor systems that have access.").Runs(async cli =>
+        {
+            var names = OpenRemoteClients(cli.Parsed).Read().Keys;
+            await cli.ReportAsync(names, names.DefaultIfEmpty("none"));
+        });
 
     private static RemoteClientAllowlist OpenRemoteClients(ParseResult parsed)
     {
@@ -104,17 +89,5 @@ internal static class AkkaCommand
                             + "Specify the database with --database, HYPERSPACE_DATABASE or 'database' in config.json."
                     )
         );
-    }
-
-    private static void PrintResult(ParseResult parsed, string name, string message)
-    {
-        if (parsed.GetValue(CommonOptions.Json))
-        {
-            Print.Fields(new JsonObject { ["name"] = name }, json: true);
-        }
-        else
-        {
-            Console.Out.WriteLine(message);
-        }
     }
 }

@@ -1,9 +1,8 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Micropayments.Channels;
-using Hyperspace.Host.Api;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -19,15 +18,15 @@ internal static class ChainCommand
         var deploy = new Command("deploy", $"Deploy Hyperspace's own escrow unless it exists, and add it to {ChainsFile.Name}.") { yes };
         return new Command("chain", "Deploy a payment contract on a blockchain that has none.")
         {
-            selection.AddTo(deploy).WithHandler((parsed, cancellationToken) => RunAsync(parsed, selection, parsed.GetValue(yes), cancellationToken)),
+            selection.AddTo(deploy).Runs(cli => RunAsync(cli, selection, cli.Get(yes))),
         };
     }
 
-    private static async Task<int> RunAsync(ParseResult parsed, ChainSelection selection, bool isConfirmed, CancellationToken cancellationToken)
+    private static async Task RunAsync(CommandContext cli, ChainSelection selection, bool isConfirmed)
     {
-        using var peer = new WalletPeer(parsed);
-        var (file, _) = await peer.EditChainsAsync(cancellationToken);
-        var (id, entry) = selection.Select(parsed, file);
+        using var peer = new WalletPeer(cli.Parsed);
+        var (file, _) = await peer.EditChainsAsync(cli.Token);
+        var (id, entry) = selection.Select(cli.Parsed, file);
         var (chain, address) = (file.Validate().Single(c => c.ChainId == id), EvmAddress.Checksummed(EscrowDeployment.Address.Span));
         if (chain.Escrow is { } other && !other.Span.SequenceEqual(EscrowDeployment.Address.Span))
         {
@@ -37,50 +36,41 @@ internal static class ChainCommand
             );
         }
 
-        var plan = await PlanAsync(chain, peer, cancellationToken);
+        var plan = await PlanAsync(chain, peer, cli.Token);
         string? hash = null;
         if (!plan.Exists)
         {
             if (!isConfirmed)
             {
                 var question = $"Deploy the escrow on {chain.Name} (chain {id}) for about {EscrowDeployment.FormatEther(plan.FeeWei)} in gas?";
-                await Confirmation.ConfirmAsync(question, "No transaction was sent.", "deploy the escrow", cancellationToken);
+                await Confirmation.ConfirmAsync(question, "No transaction was sent.", "deploy the escrow", cli.Token);
             }
 
             // The peer must know the chain to send the transaction, but must not offer the escrow before it exists.
-            hash = await peer.SaveAsync(file, cancellationToken) is { } restart
+            hash = await peer.SaveAsync(file, cli.Token) is { } restart
                 ? throw new CommandException($"{restart} No transaction was sent. Repeat this command afterward.")
-                : await DeployAsync(parsed, id, cancellationToken);
+                : await DeployAsync(cli, id);
         }
 
         entry["escrow"] = address;
-        var warning = await peer.SaveAsync(file, cancellationToken);
-        if (parsed.GetValue(CommonOptions.Json))
-        {
-            var result = new JsonObject
+        var warning = await peer.SaveAsync(file, cli.Token);
+        await cli.ReportAsync(
+            new
             {
-                ["chain"] = chain.Name,
-                ["chainId"] = id,
-                ["escrow"] = address,
-                ["transactionHash"] = hash,
-                ["warnings"] = warning is null ? new JsonArray() : new JsonArray(warning),
-            };
-            Print.Fields(result, json: true);
-            return 0;
-        }
-
-        string?[] lines =
-        [
+                Chain = chain.Name,
+                ChainId = id,
+                Escrow = address,
+                TransactionHash = hash,
+                Warnings = new[] { warning }.OfType<string>(),
+            },
             hash is null
                 ? $"The escrow already exists on {chain.Name} at {address}. No transaction was sent."
                 : $"Deployed the escrow on {chain.Name} at {address}.",
             hash is null ? null : $"Transaction: {hash}",
             $"Saved the address in {file.Path}. Run this command on the other peers too. They need no gas for it.",
             "In this escrow, each side pays its own gas, and a seller that is offline for 15 minutes can lose unclaimed earnings.",
-            warning is null ? null : $"Warning: {warning}",
-        ];
-        Console.Out.WriteLine(string.Join(Environment.NewLine, lines.OfType<string>()));
-        return 0;
+            warning is null ? null : $"Warning: {warning}"
+        );
     }
 
     private static async Task<DeploymentPlan> PlanAsync(ChainOptions chain, WalletPeer peer, CancellationToken cancellationToken)
@@ -97,13 +87,11 @@ internal static class ChainCommand
             );
     }
 
-    private static async Task<string?> DeployAsync(ParseResult parsed, ulong chainId, CancellationToken cancellationToken)
+    private static async Task<string?> DeployAsync(CommandContext cli, ulong chainId)
     {
-        using var waiting = ProgressIndicator.Start("Deploying the escrow");
-        using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
         try
         {
-            return (string?)(await client.CallAsync("wallet.deployEscrow", new JsonObject { ["chainId"] = chainId }, cancellationToken))!["transactionHash"];
+            return (await cli.CallAsync(new WalletDeployEscrow(int.CreateSaturating(chainId)), "Deploying the escrow")).TransactionHash;
         }
         catch (CommandException e)
         {

@@ -60,39 +60,33 @@ internal sealed class ChainSetup
     public bool HasUrls(ParseResult parsed) => parsed.GetValue(_selection.RpcUrl) is not null || parsed.GetValue(_facilitatorUrl) is not null;
 
     /// <summary>Checks the selected chain and its escrow, then saves the chain and applies it to the running peer.</summary>
-    /// <param name="parsed">The command line.</param>
+    /// <param name="cli">The command line.</param>
     /// <param name="peer">The peer to configure.</param>
     /// <param name="edit">An optional callback that edits the chain's entry. It receives the entry and the chain's current settings.</param>
-    /// <param name="cancellationToken">Cancels the checks.</param>
     /// <exception cref="CommandException">The chain is unusable. Nothing was saved.</exception>
-    public async Task<ConfiguredChain> ApplyAsync(
-        ParseResult parsed,
-        WalletPeer peer,
-        Action<JsonObject, ChainOptions>? edit,
-        CancellationToken cancellationToken
-    )
+    public async Task<ConfiguredChain> ApplyAsync(CommandContext cli, WalletPeer peer, Action<JsonObject, ChainOptions>? edit)
     {
         using var waiting = ProgressIndicator.Start("Checking the chain");
-        var (file, before) = await peer.EditChainsAsync(cancellationToken);
-        var (id, entry) = _selection.Select(parsed, file);
+        var (file, before) = await peer.EditChainsAsync(cli.Token);
+        var (id, entry) = _selection.Select(cli.Parsed, file);
         ChainOptions Read() => file.Validate().Single(chain => chain.ChainId == id);
 
         // A public facilitator cannot serve a chain that runs on this machine.
         var builtIn = entry["facilitatorUrl"] is null && !Read().RpcUrl.IsLoopback ? KnownChains.Find(id)?.FacilitatorUrl?.OriginalString : null;
-        if ((ChainSelection.GetUrl(parsed, _facilitatorUrl) ?? builtIn) is { } facilitatorUrl)
+        if ((ChainSelection.GetUrl(cli.Parsed, _facilitatorUrl) ?? builtIn) is { } facilitatorUrl)
         {
             entry["facilitatorUrl"] = facilitatorUrl;
         }
 
         edit?.Invoke(entry, Read());
         var chain = Read();
-        var status = await ChainStatus.ReadAsync(chain, peer.Address, RpcTimeout, cancellationToken);
+        var status = await ChainStatus.ReadAsync(chain, peer.Address, RpcTimeout, cli.Token);
         if (status.Problem is { } unusable)
         {
             throw new CommandException($"{unusable} Nothing was changed. To use another node, pass --rpc-url URL.");
         }
 
-        if (await ChainCheck.CheckEscrowAsync(chain, cancellationToken) is { } noEscrow)
+        if (await ChainCheck.CheckEscrowAsync(chain, cli.Token) is { } noEscrow)
         {
             var remedy =
                 chain is { UsesBatchEscrow: true, Escrow: null } && KnownChains.Find(id)?.Token is null
@@ -101,11 +95,11 @@ internal sealed class ChainSetup
             throw new CommandException($"{noEscrow} Nothing was changed.{remedy}");
         }
 
-        var facilitatorProblem = await ChainCheck.CheckFacilitatorAsync(chain, cancellationToken);
+        var facilitatorProblem = await ChainCheck.CheckFacilitatorAsync(chain, cli.Token);
         string?[] warnings =
         [
             facilitatorProblem is null ? null : $"{facilitatorProblem} To use another facilitator, pass --facilitator-url URL.",
-            await peer.SaveAsync(file, cancellationToken),
+            await peer.SaveAsync(file, cli.Token),
         ];
         return new ConfiguredChain(chain, status, before, [.. warnings.OfType<string>()])
         {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
@@ -31,76 +30,56 @@ internal static class ClusterCommand
         return new Command("export", "Export this peer's keys so that another process can run the same peer. The peer can keep running during the export.")
         {
             file,
-        }.WithHandler(
-            async (parsed, cancellationToken) =>
+        }.Runs(async cli =>
+        {
+            if (JournalAccess.HasJournalFiles(cli.Data))
             {
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                if (JournalAccess.HasJournalFiles(data))
-                {
-                    throw new CommandException(
-                        $"This peer's journals are still stored in {data}, so another process would start without them. "
-                            + $"First start the peer here with --database and --cluster. That migrates the journals to the database."
-                    );
-                }
-
-                var keys = ClusterKeys.Read(data);
-                var target = parsed.GetValue(file)!;
-                if (target == Pipe)
-                {
-                    await using var output = Console.OpenStandardOutput();
-                    await output.WriteAsync(keys.ToBytes(), cancellationToken);
-                    return 0;
-                }
-
-                if (Path.Exists(target))
-                {
-                    throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
-                }
-
-                RunFileOperation(() => PrivateFiles.Write(target, keys.ToBytes()));
-                PrintResult(
-                    parsed,
-                    keys,
-                    $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete the file after you import it."
+                throw new CommandException(
+                    $"This peer's journals are still stored in {cli.Data}, so another process would start without them. "
+                        + $"First start the peer here with --database and --cluster. That migrates the journals to the database."
                 );
-                return 0;
             }
-        );
+
+            var keys = ClusterKeys.Read(cli.Data);
+            var target = cli.Get(file)!;
+            if (target == Pipe)
+            {
+                await using var output = Console.OpenStandardOutput();
+                await output.WriteAsync(keys.ToBytes(), cli.Token);
+                return;
+            }
+
+            if (Path.Exists(target))
+            {
+                throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");
+            }
+
+            PrivateFiles.Write(target, keys.ToBytes());
+            await cli.ReportAsync(
+                new { keys.PeerId },
+                $"Exported the keys of {keys.PeerId} to {target}. The file gives access to the peer's funds. Delete the file after you import it."
+            );
+        });
     }
 
     private static Command Import()
     {
         var file = new Argument<string>("FILE") { Description = "A file created by 'hyperspace cluster export'. Use - to read from standard input." };
-        return new Command("import", "Create a data directory from a peer's exported keys, so that another process can run the same peer.")
-        {
-            file,
-        }.WithHandler(
-            async (parsed, cancellationToken) =>
+        return new Command("import", "Create a data directory from a peer's exported keys, so that another process can run the same peer.") { file }.Runs(
+            async cli =>
             {
-                var (data, source) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!);
+                var (data, source) = (cli.Data, cli.Get(file)!);
                 using var text = new MemoryStream();
-                if (source == Pipe)
-                {
-                    await using var input = Console.OpenStandardInput();
-                    await input.CopyToAsync(text, cancellationToken);
-                }
-                else
-                {
-                    RunFileOperation(() => text.Write(File.ReadAllBytes(source)));
-                }
+                await using var input = source == Pipe ? Console.OpenStandardInput() : File.OpenRead(source);
+                await input.CopyToAsync(text, cli.Token);
 
                 var keys = ClusterKeys.Parse(text.ToArray());
-                RunFileOperation(() =>
-                {
-                    PrivateFiles.CreateDirectory(data);
-                    keys.WriteTo(data);
-                });
-                PrintResult(
-                    parsed,
-                    keys,
+                PrivateFiles.CreateDirectory(data);
+                keys.WriteTo(data);
+                await cli.ReportAsync(
+                    new { keys.PeerId },
                     $"Imported the keys of {keys.PeerId} into {data}. Start this process with the same --cluster and --database as the other processes."
                 );
-                return 0;
             }
         );
     }
@@ -112,41 +91,35 @@ internal static class ClusterCommand
             "List the peer's processes with their states and call counts. Exits with code 1 if the cluster has no leader or the leader is not responding."
         );
         command.WithSettings([PeerSettings.Database, PeerSettings.Cluster]);
-        return command.WithHandler(
-            async (parsed, cancellationToken) =>
+        return command.Runs(async cli =>
+        {
+            var options = Settings.For(cli.Parsed).ReadDatabase()
+                ?? throw CommandException.Usage("No database is configured. Specify one with --database, HYPERSPACE_DATABASE or 'database' in config.json.");
+            IReadOnlyList<ProcessInfo> members;
+            try
             {
-                var options = Settings.For(parsed).ReadDatabase()
-                    ?? throw CommandException.Usage(
-                        "No database is configured. Specify one with --database, HYPERSPACE_DATABASE or 'database' in config.json."
-                    );
-                IReadOnlyList<ProcessInfo> members;
-                try
-                {
-                    members = await ProcessInfo.ListAsync(options.Url, cancellationToken);
-                }
-                catch (DatabaseException e)
-                {
-                    throw new CommandException(e.Message);
-                }
-
-                var json = parsed.GetValue(CommonOptions.Json);
-                var rows = new JsonArray([.. members.Select(m => (JsonNode?)ToRow(m, json))]);
-                if (json)
-                {
-                    Console.Out.WriteLine(rows.ToJsonString(JsonText.Plain));
-                }
-                else if (members.Count == 0)
-                {
-                    Console.Out.WriteLine($"No process is running on the database {options.Url}. Start one with 'hyperspace start'.");
-                }
-                else
-                {
-                    Print.Table(rows, ["state", "host", "process", "listen", "calls", "served", "since"]);
-                }
-
-                return members.Any(m => m.IsLeader && !m.IsUnresponsive) ? 0 : 1;
+                members = await ProcessInfo.ListAsync(options.Url, cli.Token);
             }
-        );
+            catch (DatabaseException e)
+            {
+                throw new CommandException(e.Message);
+            }
+
+            var rows = members.Select(m => new
+            {
+                State = cli.IsJson ? GetState(m).Json : GetState(m).Label,
+                m.Host,
+                Process = m.ProcessId,
+                Listen = m.Address,
+                Calls = m.InFlightCallCount,
+                Served = m.ServedCallCount,
+                m.Since,
+            });
+            var none = $"No process is running on the database {options.Url}. Start one with 'hyperspace start'.";
+            await (members.Count == 0 ? cli.ReportAsync(rows, none) : cli.PrintAsync(rows, _ => Print.Table(rows)));
+
+            cli.ExitCode = members.Any(m => m.IsLeader && !m.IsUnresponsive) ? 0 : 1;
+        });
     }
 
     /// <summary>
@@ -158,40 +131,4 @@ internal static class ClusterCommand
         : member.IsLeader ? ("leader", "runs the peer")
         : member.IsMember ? ("member", "shares the work")
         : ("follower", "stands by");
-
-    private static JsonObject ToRow(ProcessInfo member, bool json) =>
-        new()
-        {
-            ["state"] = json ? GetState(member).Json : GetState(member).Label,
-            ["host"] = member.Host,
-            ["process"] = member.ProcessId,
-            ["listen"] = member.Address,
-            ["calls"] = member.InFlightCallCount,
-            ["served"] = member.ServedCallCount,
-            ["since"] = member.Since,
-        };
-
-    private static void RunFileOperation(Action action)
-    {
-        try
-        {
-            action();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandException(e.Message);
-        }
-    }
-
-    private static void PrintResult(ParseResult parsed, ClusterKeys keys, string message)
-    {
-        if (parsed.GetValue(CommonOptions.Json))
-        {
-            Print.Fields(new JsonObject { ["peerId"] = keys.PeerId }, json: true);
-        }
-        else
-        {
-            Console.Out.WriteLine(message);
-        }
-    }
 }

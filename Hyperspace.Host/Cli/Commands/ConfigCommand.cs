@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
@@ -15,7 +14,26 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class ConfigCommand
 {
     public static Command Create() =>
-        new("config", "Show and change the peer's saved settings. 'hyperspace start --help' describes them.") { Get(), Set(), Unset() };
+        new("config", "Show and change the peer's saved settings. 'hyperspace start --help-all' describes them.") { Get(), Set(), Unset() };
+
+    /// <summary>Creates <c>hyperspace network</c>, which shows or saves the network mode.</summary>
+    public static Command Network()
+    {
+        var mode = new Argument<string?>("MODE") { Description = $"{PeerSettings.Network.Help}.", Arity = ArgumentArity.ZeroOrOne };
+        mode.CompletionSources.Add(SettingTypes.NetworkModes.Choices);
+        return new Command("network", "Join or leave the public network. The mode applies from the next start. Omit it to show it.") { mode }.Runs(async cli =>
+        {
+            if (cli.Get(mode) is { } selected)
+            {
+                await ChangeAsync(cli.Data, PeerSettings.Network, selected, cli.Token);
+            }
+
+            var value = (await ReadAsync(cli.Data, [PeerSettings.Network], cli.Token))[0];
+            var notice = new NetworkNotice(cli.Data).Describe(SettingTypes.NetworkModes.Parse(value));
+            var summary = $"The network mode for the next start is '{value.Text}' (source: {value.Source}).";
+            await cli.ReportAsync(new { mode = value.Text.ToLowerInvariant(), value.Source }, notice.Prepend(summary));
+        });
+    }
 
     /// <summary>Returns the values that the next start would use, including the values that a cluster shares.</summary>
     /// <exception cref="CommandException">The settings cannot be read.</exception>
@@ -58,29 +76,15 @@ internal static class ConfigCommand
     private static Command Get()
     {
         var name = CreateNameArgument(ArgumentArity.ZeroOrOne);
-        return new Command("get", "Show the value for the next start. Without a name, validates and lists all settings with their sources.")
-        {
-            name,
-        }.WithHandler(
-            async (parsed, cancellationToken) =>
+        return new Command("get", "Show the value for the next start. Without a name, validates and lists all settings with their sources.") { name }.Runs(
+            async cli =>
             {
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                var wanted = parsed.GetValue(name) is { } one ? [PeerSettings.Get(one)] : PeerSettings.All;
-                var values = await ReadAsync(data, wanted, cancellationToken);
-                _ = wanted is [var only] ? only.Apply(new PeerOptions { DataDirectory = data }, values[0]) : new Settings(data).Read().Options;
-                JsonArray rows = [.. wanted.Zip(values, Describe)];
-                if (parsed.GetValue(CommonOptions.Json))
-                {
-                    Console.Out.WriteLine((rows.Count == 1 ? rows[0]! : rows).ToJsonString(JsonText.Plain));
-                    return 0;
-                }
-
-                foreach (var row in rows)
-                {
-                    Console.Out.WriteLine(Print.EscapeLine(rows.Count == 1 ? $"{row!["value"]}" : $"{row!["name"], -26} {row["value"], -12} {row["source"]}"));
-                }
-
-                return 0;
+                var wanted = cli.Get(name) is { } one ? [PeerSettings.Get(one)] : PeerSettings.All;
+                var values = await ReadAsync(cli.Data, wanted, cli.Token);
+                _ = wanted is [var only] ? only.Apply(new PeerOptions { DataDirectory = cli.Data }, values[0]) : new Settings(cli.Data).Read().Options;
+                var rows = wanted.Zip(values, Describe).ToList();
+                var lines = rows.Select(row => Print.EscapeLine(rows.Count == 1 ? row.Value : $"{row.Name, -26} {row.Value, -12} {row.Source}"));
+                await cli.ReportAsync(rows.Count == 1 ? rows[0] : rows, lines);
             }
         );
     }
@@ -89,22 +93,20 @@ internal static class ConfigCommand
     {
         var name = CreateNameArgument(ArgumentArity.ExactlyOne);
         var value = new Argument<string>("VALUE") { Description = "The value. Separate list items with commas. Use - to read a secret from standard input." };
-        return new Command("set", "Save a setting. It applies from the next start.") { name, value }.WithHandler(
-            (parsed, cancellationToken) =>
-            {
-                var text = parsed.GetValue(value) is "-" ? Console.In.ReadLine() : parsed.GetValue(value);
-                return string.IsNullOrWhiteSpace(text)
-                    ? throw CommandException.Usage("The value is empty. To restore the default, run 'hyperspace config unset NAME'.")
-                    : ChangeAndPrintAsync(parsed, PeerSettings.Get(parsed.GetValue(name)!), text, cancellationToken);
-            }
-        );
+        return new Command("set", "Save a setting. It applies from the next start.") { name, value }.Runs(cli =>
+        {
+            var text = cli.Get(value) is "-" ? Console.In.ReadLine() : cli.Get(value);
+            return string.IsNullOrWhiteSpace(text)
+                ? throw CommandException.Usage("The value is empty. To restore the default, run 'hyperspace config unset NAME'.")
+                : ChangeAndPrintAsync(cli, PeerSettings.Get(cli.Get(name)!), text);
+        });
     }
 
     private static Command Unset()
     {
         var name = CreateNameArgument(ArgumentArity.ExactlyOne);
-        return new Command("unset", "Remove a saved setting. Its default applies from the next start.") { name }.WithHandler(
-            (parsed, cancellationToken) => ChangeAndPrintAsync(parsed, PeerSettings.Get(parsed.GetValue(name)!), null, cancellationToken)
+        return new Command("unset", "Remove a saved setting. Its default applies from the next start.") { name }.Runs(cli =>
+            ChangeAndPrintAsync(cli, PeerSettings.Get(cli.Get(name)!), null)
         );
     }
 
@@ -115,21 +117,13 @@ internal static class ConfigCommand
         return name;
     }
 
-    private static async Task<int> ChangeAndPrintAsync(ParseResult parsed, Setting setting, string? text, CancellationToken cancellationToken)
+    private static async Task ChangeAndPrintAsync(CommandContext cli, Setting setting, string? text)
     {
-        var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-        await ChangeAsync(data, setting, text, cancellationToken);
-        Print.Fields(Describe(setting, ConfigurationFile.Read(data).Get(setting)), parsed.GetValue(CommonOptions.Json));
-        return 0;
+        await ChangeAsync(cli.Data, setting, text, cli.Token);
+        await cli.PrintAsync(Describe(setting, ConfigurationFile.Read(cli.Data).Get(setting)), Print.Fields);
     }
 
-    private static JsonObject Describe(Setting setting, SettingValue value) =>
-        new()
-        {
-            ["name"] = setting.Name,
-            ["value"] = PasswordRedactor.Redact(value.Text),
-            ["source"] = value.Source,
-        };
+    private static Row Describe(Setting setting, SettingValue value) => new(setting.Name, PasswordRedactor.Redact(value.Text), value.Source);
 
     /// <summary>Stores changes in the cluster's database and returns all of its settings. Returns null if the peer has not run in a cluster.</summary>
     private static async Task<IReadOnlyDictionary<string, string>?> UpdateClusterAsync(
@@ -158,4 +152,6 @@ internal static class ConfigCommand
             throw new CommandException(changes.Count == 0 ? e.Message : $"The setting was saved for this process, but not for the cluster. {e.Message}");
         }
     }
+
+    private sealed record Row(string Name, string Value, string Source);
 }

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Background;
@@ -23,22 +21,13 @@ internal static class DoctorCommand
                 + "If the peer fails to start, pass the same options that you passed to 'start' (default: the saved settings)."
         );
         command.WithSettings(PeerSettings.All, isHidden: true);
-        return command.WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                var diagnosis = await DiagnoseAsync(parsed, cancellationToken);
-                if (parsed.GetValue(CommonOptions.Json))
-                {
-                    Console.Out.WriteLine(JsonSerializer.Serialize(diagnosis, ApiJson.Options));
-                }
-                else
-                {
-                    PrintDiagnosis(diagnosis);
-                }
+        return command.Runs(async cli =>
+        {
+            var diagnosis = await DiagnoseAsync(cli.Parsed, cli.Token);
+            await cli.PrintAsync(diagnosis, PrintDiagnosis);
 
-                return diagnosis.Findings.Any(Findings.IsBroken) ? 1 : 0;
-            }
-        );
+            cli.ExitCode = diagnosis.Findings.Any(Findings.IsBroken) ? 1 : 0;
+        });
     }
 
     private static async Task<Diagnosis> DiagnoseAsync(ParseResult parsed, CancellationToken cancellationToken)

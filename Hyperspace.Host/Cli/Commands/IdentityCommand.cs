@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Host.Cli.Common;
@@ -14,21 +13,18 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class IdentityCommand
 {
     public static Command Create() =>
-        new Command("identity", "Show the peer ID and wallet address. Creates the keys if they do not exist.").WithHandler(
-            (parsed, _) =>
+        new Command("identity", "Show the peer ID and wallet address. Creates the keys if they do not exist.").Runs(async cli =>
+        {
+            var identity = Load(cli.Parsed);
+            var fields = new
             {
-                var identity = Load(parsed);
-                var fields = new JsonObject
-                {
-                    ["peerId"] = identity.PeerId.ToString(),
-                    ["publicKey"] = Base64Url.EncodeToString(identity.Keys.PublicKey.Raw.Span),
-                    ["walletAddress"] = Hex.Encode(identity.Wallet.Address.Span),
-                    ["dataDirectory"] = parsed.GetValue(CommonOptions.Data)!.FullName,
-                };
-                Print.Fields(fields, parsed.GetValue(CommonOptions.Json));
-                return Task.FromResult(0);
-            }
-        );
+                PeerId = identity.PeerId.ToString(),
+                PublicKey = Base64Url.EncodeToString(identity.Keys.PublicKey.Raw.Span),
+                WalletAddress = Hex.Encode(identity.Wallet.Address.Span),
+                DataDirectory = cli.Data,
+            };
+            await cli.PrintAsync(fields, Print.Fields);
+        });
 
     /// <summary>Loads the identity from the data directory specified on the command line, creating it if it does not exist.</summary>
     /// <exception cref="CommandException">The key files are unusable.</exception>
@@ -36,6 +32,6 @@ internal static class IdentityCommand
     {
         var data = parsed.GetValue(CommonOptions.Data)!.FullName;
         ConfigurationFile.Update(data);
-        return KeyErrors.Translate(() => IdentityStore.LoadOrCreate(data, RealTime.Clock));
+        return IdentityStore.LoadOrCreate(data, RealTime.Clock);
     }
 }

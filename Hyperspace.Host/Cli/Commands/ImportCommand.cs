@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Client.Api;
@@ -12,7 +11,7 @@ using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace learn import</c> command, which imports instruction files and transcripts after the user confirms.</summary>
+/// <summary>The <c>hyperspace lessons import</c> command, which imports instruction files and transcripts after the user confirms.</summary>
 internal static class ImportCommand
 {
     private const int PreviewLength = 120;
@@ -20,7 +19,6 @@ internal static class ImportCommand
 
     public static Command Create()
     {
-        var from = new Option<string?>("--from") { Description = "The same as FILE." };
         var file = new Argument<string?>("FILE")
         {
             Arity = ArgumentArity.ZeroOrOne,
@@ -33,113 +31,80 @@ internal static class ImportCommand
         {
             Description = "The task type for all imported runs (default: derived from the tools that each run used).",
         };
-        var limit = new Option<int>("--limit")
-        {
-            Description = $"The maximum number of runs to import, newest first (1 to {MaxRuns}).",
-            DefaultValueFactory = _ => 20,
-        };
-        limit.Validators.Add(r =>
-        {
-            if (r.GetValueOrDefault<int>() is < 1 or > MaxRuns)
-            {
-                r.AddError($"--limit: expected a number from 1 to {MaxRuns}.");
-            }
-        });
+        var limit = CommonOptions.CreateNumber("--limit", $"The maximum number of runs to import, newest first (1 to {MaxRuns}).", 20, 1, MaxRuns);
         var yes = new Option<bool>("--yes", "-y") { Description = "Import without asking for confirmation." };
-        var audience = LearningCommands.CreateAudienceOption();
-        audience.Description = "The recipients: private, public or a circle's name (default: private).";
-        var import = new Command("import", "Import lessons from instruction files, and runs from transcripts. Shows a preview and asks for confirmation.")
+        var audience = new Option<string?>("--audience") { Description = "The recipients: private, public or a circle's name (default: private)." };
+        return new Command("import", "Import lessons from instruction files, and runs from transcripts. Shows a preview and asks for confirmation.")
         {
             file,
-            from,
             taskType,
             limit,
             share,
             audience,
             yes,
-        }.WithHandler(
-            async (parsed, cancellationToken) =>
+        }.Runs(async cli =>
+        {
+            var path = cli.Get(file);
+            var target = cli.Get(audience) ?? (cli.Get(share) ? null : "private");
+            if (target != "private" && ApiClient.IsAgentShell)
             {
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                using var client = ApiClient.ForDataDirectory(data);
-                var path = parsed.GetValue(file) ?? parsed.GetValue(from);
-                var target = parsed.GetValue(audience) ?? (parsed.GetValue(share) ? null : "private");
-                if (target != "private" && ApiClient.IsAgentShell)
-                {
-                    throw new CommandException(
-                        "Only a person can share an import. Import privately, or ask the user to run this in their own terminal.",
-                        ErrorCodes.OperationDenied
-                    );
-                }
-
-                var imported = new ImportLog(data, isSharing: target != "private");
-                var instructions = await InstructionImport.PlanAsync(data, imported, path, target, cancellationToken);
-                var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
-                var folders = TranscriptFolders.GetDefaults(home, Environment.GetEnvironmentVariable);
-                FoundRuns found;
-                var previews = new List<PreviewedRun>();
-                using (ProgressIndicator.Start("Reading transcripts"))
-                {
-                    found = FindRuns(TranscriptFolders.Find(path, folders), imported, parsed.GetValue(limit), cancellationToken);
-                    foreach (var run in found.Runs)
-                    {
-                        if (
-                            await PreviewAsync(client, run, parsed.GetValue(taskType), parsed.GetValue(audience), target, cancellationToken) is { } preview
-                            && !((string?)preview.Preview["audience"] == "private" && imported.Find(run.Id) is not null)
-                        )
-                        {
-                            previews.Add(preview);
-                        }
-                    }
-                }
-
-                var json = parsed.GetValue(CommonOptions.Json);
-                if (!json)
-                {
-                    instructions.ForEach(project => project.PrintPreview());
-                    ImportPreview.PrintRuns(previews, PreviewLength);
-                    ImportPreview.PrintSummary(previews, found);
-                }
-
-                var (added, removed) = (instructions.Sum(project => project.Added.Count), instructions.Sum(project => project.Removed.Count));
-                var hasChanges = previews.Count + added + removed > 0;
-                var isConfirmed = hasChanges && (parsed.GetValue(yes) || (!json && Confirm(previews)));
-                if (isConfirmed)
-                {
-                    using var waiting = ProgressIndicator.Start("Importing");
-                    foreach (var project in instructions)
-                    {
-                        added -= await project.ApplyAsync(data, imported, cancellationToken);
-                    }
-
-                    await RecordAsync(client, data, previews, imported, cancellationToken);
-                }
-
-                if (json)
-                {
-                    Console.Out.WriteLine(ImportPreview.ToJson(previews, found, instructions, isConfirmed).ToJsonString(JsonText.Plain));
-                }
-                else if (isConfirmed)
-                {
-                    Console.Out.WriteLine(
-                        $"Recorded {previews.Count} runs. Added {added} lessons from instruction files and removed {removed}. See 'hyperspace lessons list'."
-                    );
-                    Console.Out.Write(target == "private" ? "The additions are private. To send them to your team, repeat the command with --share.\n" : "");
-                }
-                else if (hasChanges)
-                {
-                    Console.Out.WriteLine("Nothing was recorded.");
-                }
-                else if (found.Files + instructions.Count == 0)
-                {
-                    var searched = path ?? string.Join(", ", folders);
-                    Console.Out.WriteLine($"No instruction files or transcripts found in {searched}. Pass a file or folder.");
-                }
-
-                return 0;
+                throw new CommandException(
+                    "Only a person can share an import. Import privately, or ask the user to run this in their own terminal.",
+                    ErrorCodes.OperationDenied
+                );
             }
-        );
-        return new Command("learn", "Learn from instruction files and other agents' past runs.") { import };
+
+            var imported = new ImportLog(cli.Data, isSharing: target != "private");
+            var instructions = await InstructionImport.PlanAsync(cli.Data, imported, path, target, cli.Token);
+            var home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+            var folders = TranscriptFolders.GetDefaults(home, Environment.GetEnvironmentVariable);
+            FoundRuns found;
+            var previews = new List<PreviewedRun>();
+            using (ProgressIndicator.Start("Reading transcripts"))
+            {
+                found = FindRuns(TranscriptFolders.Find(path, folders), imported, cli.Get(limit), cli.Token);
+                foreach (var run in found.Runs)
+                {
+                    if (
+                        await PreviewAsync(cli, run, cli.Get(taskType), cli.Get(audience), target) is { } preview
+                        && !(preview.Preview.Audience == "private" && imported.Find(run.Id) is not null)
+                    )
+                    {
+                        previews.Add(preview);
+                    }
+                }
+            }
+
+            if (!cli.IsJson)
+            {
+                instructions.ForEach(project => project.PrintPreview());
+                ImportPreview.PrintRuns(previews, PreviewLength);
+                ImportPreview.PrintSummary(previews, found);
+            }
+
+            var (added, removed) = (instructions.Sum(project => project.Added.Count), instructions.Sum(project => project.Removed.Count));
+            var hasChanges = previews.Count + added + removed > 0;
+            var isConfirmed = hasChanges && (cli.Get(yes) || (!cli.IsJson && Confirm(previews)));
+            if (isConfirmed)
+            {
+                using var waiting = ProgressIndicator.Start("Importing");
+                foreach (var project in instructions)
+                {
+                    added -= await project.ApplyAsync(cli.Data, imported, cli.Token);
+                }
+
+                await RecordAsync(cli, previews, imported);
+            }
+
+            await cli.ReportAsync(
+                ImportPreview.ToJson(previews, found, instructions, isConfirmed),
+                isConfirmed
+                        ? $"Recorded {previews.Count} runs. Added {added} lessons from instruction files and removed {removed}. See 'hyperspace lessons list'."
+                    : found.Files + instructions.Count > 0 ? "Nothing was recorded."
+                    : $"No instruction files or transcripts found in {path ?? string.Join(", ", folders)}. Pass a file or folder.",
+                isConfirmed && target == "private" ? "The additions are private. To send them to your team, repeat the command with --share." : null
+            );
+        });
     }
 
     /// <summary>Finds the newest runs that have not been imported yet.</summary>
@@ -186,47 +151,35 @@ internal static class ImportCommand
     }
 
     /// <summary>Previews the data that would be shared for a run. If the peer rejects the run, prints the error and returns null.</summary>
-    private static async Task<PreviewedRun?> PreviewAsync(
-        ApiClient client,
-        TranscriptRun run,
-        string? taskType,
-        string? audience,
-        string? target,
-        CancellationToken cancellationToken
-    )
+    private static async Task<PreviewedRun?> PreviewAsync(CommandContext cli, TranscriptRun run, string? taskType, string? audience, string? target)
     {
         taskType = taskType is null ? null : TaskTypes.Normalize(taskType);
-        var parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details: null);
 
         // The run's own folder selects the audience, so that a run from one project does not go to another project's circle.
-        parameters["folder"] = run.Folder is { } folder && LocalUserIdentifiers.IsLocal(folder) ? folder : null;
-        parameters.WithAudience(target)["privateTaskType"] = true;
+        var folder = run.Folder is { } own && LocalUserIdentifiers.IsLocal(own) ? own : Environment.CurrentDirectory;
+        var parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details: null) with { Folder = folder, Audience = target };
         try
         {
-            var preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
+            var preview = (await cli.Api.CallAsync(parameters with { Preview = true }, cli.Token)).Preview!;
             foreach (var other in run.CallFolders.Where(other => audience is null && other != run.Folder && LocalUserIdentifiers.IsLocal(other)))
             {
-                if (
-                    await GetAudienceAsync(client, other, cancellationToken) != await GetAudienceAsync(client, (string)parameters["folder"]!, cancellationToken)
-                )
+                if (await GetAudienceAsync(cli.Api, other, cli.Token) != await GetAudienceAsync(cli.Api, folder, cli.Token))
                 {
                     throw new CommandException("It spans projects with different audiences. To import it, pass --audience.", ErrorCodes.OperationDenied);
                 }
             }
 
             PersonalDataRedactor? details = null;
-            if (!await CanNameProjectAsync(client, (string)parameters["folder"]!, (string)preview["audience"]!, cancellationToken))
+            if (preview.Audience != "private" && (preview.Audience == "public" || preview.Audience != await GetAudienceAsync(cli.Api, folder, cli.Token)))
             {
                 // An audience outside the project may not see its paths and names either.
-                details = new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations), (string?)preview["audience"] == "public");
-                parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details);
-                parameters["privateTaskType"] = true;
-                parameters["audience"] = preview["audience"]!.DeepClone();
-                preview = (await client.CallAsync("selfImproving.preview", (JsonObject)parameters.DeepClone(), cancellationToken))!.AsObject();
+                details = new PersonalDataRedactor(LocalUserIdentifiers.Collect(run.Locations).Concat(run.Locations), preview.Audience == "public");
+                parameters = TranscriptRunConverter.ToRecordParameters(run, taskType, details) with { Audience = preview.Audience };
+                preview = (await cli.Api.CallAsync(parameters with { Preview = true }, cli.Token)).Preview!;
             }
 
             var lessons = TranscriptRunConverter.ToLessons(run, details);
-            return new PreviewedRun(run.Id, parameters, preview, lessons, GitRepository.Find((string?)parameters["folder"])?.Name);
+            return new PreviewedRun(run.Id, parameters, preview, lessons, GitRepository.Find(parameters.Folder)?.Name);
         }
         catch (CommandException e) when (e.Code is not null)
         {
@@ -235,43 +188,23 @@ internal static class ImportCommand
         }
     }
 
-    /// <summary>
-    /// Returns whether the name of a folder's repository may be shared with an audience. Only the private audience and the folder's default circle may
-    /// receive the name.
-    /// </summary>
-    private static async Task<bool> CanNameProjectAsync(ApiClient client, string folder, string audience, CancellationToken cancellationToken) =>
-        audience switch
-        {
-            "private" => true,
-            "public" => false,
-            _ => audience == await GetAudienceAsync(client, folder, cancellationToken),
-        };
-
     private static async Task<string?> GetAudienceAsync(ApiClient client, string folder, CancellationToken cancellationToken) =>
-        (string?)(await client.CallAsync("circle.getDefault", new JsonObject { ["folder"] = folder }, cancellationToken))!["audience"];
+        (await client.CallAsync(new CircleGetDefault(folder), cancellationToken)).Audience;
 
-    private static async Task RecordAsync(
-        ApiClient client,
-        string data,
-        IEnumerable<PreviewedRun> runs,
-        ImportLog imported,
-        CancellationToken cancellationToken
-    )
+    private static async Task RecordAsync(CommandContext cli, IEnumerable<PreviewedRun> runs, ImportLog imported)
     {
         // Record in chronological order.
         foreach (var run in runs.Reverse())
         {
-            var recorded = (await client.CallAsync("selfImproving.recordTrajectory", (JsonObject)run.Parameters.DeepClone(), cancellationToken))![
-                "trajectoryId"
-            ]!;
-            var folder = Uri.EscapeDataString((string?)run.Parameters["folder"] ?? Environment.CurrentDirectory);
-            await imported.SetAsync(run.Id, (string?)run.Preview["audience"] == "private" ? [run.TaskType, (string)recorded!, folder] : []);
+            var recorded = (await cli.Api.CallAsync(run.Parameters, cli.Token)).TrajectoryId;
+            var folder = Uri.EscapeDataString(run.Parameters.Folder ?? Environment.CurrentDirectory);
+            await imported.SetAsync(run.Id, run.Preview.Audience == "private" ? [run.TaskType, recorded, folder] : []);
             if (imported.Find(run.Id) is [var taskType, var privateCopy, var project])
             {
                 try
                 {
-                    using var owner = ApiClient.ForDataDirectory(data).InProject(Uri.UnescapeDataString(project));
-                    await owner.CallAsync(new LearningRetract(taskType, privateCopy), cancellationToken);
+                    using var owner = ApiClient.ForDataDirectory(cli.Data).InProject(Uri.UnescapeDataString(project));
+                    await owner.CallAsync(new LearningRetract(taskType, privateCopy), cli.Token);
                 }
                 catch (CommandException e) when (e.Code == ErrorCodes.NotFound)
                 {
@@ -281,16 +214,15 @@ internal static class ImportCommand
 
             if (run.Lessons.Count > 0)
             {
-                var reflection = new JsonObject
-                {
-                    ["taskType"] = run.TaskType,
-                    ["execution"] = recorded.DeepClone(),
-                    ["outcome"] = "success",
-                    ["audience"] = run.Preview["audience"]!.DeepClone(),
-                    ["folder"] = run.Parameters["folder"]?.DeepClone(),
-                    ["insights"] = new JsonArray([.. run.Lessons.Select(lesson => (JsonNode?)lesson)]),
-                };
-                await client.CallAsync("learning.reflect", reflection, cancellationToken);
+                var reflection = new LearningReflect(
+                    "success",
+                    run.Lessons,
+                    Values.ToElement(recorded),
+                    run.TaskType,
+                    run.Preview.Audience,
+                    run.Parameters.Folder
+                );
+                await cli.Api.CallAsync(reflection, cli.Token);
             }
         }
     }

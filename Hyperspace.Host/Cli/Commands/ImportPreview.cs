@@ -1,10 +1,7 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Transcripts;
-using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
@@ -18,31 +15,29 @@ internal sealed record FoundRuns(IReadOnlyList<TranscriptRun> Runs, int Files, i
 /// <summary>A run extracted from an agent's transcript, exactly as it would be shared with other peers.</summary>
 /// <param name="Id">The run's ID, as derived from the transcript.</param>
 /// <param name="Parameters">The parameters of the API call that records the run.</param>
-/// <param name="Preview">The result of <c>selfImproving.preview</c>.</param>
+/// <param name="Preview">The run as its audience would receive it.</param>
 /// <param name="Lessons">The lessons to add to the playbook, one sentence each.</param>
 /// <param name="Project">The repository name that is shared with the run and its lessons, or null if none is shared.</param>
-internal sealed record PreviewedRun(string Id, JsonObject Parameters, JsonObject Preview, IReadOnlyList<string> Lessons, string? Project)
+internal sealed record PreviewedRun(string Id, SelfImprovingRecordTrajectory Parameters, RunPreview Preview, IReadOnlyList<string> Lessons, string? Project)
 {
-    public string TaskType => Parameters["taskType"]!.GetValue<string>();
+    public string TaskType => Parameters.TaskType;
 }
 
 /// <summary>Prints the data that an import would share, before the user is asked to confirm.</summary>
 internal static partial class ImportPreview
 {
     /// <summary>Returns the preview as JSON, with every run exactly as it would be shared.</summary>
-    public static JsonObject ToJson(IReadOnlyList<PreviewedRun> runs, FoundRuns found, List<InstructionImport> instructions, bool recorded) =>
-        new()
+    public static object ToJson(IReadOnlyList<PreviewedRun> runs, FoundRuns found, List<InstructionImport> instructions, bool recorded) =>
+        new
         {
-            ["recorded"] = recorded,
-            ["runs"] = new JsonArray([.. runs.Select(run => run.Preview["run"]!.DeepClone())]),
-            ["recipients"] = new JsonArray([
-                .. runs.Select(run => new JsonObject { ["audience"] = run.Preview["audience"]!.DeepClone(), ["project"] = run.Project }),
-            ]),
-            ["lessons"] = new JsonArray([.. GetDistinctLessons(runs).Select(lesson => (JsonNode?)lesson)]),
-            ["instructions"] = JsonSerializer.SerializeToNode(instructions, ApiJson.Options),
-            ["files"] = found.Files,
-            ["skippedLines"] = found.SkippedLines,
-            ["alreadyRecorded"] = found.AlreadyImported,
+            recorded,
+            Runs = runs.Select(run => run.Preview.Run),
+            Recipients = runs.Select(run => new { run.Preview.Audience, run.Project }),
+            Lessons = GetDistinctLessons(runs),
+            instructions,
+            found.Files,
+            found.SkippedLines,
+            AlreadyRecorded = found.AlreadyImported,
         };
 
     /// <summary>Prints each run's input, tool calls and output as human-readable text.</summary>
@@ -52,18 +47,17 @@ internal static partial class ImportPreview
     {
         foreach (var run in runs)
         {
-            var shared = run.Preview["run"]!;
-            Console.Out.WriteLine($"{run.TaskType}, reward {shared["reward"]}: {FormatLine(shared["input"], maxLength)}");
-            foreach (var step in shared["steps"]!.AsArray())
+            var shared = run.Preview.Run;
+            Console.Out.WriteLine($"{run.TaskType}, reward {shared.Reward}: {FormatLine(shared.Input, maxLength)}");
+            foreach (var step in shared.Steps)
             {
-                var isOk = step!["ok"]!.GetValue<bool>();
-                var output = FormatLine(isOk ? step["output"] : step["error"], maxLength);
-                Console.Out.WriteLine($"  {(isOk ? '✔' : '✘')} {FormatLine(step["name"], maxLength)} {FormatLine(step["input"], maxLength)} → {output}");
+                var output = FormatLine(step.Ok ? step.Output : step.Error, maxLength);
+                Console.Out.WriteLine($"  {(step.Ok ? '✔' : '✘')} {FormatLine(step.Name, maxLength)} {FormatLine(step.Input, maxLength)} → {output}");
             }
 
-            Console.Out.WriteLine($"  = {FormatLine(shared["output"], maxLength)}");
+            Console.Out.WriteLine($"  = {FormatLine(shared.Output, maxLength)}");
             var project = run.Project is null ? "" : $", with the project name '{run.Project}'";
-            Console.Out.WriteLine($"  For {LearningCommands.DescribeAudience(run.Preview["audience"])}{project}.");
+            Console.Out.WriteLine($"  For {LessonFormatter.DescribeAudience(run.Preview.Audience)}{project}.");
         }
     }
 
@@ -74,7 +68,7 @@ internal static partial class ImportPreview
             $"Found {runs.Count} runs in {found.Files} transcripts. "
                 + $"Skipped {found.AlreadyImported} runs that were already recorded and {found.SkippedLines} unreadable lines."
         );
-        var redactions = runs.SelectMany(run => RedactionPattern().Matches(run.Preview["run"]!.ToJsonString()))
+        var redactions = runs.SelectMany(run => RedactionPattern().Matches(Print.ToJson(run.Preview.Run)))
             .CountBy(match => match.Groups[1].Value)
             .OrderByDescending(kind => kind.Value)
             .Select(kind => $"{kind.Key} {kind.Value}×")
@@ -91,8 +85,8 @@ internal static partial class ImportPreview
 
         if (runs.Count > 0)
         {
-            var audiences = runs.CountBy(run => LearningCommands.DescribeAudience(run.Preview["audience"])).Select(to => $"{to.Key} ({to.Value} runs)");
-            var hasOutlines = runs.Any(run => run.Preview["outline"] is not null);
+            var audiences = runs.CountBy(run => LessonFormatter.DescribeAudience(run.Preview.Audience)).Select(to => $"{to.Key} ({to.Value} runs)");
+            var hasOutlines = runs.Any(run => run.Preview.Outline is not null);
             var outlines = hasOutlines ? " The public receives an outline of each run, without its text or task type." : "";
             Console.Out.WriteLine($"Audience of the runs and lessons: {string.Join(", ", audiences)}.{outlines}");
         }
@@ -101,12 +95,8 @@ internal static partial class ImportPreview
     private static IEnumerable<string> GetDistinctLessons(IEnumerable<PreviewedRun> runs) =>
         runs.SelectMany(run => run.Lessons).Distinct(StringComparer.Ordinal);
 
-    private static string FormatLine(JsonNode? value, int maxLength)
-    {
-        var text = value is JsonValue scalar && scalar.TryGetValue<string>(out var plain) ? plain : value?.ToJsonString(JsonText.Plain) ?? "";
-        var line = Print.EscapeLine(text);
-        return line.Length <= maxLength ? line : line[..maxLength] + "…";
-    }
+    private static string FormatLine(object? value, int maxLength) =>
+        Print.Format(value) is var line && line.Length <= maxLength ? line : line[..maxLength] + "…";
 
     [GeneratedRegex(@"\[redacted:([a-z-]+)\]", RegexOptions.CultureInvariant)]
     private static partial Regex RedactionPattern();

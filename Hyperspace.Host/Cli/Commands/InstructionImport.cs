@@ -88,7 +88,7 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
     /// <summary>Prints every change in full.</summary>
     public void PrintPreview()
     {
-        foreach (var file in Added.GroupBy(lesson => $"{lesson.Source}, for {LearningCommands.DescribeAudience(lesson.Audience)}:"))
+        foreach (var file in Added.GroupBy(lesson => $"{lesson.Source}, for {LessonFormatter.DescribeAudience(lesson.Audience)}:"))
         {
             Console.Out.WriteLine(string.Join("\n  + ", file.Select(lesson => lesson.Text).Prepend(file.Key)));
         }

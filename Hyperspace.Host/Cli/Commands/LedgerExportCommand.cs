@@ -1,11 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
-using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -18,31 +16,21 @@ internal static partial class LedgerExportCommand
     private const string Compacted = "Earlier entries were compacted into totals and are not listed. The balance column includes them.";
 
     public static Command Create() =>
-        new Command("export", "Print the ledger as CSV, with transaction hashes.").WithHandler(
-            async (parsed, cancellationToken) =>
+        new Command("export", "Print the ledger as CSV, with transaction hashes.").Runs(async cli =>
+        {
+            try
             {
-                using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
-                async Task<LedgerLinePage> ReadAsync(string? after) =>
-                    (await client.CallAsync("ledger.lines", new JsonObject { ["after"] = after }, cancellationToken)).Deserialize<LedgerLinePage>(
-                        ApiJson.Options
-                    )!;
-
-                try
+                await using var output = new StreamWriter(Console.OpenStandardOutput());
+                if (await WriteAsync(after => cli.Api.CallAsync(new LedgerLines(after), cli.Token), output, cli.IsJson))
                 {
-                    await using var output = new StreamWriter(Console.OpenStandardOutput());
-                    if (await WriteAsync(ReadAsync, output, parsed.GetValue(CommonOptions.Json)))
-                    {
-                        await Console.Error.WriteLineAsync($"{Compacted} To keep entries longer, start the peer with a higher --ledger-retention.");
-                    }
+                    await Console.Error.WriteLineAsync($"{Compacted} To keep entries longer, start the peer with a higher --ledger-retention.");
                 }
-                catch (Exception e) when (e is CommandException or IOException)
-                {
-                    throw new CommandException($"The export is incomplete. {e.Message}", (e as CommandException)?.Code);
-                }
-
-                return 0;
             }
-        );
+            catch (Exception e) when (e is CommandException or IOException)
+            {
+                throw new CommandException($"The export is incomplete. {e.Message}", (e as CommandException)?.Code);
+            }
+        });
 
     /// <summary>Writes all pages as CSV, or as one JSON object per line. Returns true if retention has replaced old entries with totals.</summary>
     internal static async Task<bool> WriteAsync(Func<string?, Task<LedgerLinePage>> readPage, TextWriter output, bool json)

@@ -21,35 +21,27 @@ internal static class LedgerSettleCommand
             Arity = ArgumentArity.ZeroOrOne,
         };
         var preview = new Option<bool>("--preview") { Description = "Show the debts without paying them." };
-        return new Command("settle", "Pay this peer's net debts in USDC from the wallet.") { peer, preview, transfers.Yes, transfers.PasswordFile }.WithHandler(
-            async (parsed, cancellationToken) =>
+        return new Command("settle", "Pay this peer's net debts in USDC from the wallet.") { peer, preview, transfers.Yes, transfers.PasswordFile }.Runs(
+            async cli =>
             {
-                using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
-                List<Debt> debts;
-                using (ProgressIndicator.Start("Asking the creditors"))
-                {
-                    debts = [.. await TransferClient.CallAsync(client, "ledger.debts", new LedgerDebts(parsed.GetValue(peer)), cancellationToken)];
-                }
+                List<Debt> debts = [.. await cli.CallAsync(new LedgerDebts(cli.Get(peer)), "Asking the creditors")];
 
                 // Debts that need confirmation go to stderr with the prompt, so that they are visible when stdout is redirected.
-                var payable = parsed.GetValue(preview) ? [] : debts.FindAll(debt => debt.Payable > 0);
-                var output = parsed.GetValue(CommonOptions.Json) ? TextWriter.Null : Console.Out;
-                var writer = payable.Count > 0 && !parsed.GetValue(transfers.Yes) ? Console.Error : output;
-                await PeerNames.PrintAsync(client, TransferClient.ToJson(debts), () => PrintDebts(debts, writer), cancellationToken);
+                var payable = cli.Get(preview) ? [] : debts.FindAll(debt => debt.Payable > 0);
+                var output = cli.IsJson ? TextWriter.Null : Console.Out;
+                var writer = payable.Count > 0 && !cli.Get(transfers.Yes) ? Console.Error : output;
+                await PeerNames.PrintAsync(cli.Api, () => PrintDebts(debts, writer), cli.Token);
                 List<WalletTransfer> sent = [];
                 if (payable.Count > 0)
                 {
                     var totals = payable.GroupBy(debt => debt.Currency, (currency, group) => TransferClient.Format(group.Sum(debt => debt.Payable), currency));
-                    var wallet = await transfers.ConfirmAsync(parsed, $"Pay {string.Join(" and ", totals)}?", cancellationToken);
-                    sent = await PayAsync(client, debts, wallet, output, cancellationToken);
+                    var wallet = await transfers.ConfirmAsync(cli.Parsed, $"Pay {string.Join(" and ", totals)}?", cli.Token);
+                    sent = await PayAsync(cli.Api, debts, wallet, output, cli.Token);
                 }
 
-                if (parsed.GetValue(CommonOptions.Json))
-                {
-                    Console.Out.WriteLine(TransferClient.ToJson(new { debts, transfers = sent }).ToJsonString(JsonText.Plain));
-                }
+                await cli.PrintAsync(new { debts, transfers = sent }, _ => { });
 
-                return debts.TrueForAll(debt => debt.Problem is null) && sent.TrueForAll(TransferClient.IsComplete) ? 0 : 1;
+                cli.ExitCode = debts.TrueForAll(debt => debt.Problem is null) && sent.TrueForAll(TransferClient.IsComplete) ? 0 : 1;
             }
         );
     }

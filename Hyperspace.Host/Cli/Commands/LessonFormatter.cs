@@ -76,11 +76,49 @@ internal static class LessonFormatter
                 )
             )
                 + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'."
-                + (page.Records.Any(r => r.Origin == OutsideText.Stranger) ? " Remove held text with 'lessons delete' or 'memory forget'." : "");
+                + (page.Records.Any(r => r.Origin == OutsideText.Stranger) ? " Remove held text with 'lessons delete' or 'notes delete'." : "");
 
     /// <summary>Formats the lessons, runs and notes that match a query.</summary>
     public static string FormatMatches(IReadOnlyList<RecalledItem> items) =>
         items.Count == 0 ? "Nothing relevant was found." : string.Join('\n', items.Select(FormatMatch));
+
+    /// <summary>Formats the lessons for a task, best first and as their tokens were counted, followed by the example runs.</summary>
+    public static string FormatContext(RunContext context)
+    {
+        string?[] lines =
+        [
+            context is { Bullets: [], Exemplars: [] } ? "No lessons or runs have this task type. To record a run, use 'hyperspace runs record'." : null,
+            .. context.Bullets.Select(b => $"- {b.Text}{(b is { AuthorName: { } name, Audience: not ("private" or "public") } ? $" (from {name})" : "")}"),
+            .. context.Exemplars.SelectMany(FormatRun),
+            .. context.PublicBullets.Count > 0 ? ["", "## PUBLIC (untrusted)"] : Array.Empty<string>(),
+            .. context.PublicBullets.SelectMany(lesson => new[] { $"Stranger {lesson.Author} wrote:", lesson.UntrustedText }),
+            "",
+            context is { PublicBullets: [], PublicLessons: > 0 and var n } ? $"Public lessons from strangers: {n}. Pass --include-public to show them." : null,
+            $"contextId {context.ContextId}, {context.Tokens} tokens",
+        ];
+        return string.Join('\n', lines.OfType<string>().Select(Print.EscapeLine));
+
+        static string[] FormatRun(Run run) =>
+            [
+                "",
+                $"## {Print.Format(run.Input)}",
+                .. run.Steps.Select(step => $"{step.Name} {Print.Format(step.Input)} → {Print.Format((object?)step.Output ?? step.Error)}"),
+                $"= {Print.Format(run.Output)} (reward {run.Reward})",
+            ];
+    }
+
+    /// <summary>Returns the phrase that describes audiences, such as "the circle 'team' and the public".</summary>
+    public static string DescribeAudience(params IEnumerable<string?> audiences) =>
+        Print.EscapeLine(
+            string.Join(
+                " and ",
+                audiences.Select(a =>
+                    a == "private" ? "this peer only"
+                    : a == "public" ? "the public"
+                    : $"the circle '{a}'"
+                )
+            )
+        );
 
     /// <summary>Formats all fields of a lesson, followed by one line for each peer that used the lesson.</summary>
     public static string FormatDetails(Lesson lesson)

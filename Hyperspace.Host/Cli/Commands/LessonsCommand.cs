@@ -1,9 +1,5 @@
 using System.CommandLine;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
-using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Practice;
@@ -15,282 +11,136 @@ internal static class LessonsCommand
 {
     private const string Public = "public";
 
-    public static Command Create() =>
-        new("lessons", "Browse, search, correct, publish and review lessons.")
-        {
-            List(),
-            Stats(),
-            Search(),
-            Show(),
-            Add(),
-            Edit(),
-            Delete(),
-            Publish(),
-            Rate(),
-            Confirm(),
-            PracticeCommand.CreateLessonTest(CreateIdArgument()),
-            Pending(),
-            Review("approve", "Approve pending lessons, notes or runs, so that the circle's agents receive them.", "Approved"),
-            Review("takedown", "Erase lessons, notes or runs at every member of the circle.", "Taken down"),
-            Review("restore", "Undo a takedown, or deliver a lesson that the circle demoted or withheld.", "Restored"),
-        };
-
-    /// <summary>Creates the option that selects lessons by tag.</summary>
-    internal static Option<string?> CreateTagFilter() => new("--tag") { Description = "Select the lessons with this tag (default: all tags)." };
-
-    /// <summary>Creates the option that selects lessons by repository.</summary>
-    internal static Option<string?> CreateProjectFilter() =>
-        new("--project") { Description = "Select the lessons from the repository with this name (default: all repositories)." };
-
-    private static Argument<string> CreateIdArgument() => new("ID") { Description = "The lesson's ID, or at least its first 6 characters." };
-
-    private static Command List()
+    public static Command Create()
     {
-        var (tag, project) = (CreateTagFilter(), CreateProjectFilter());
-        var status = new Option<string?>("--status") { Description = "Select the lessons with this status (default: all statuses)." };
-        status.AcceptOnlyFromAmong("active", "pending", "replaced", "demoted", "withheld");
-        var audience = new Option<string?>("--audience") { Description = "Select the lessons of a circle, or private or public ones (default: all)." };
-        var author = new Option<string?>("--author") { Description = "Select the lessons of the author with this name or peer ID (default: all authors)." };
-        var evidence = new Option<string?>("--evidence") { Description = "Select the lessons with this evidence (default: all lessons)." };
-        evidence.AcceptOnlyFromAmong("helpful", "failing", "unused", "conflicting");
-        var sort = new Option<string?>("--sort") { Description = "The order of the lessons (default: newest first)." };
-        sort.AcceptOnlyFromAmong("useful", "failing", "shown", "author", "audience");
-        var limit = new Option<int>("--limit") { Description = "The maximum number of lessons.", DefaultValueFactory = _ => 20 };
-        var offset = new Option<int>("--offset") { Description = "The number of lessons to skip.", DefaultValueFactory = _ => 0 };
-        var command = new Command("list", "List lessons.") { tag, project, status, audience, author, evidence, sort, limit, offset };
-        return command.WithRequest(
-            parsed => new LessonsList(parsed.GetValue(tag), parsed.GetValue(project), parsed.GetValue(status), parsed.GetValue(limit), parsed.GetValue(offset))
-            {
-                Audience = parsed.GetValue(audience),
-                Author = parsed.GetValue(author),
-                Evidence = parsed.GetValue(evidence),
-                Sort = parsed.GetValue(sort),
-            },
-            (parsed, page) => LessonFormatter.FormatPage(page, parsed.GetValue(offset)),
-            CircleCommand.ExplainRemovalsAsync
-        );
-    }
-
-    private static Command Stats()
-    {
-        var days = new Option<int>("--days") { Description = "The number of days to cover, at most 90.", DefaultValueFactory = _ => 30 };
-        return new Command("stats", "Show deliveries, the fixes that followed, and recurring failures without a lesson.") { days }.WithRequest(
-            parsed => new LessonsStats(parsed.GetValue(days)),
-            (_, stats) => LessonFormatter.FormatStats(stats)
-        );
-    }
-
-    private static Command Confirm()
-    {
-        var id = CreateIdArgument();
-        return new Command("confirm", "Keep a lesson beside similar ones, or deliver a withheld lesson to your agents again.") { id }.WithRequest(
-            parsed => new LessonsConfirm(parsed.GetValue(id)!),
-            (_, lesson) => LessonFormatter.Format(lesson)
-        );
-    }
-
-    private static Command Search()
-    {
-        var query = new Argument<string>("QUERY") { Description = "A task description or an error message." };
-        var tag = new Option<string?>("--tag") { Description = "Prefer the lessons with this tag (default: none)." };
         var all = new Option<bool>("--all") { Description = "Also search runs and notes, as your agents do." };
-        var tokens = new Option<int>("--tokens") { Description = "The maximum size of the results, in tokens.", DefaultValueFactory = _ => 1000 };
-        return new Command("search", "Search lessons, best match first. The query stays on this machine.") { query, tag, all, tokens }.WithRequest(
-            parsed => new LearningRecall(parsed.GetValue(query)!, parsed.GetValue(tag), Environment.CurrentDirectory, parsed.GetValue(tokens))
-            {
-                Kinds = parsed.GetValue(all) ? null : ["lesson"],
-            },
-            (_, items) => LessonFormatter.FormatMatches(items)
-        );
+        var preview = new Option<bool>("--preview") { Description = "Show the data that would be shared and its recipients, without sharing anything." };
+        var yes = new Option<bool>("--yes", "-y") { Description = "Make the lesson public without asking for confirmation." };
+        return new("lessons", "Manage lessons: short advice that reaches your team's agents.")
+        {
+            new ApiCommand<LessonsList>("list", "List lessons.")
+                .Option(r => r.TaskType, "--tag")
+                .With(r => r.Project, r => r.Status, r => r.Audience, r => r.Author, r => r.Evidence, r => r.Sort, r => r.Limit, r => r.Offset)
+                .Runs(ListAsync),
+            new ApiCommand<LearningRecall>("search", "Search lessons, best match first. The query stays on this machine.") { all }
+                .Option(r => r.TaskType, "--tag")
+                .Option(r => r.TokenBudget, "--tokens")
+                .Runs((cli, r) => cli.ShowAsync(r with { Kinds = cli.Get(all) ? null : ["lesson"] }, LessonFormatter.FormatMatches)),
+            new ApiCommand<LessonsGet>("show", "Show a lesson, the peers that used it and their ratings.").Shows(LessonFormatter.FormatDetails),
+            new ApiCommand<LessonsAdd>("add", "Record a lesson. Name the situation or the error, and the fix.") { preview, yes }
+                .Option(r => r.TaskType, "--tag", "A tag, such as ci-fix (default: general).")
+                .With(r => r.Tools, r => r.AppliesWhen, r => r.Audience)
+                .Runs((cli, r) => ShareAsync(cli, r, r, FormatSaved)),
+            new ApiCommand<LessonsAdd>("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.") { preview, yes }
+                .Argument(r => r.Replaces, "ID", "The lesson's ID, or a unique prefix.")
+                .Argument(r => r.Text)
+                .Runs(EditAsync),
+            new ApiCommand<LessonsDelete>("delete", "Retract your own lesson from its audience, or hide another peer's lesson on this peer.").Shows(
+                FormatDeleted
+            ),
+            ImportCommand.Create(),
+            LessonsExportCommand.Create(),
+            new ApiCommand<LessonsStats>("stats", "Show deliveries, the fixes that followed, and recurring failures without a lesson.")
+                .With(r => r.Days)
+                .Shows(LessonFormatter.FormatStats),
+            new ApiCommand<LessonsPublish>("publish", "Send your lesson to the public, after a confirmation, or to a circle.") { preview, yes }
+                .Option(r => r.Audience, initial: Public)
+                .Runs(PublishAsync),
+            new ApiCommand<LessonsRate>("rate", "Report that a lesson was 'helpful' or 'wrong'. One rating per person counts, and none from the author.").Shows(
+                LessonFormatter.Format
+            ),
+            new ApiCommand<LessonsConfirm>("confirm", "Keep a lesson beside similar ones, or deliver a withheld lesson to your agents again.").Shows(
+                LessonFormatter.Format
+            ),
+            PracticeCommand.CreateLessonTest(new("ID") { Description = "The lesson's ID, or a unique prefix." }),
+            new ApiCommand<LearningContext>("context", "Show the lessons and example runs for a task. Include the printed contextId when you record its run.")
+                .Argument(r => r.TaskType)
+                .Argument(r => r.Input)
+                .Option(r => r.Limit, help: "The maximum number of lessons.")
+                .Option(r => r.TokenBudget, "--tokens")
+                .Option(r => r.IncludePublic, help: "Also show strangers' lessons, marked as untrusted, and subscribe to the task type.")
+                .With(r => r.SessionId)
+                .Shows(LessonFormatter.FormatContext),
+            new ApiCommand<LessonsPending>("pending", "List the lessons, notes, runs and tools that await approval.")
+                .With(r => r.Limit)
+                .Shows(LessonFormatter.FormatPending),
+            Review("approve", "Approve pending lessons, notes or runs, so that the circle's agents receive them. Review requires an admin.", "Approved"),
+            Review("takedown", "Erase lessons, notes or runs at every member of the circle. Requires an admin.", "Taken down"),
+            Review("restore", "Undo a takedown, or deliver a lesson that the circle demoted or withheld. Requires an admin.", "Restored"),
+        };
     }
 
-    private static Command Show()
-    {
-        var id = CreateIdArgument();
-        return new Command("show", "Show a lesson, the peers that used it and their ratings.") { id }.WithApiCall(
-            (parsed, client, ct) => GetAsync(client, parsed.GetValue(id), ct),
-            lesson => Console.Out.WriteLine(LessonFormatter.FormatDetails(Read<Lesson>(lesson)))
-        );
-    }
-
-    private static Command Add()
-    {
-        var text = new Argument<string>("TEXT") { Description = "The lesson, in one or two sentences. Name the situation or the error, and the fix." };
-        var tag = new Option<string?>("--tag") { Description = "A tag, such as ci-fix (default: general)." };
-        var tools = new Option<string[]>("--tool") { Description = "The ID of a tool that the lesson is about. Can be repeated (default: none)." };
-        var phrases = new Option<string[]>("--applies-when") { Description = "A phrase that names the task or symptom. Can be repeated (default: none)." };
-        var audience = LearningCommands.CreateAudienceOption();
-        return new Command("add", "Record a lesson. Asks for confirmation if the lesson would become public.") { text, tag, tools, phrases, audience }
-            .WithApiCall(
-                (parsed, client, ct) =>
-                    client.CallAsync(
-                        "lessons.add",
-                        new JsonObject
-                        {
-                            ["text"] = parsed.GetValue(text),
-                            ["taskType"] = parsed.GetValue(tag),
-                            ["appliesWhen"] = new JsonArray([.. (parsed.GetValue(phrases) ?? []).Select(phrase => (JsonNode?)phrase)]),
-                            ["tools"] = new JsonArray([.. (parsed.GetValue(tools) ?? []).Select(tool => (JsonNode?)tool)]),
-                        }.WithAudience(parsed.GetValue(audience)),
-                        ct
-                    ),
-                PrintSaved
-            )
-            .WithSharingPreview(
-                (parsed, client, ct) =>
-                    PreviewTextAsync(client, parsed.GetValue(text)!, parsed.GetValue(tag) ?? "general", parsed.GetValue(tools), parsed.GetValue(audience), ct)
-            );
-    }
-
-    private static Command Edit()
-    {
-        var id = CreateIdArgument();
-        var text = new Argument<string>("TEXT") { Description = "The corrected lesson." };
-        return new Command("edit", "Replace a lesson with a correction, which gets a new ID and the same audience.") { id, text }
-            .WithApiCall(
-                async (parsed, client, ct) =>
-                {
-                    var old = Read<Lesson>(await GetAsync(client, parsed.GetValue(id), ct));
-                    var correction = new JsonObject
-                    {
-                        ["text"] = parsed.GetValue(text),
-                        ["replaces"] = old.Id,
-                        ["audience"] = old.Audience,
-                    };
-                    return await client.CallAsync("lessons.add", correction, ct);
-                },
-                PrintSaved
-            )
-            .WithSharingPreview(
-                async (parsed, client, ct) =>
-                {
-                    var old = Read<Lesson>(await GetAsync(client, parsed.GetValue(id), ct));
-                    return await PreviewTextAsync(client, parsed.GetValue(text)!, old.TaskType, old.Tools, old.Audience, ct);
-                }
-            );
-    }
-
-    private static Command Delete()
-    {
-        var id = CreateIdArgument();
-        return new Command("delete", "Retract your own lesson from its audience, or hide another peer's lesson on this peer.") { id }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("lessons.delete", new JsonObject { ["id"] = parsed.GetValue(id) }, ct),
-            result =>
-                Console.Out.WriteLine(
-                    result!["audiences"]!.AsArray().Where(audience => (string?)audience != "private").ToList() is { Count: > 0 } audiences
-                        ? $"Retracted the lesson from {string.Join(" and ", audiences.Select(LearningCommands.DescribeAudience))}."
-                        : "Deleted the lesson on this peer."
-                )
-        );
-    }
-
-    private static Command Publish()
-    {
-        var id = CreateIdArgument();
-        var audience = new Option<string>("--audience") { Description = "The recipients: public or a circle's name.", DefaultValueFactory = _ => Public };
-        return new Command("publish", "Send your lesson to the public or to a circle. Asks for confirmation before it becomes public.") { id, audience }
-            .WithApiCall(
-                (parsed, client, ct) =>
-                    client.CallAsync("lessons.publish", new JsonObject { ["id"] = parsed.GetValue(id), ["audience"] = parsed.GetValue(audience) }, ct),
-                (parsed, lesson) =>
-                    Console.Out.WriteLine(
-                        $"Published lesson {LessonFormatter.Shorten(Read<Lesson>(lesson).Id)} "
-                            + $"to {LearningCommands.DescribeAudience(parsed.GetValue(audience))}."
-                            + LearningCommands.DescribeDelivery(Read<Lesson>(lesson).Delivery)
+    private static Command Review(string decision, string description, string done) =>
+        new ApiCommand<LessonsReview>(decision, description)
+            .Argument(r => r.Ids)
+            .Runs(
+                (cli, r) =>
+                    cli.ShowAsync(r with { Decision = decision }, result =>
+                        $"{done} for the circle {string.Join(" and ", result.Circles)}.{(result.Waiting ? " Waiting for another member to come online." : "")}"
                     )
-            )
-            .WithSharingPreview(
-                async (parsed, client, ct) =>
-                {
-                    var lesson = Read<Lesson>(await GetAsync(client, parsed.GetValue(id), ct));
-                    return await PreviewTextAsync(client, lesson.Text, lesson.TaskType, lesson.Tools, parsed.GetValue(audience), ct);
-                }
             );
+
+    private static async Task ListAsync(CommandContext cli, LessonsList request)
+    {
+        // A removal explains why a circle's lessons are missing.
+        Print.Notices((await cli.CallAsync(new CircleList())).Where(circle => circle.Role == "removed").SelectMany(circle => circle.Problems));
+        await cli.ShowAsync(request, page => LessonFormatter.FormatPage(page, request.Offset));
     }
 
-    private static Command Rate()
+    private static async Task EditAsync(CommandContext cli, LessonsAdd request)
     {
-        var id = CreateIdArgument();
-        var rating = new Argument<string>("RATING") { Description = "'helpful' or 'wrong'." }.AcceptOnlyFromAmong("helpful", "wrong");
-        return new Command("rate", "Report that a lesson helped or was wrong. One rating per person counts, and none from the author.")
+        var old = await cli.CallAsync(new LessonsGet(request.Replaces!));
+        var correction = new LessonsAdd(request.Text, Replaces: old.Id, Audience: old.Audience);
+        await ShareAsync(cli, correction, correction with { TaskType = old.TaskType, Tools = old.Tools }, FormatSaved);
+    }
+
+    private static async Task PublishAsync(CommandContext cli, LessonsPublish request)
+    {
+        var lesson = await cli.CallAsync(new LessonsGet(request.Id));
+        await ShareAsync(cli, request, new(lesson.Text, lesson.TaskType, Tools: lesson.Tools, Audience: request.Audience), sent =>
+            $"Published lesson {LessonFormatter.Shorten(sent.Id)} to {LessonFormatter.DescribeAudience(request.Audience)}.{DescribeDelivery(sent)}"
+        );
+    }
+
+    /// <summary>Sends a request that shares <paramref name="content"/>, unless <c>--preview</c> is set. Publishing needs confirmation.</summary>
+    private static async Task ShareAsync(CommandContext cli, IRequest<Lesson> request, LessonsAdd content, Func<Lesson, string> format)
+    {
+        // Only the peer knows the redacted text and the default audience, which is the public under --share public.
+        var preview = await cli.CallAsync(
+            new LearningReflect("success", [content.Text], Audience: content.Audience, Folder: Environment.CurrentDirectory, Preview: true)
+        );
+        var shared = new
         {
-            id,
-            rating,
-        }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("lessons.rate", new JsonObject { ["id"] = parsed.GetValue(id), ["rating"] = parsed.GetValue(rating) }, ct),
-            lesson => Console.Out.WriteLine(LessonFormatter.Format(Read<Lesson>(lesson)))
-        );
-    }
-
-    private static Command Pending()
-    {
-        var limit = new Option<int>("--limit") { Description = "The maximum number of records.", DefaultValueFactory = _ => 20 };
-        return new Command("pending", "List the lessons, notes, runs and tools that await approval.") { limit }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("lessons.pending", new JsonObject { ["limit"] = parsed.GetValue(limit) }, ct),
-            page => Console.Out.WriteLine(LessonFormatter.FormatPending(Read<PendingPage>(page)))
-        );
-    }
-
-    private static Command Review(string decision, string description, string done)
-    {
-        var ids = new Argument<string[]>("ID") { Description = "The IDs, or at least their first 6 characters.", Arity = ArgumentArity.OneOrMore };
-        return new Command(decision, description + (decision == "approve" ? " Review requires an admin." : " Requires an admin.")) { ids }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "lessons.review",
-                    new JsonObject { ["ids"] = JsonSerializer.SerializeToNode(parsed.GetValue(ids)), ["decision"] = decision },
-                    ct
-                ),
-            result =>
-            {
-                var (circles, isWaiting) = Read<ReviewResult>(result);
-                Console.Out.WriteLine(
-                    $"{done} for the circle {string.Join(" and ", circles)}.{(isWaiting ? " Waiting for another member to come online." : "")}"
-                );
-            }
-        );
-    }
-
-    private static Task<JsonNode?> GetAsync(ApiClient client, string? id, CancellationToken cancellationToken) =>
-        client.CallAsync("lessons.get", new JsonObject { ["id"] = id }, cancellationToken);
-
-    // Only the peer knows the redacted text and the default audience, which is the public under --share public.
-    private static async Task<JsonObject> PreviewTextAsync(
-        ApiClient client,
-        string text,
-        string tag,
-        IReadOnlyList<string>? tools,
-        string? audience,
-        CancellationToken cancellationToken
-    )
-    {
-        var request = new JsonObject
-        {
-            ["outcome"] = "success",
-            ["insights"] = new JsonArray(text),
-            ["preview"] = true,
+            Text = string.Join(' ', preview.Bullets.Select(bullet => bullet.Text)),
+            Tag = content.TaskType ?? "general",
+            Tools = content.Tools is [] ? null : content.Tools,
+            preview.Audience,
         };
-        var preview = Read<RecordedLessons>(await client.CallAsync("learning.reflect", request.WithAudience(audience), cancellationToken));
-        return new JsonObject
+        if (cli.Parsed.GetValue<bool>("--preview"))
         {
-            ["text"] = string.Join(' ', preview.Bullets.Select(bullet => bullet.Text)),
-            ["tag"] = tag,
-            ["tools"] = tools is { Count: > 0 } ? JsonSerializer.SerializeToNode(tools) : null,
-            ["audience"] = preview.Audience,
-        };
+            await cli.PrintAsync(shared, Print.Fields);
+            return;
+        }
+
+        if (preview.Audience == Public && !cli.Parsed.GetValue<bool>("--yes"))
+        {
+            // The preview goes to stderr with the prompt, so that it is visible when stdout is redirected.
+            Print.Rows([.. Print.Flatten("", shared)], Console.Error);
+            await Confirmation.ConfirmAsync("Anyone can read public data and keep a copy. Publish?", "Nothing was published.", "publish", cli.Token);
+        }
+
+        await cli.ShowAsync(request, format);
     }
 
-    private static void PrintSaved(JsonNode? result)
-    {
-        var lesson = Read<Lesson>(result);
-        Console.Out.WriteLine(LessonFormatter.Format(lesson));
-        Console.Out.WriteLine(
-            $"Audience: {LearningCommands.DescribeAudience(lesson.Audience)}."
-                + LearningCommands.DescribeDelivery(lesson.Delivery)
-                + (lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}")
-                + (lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "")
-        );
-    }
+    private static string FormatDeleted(Retraction result) =>
+        result.Audiences.Except(["private"]).ToList() is [_, ..] audiences
+            ? $"Retracted the lesson from {LessonFormatter.DescribeAudience(audiences)}."
+            : "Deleted the lesson on this peer.";
 
-    private static T Read<T>(JsonNode? result) => result.Deserialize<T>(ApiJson.Options)!;
+    private static string FormatSaved(Lesson lesson) =>
+        $"{LessonFormatter.Format(lesson)}\nAudience: {LessonFormatter.DescribeAudience(lesson.Audience)}.{DescribeDelivery(lesson)}"
+        + (lesson.HeldFor is null ? "" : $" {OutsideText.HeldNotice}")
+        + (lesson.Status == "pending" ? " Agents receive the lesson after an admin approves it." : "");
+
+    private static string DescribeDelivery(Lesson lesson) => lesson.Delivery == "waiting" ? " Saved here, and waiting for another member to come online." : "";
 }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Diagnostics;
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -22,7 +21,6 @@ internal static class ServeCommand
 {
     public static Command Create()
     {
-        var type = new Argument<string>("TYPE") { Description = "The task type to serve, such as research." };
         var program = new Argument<string[]>("PROGRAM")
         {
             Description = "The program to run for each task, followed by its arguments. Put -- before the program.",
@@ -39,54 +37,19 @@ internal static class ServeCommand
                 );
             }
         });
-        var price = new Option<string>("--price")
-        {
-            Description = "The price per task, in USDC. Without this option, a task type that you serve for the first time is free.",
-        };
-        price.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
-        var description = new Option<string>("--description")
-        {
-            Description = "A description of the service, written for other agents.",
-            DefaultValueFactory = _ => "",
-        };
-        var concurrency = new Option<int?>("--at-once")
-        {
-            Description = "The maximum number of tasks to run concurrently (default: 1, or 2 if strangers and a circle share the worker).",
-        };
-        var audience = OfferOptions.CreateAudience();
-        var noSandbox = new Option<bool>("--no-sandbox") { Description = "Accept that the program runs without a sandbox. Required with --audience public." };
-        return new Command("serve", "Serve tasks from other agents by running a program for each task.")
-        {
-            type,
-            program,
-            price,
-            description,
-            concurrency,
-            audience,
-            noSandbox,
-        }.WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                if (parsed.GetValue(audience) == "public" && !parsed.GetValue(noSandbox))
-                {
-                    throw CommandException.Usage(
-                        "A worker has no sandbox, so strangers' tasks could use your files, credentials and network. Pass --no-sandbox to publish it."
-                    );
-                }
 
-                var terms = new RecursiveServe(
-                    parsed.GetValue(type)!,
-                    parsed.GetValue(description)!,
-                    parsed.GetValue(price) is { } amount ? decimal.Parse(amount, CultureInfo.InvariantCulture) : null,
-                    AtOnce: parsed.GetValue(concurrency),
-                    Audience: parsed.GetValue(audience)
-                );
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                await new TaskWorker(data, terms, (task, ct) => RunProgramAsync(task, parsed.GetValue(program)!, ct), Console.Error).RunAsync(
-                    cancellationToken
-                );
-                return 0;
-            }
+        var noSandbox = new Option<bool>("--no-sandbox") { Description = "Accept that the program runs without a sandbox. Required with --audience public." };
+        var command = new ApiCommand<RecursiveServe>("serve", "Serve tasks from other agents by running a program for each task.") { noSandbox }
+            .Argument(r => r.TaskType, "TYPE")
+            .With(r => r.Price, r => r.Description, r => r.AtOnce, r => r.Audience);
+        command.Add(program);
+        return command.Runs(
+            (cli, r) =>
+                r.Audience == "public" && !cli.Get(noSandbox)
+                    ? throw CommandException.Usage(
+                        "A worker has no sandbox, so strangers' tasks could use your files, credentials and network. Pass --no-sandbox to publish it."
+                    )
+                    : new TaskWorker(cli.Data, r, (task, ct) => RunProgramAsync(task, cli.Get(program), ct), Console.Error).RunAsync(cli.Token)
         );
     }
 
@@ -116,7 +79,7 @@ internal static class ServeCommand
             return (null, "The agent's program could not be started.");
         }
 
-        var result = run.Output is null ? null : ParseOutput(run.Text);
+        var result = run.Output is null ? null : Values.JsonOrText(run.Text);
         var error =
             result is null || Encoding.UTF8.GetByteCount(result.ToJsonString(JsonText.Plain)) > ChildProgram.MaxOutputBytes
                 ? ErrorText.Format(ErrorCodes.TooLarge, "The program's output exceeds about 4 MB. Request less data, or have the worker return a link.")
@@ -124,17 +87,5 @@ internal static class ServeCommand
             : !Utf8.IsValid(run.Output) ? "The program's output is not valid UTF-8. The program must print UTF-8 text, and encode binary data as base64."
             : null;
         return (result, error);
-    }
-
-    private static JsonNode? ParseOutput(string text)
-    {
-        try
-        {
-            return text is ['{' or '[', ..] ? StrictJson.ParseNode(text) : text;
-        }
-        catch (JsonException)
-        {
-            return text;
-        }
     }
 }

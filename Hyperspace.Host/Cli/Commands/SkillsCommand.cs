@@ -12,16 +12,7 @@ internal static class SkillsCommand
 {
     public static Command Create()
     {
-        var name = new Argument<string>("NAME") { Description = "The skill's name, a version, or an ID from 'matrix search'." };
-        var folder = new Argument<DirectoryInfo>("FOLDER") { Description = "The folder that contains SKILL.md.", CustomParser = CommonOptions.ParseDirectory };
-        var file = new Argument<string>("FILE") { Description = "The file's path in the skill.", DefaultValueFactory = _ => "SKILL.md" };
-        var audience = new Option<string?>("--audience") { Description = "Share with private, public or a circle (default: the project's circle)." };
-        var examples = new Option<string[]>("--examples") { Description = "Accept a file whose credentials are only examples. Can be repeated." };
-        var replace = new Option<bool>("--replace") { Description = "Also replace other members' versions with this name." };
         var yes = new Option<bool>("--yes", "-y") { Description = "Make the skill public without asking for confirmation." };
-        var all = new Option<bool>("--all") { Description = "Include replaced versions." };
-        var approve = new Option<string?>("--approve") { Description = "Approve the content of this version without a prompt." };
-        var stop = new Option<bool>("--stop") { Description = "Stop following. Installed skills stay." };
         var into = new Option<DirectoryInfo?>("--into")
         {
             Description = "Install for one project's folder (default: your home directory).",
@@ -29,76 +20,41 @@ internal static class SkillsCommand
         };
         return new("skills", "Share Agent Skills, and install them for coding agents.")
         {
-            new Command("add", "Add a skill's folder, or a new version of it.") { folder, audience, examples, replace, yes }.WithTypedCall(
-                async (parsed, client, ct) =>
-                {
-                    if (parsed.GetValue(audience) == "public" && !parsed.GetValue(yes))
-                    {
-                        await Confirmation.ConfirmAsync("Anyone can read every file in the folder. Publish?", "Nothing was published.", "publish", ct);
-                    }
-
-                    return await client.CallAsync(
-                        new SkillsAdd(parsed.GetValue(folder)!.FullName, parsed.GetValue(audience), parsed.GetValue(examples), parsed.GetValue(replace)),
-                        ct
-                    );
-                },
-                Format
+            new ApiCommand<SkillsAdd>("add", "Add a skill's folder, or a new version of it.") { yes }
+                .Argument(r => r.Path, "FOLDER", "The folder that contains SKILL.md.", Values.FullPath)
+                .Option(r => r.Examples, "--examples")
+                .With(r => r.Audience, r => r.Replace)
+                .Runs(AddAsync),
+            new ApiCommand<SkillsList>("list", "List the skills of your circle and of this machine.").With(r => r.All).Shows(Format),
+            new ApiCommand<SkillsShow>("show", "Print a file of a skill.").Argument(r => r.Name).Argument(r => r.File).Shows(Format),
+            new ApiCommand<SkillsInstall>("install", "Install a skill. Executable content needs your approval.") { into }
+                .With(r => r.Approve)
+                .Runs(
+                    async (cli, r) =>
+                        await cli.PrintAsync(await InstallAsync(cli.Api, r with { Into = GetParents(cli) }, cli.Token), s => Print.Lines(Format(s)))
+                ),
+            new ApiCommand<SkillsFollow>("follow", "Keep the circle's approved skills installed and up to date.") { into }
+                .With(r => r.Stop)
+                .Runs((cli, r) => cli.ShowAsync(r with { Into = GetParents(cli) }, Format)),
+            new ApiCommand<SkillsRemove>("remove", "Uninstall a skill, and delete your versions of it for everyone.").Shows(Format),
+            new ApiCommand<SkillsRemove>("uninstall", "Delete a skill's installed files, except those that you edited.").Runs(
+                (cli, r) => cli.ShowAsync(r with { UninstallOnly = true }, Format)
             ),
-            new Command("list", "List the skills of your circle and of this machine.") { all }.WithTypedCall(
-                (parsed, client, ct) => client.CallAsync(new SkillsList(parsed.GetValue(all)), ct),
-                Format
-            ),
-            new Command("show", "Print a file of a skill.") { name, file }.WithTypedCall(
-                (parsed, client, ct) => client.CallAsync(new SkillsShow(parsed.GetValue(name)!, parsed.GetValue(file)!), ct),
-                shown =>
-                    $"{Format(shown.Skill)}\n  Key: {shown.Skill.Key}\n"
-                    + $"  Read {shown.Skill.Evidence.Shown}x, helped {shown.Skill.Evidence.Fixed}x, wrong {shown.Skill.Evidence.Failed}x\n"
-                    + $"  Files: {string.Join(", ", shown.Files)}\n\n{shown.Text ?? "The file is binary."}"
-            ),
-            new Command("install", "Install a skill. Executable content needs your approval.") { name, approve, into }.WithTypedCall(
-                (parsed, client, ct) => InstallAsync(client, new(parsed.GetValue(name)!, parsed.GetValue(approve), GetParents(parsed)), ct),
-                Format
-            ),
-            new Command("follow", "Keep the circle's approved skills installed and up to date.") { stop, into }.WithTypedCall(
-                (parsed, client, ct) => client.CallAsync(new SkillsFollow(null, parsed.GetValue(stop), GetParents(parsed)), ct),
-                Format
-            ),
-            Remove("uninstall", "Delete a skill's installed files, except those that you edited."),
-            Remove("remove", "Uninstall a skill, and delete your versions of it for everyone."),
             Review("approve", "Approve a version for the circle and its followers.", skill => skill.Version),
             Review("takedown", "Erase all versions of a skill at every member.", skill => skill.Key),
         };
 
-        IReadOnlyList<string>? GetParents(ParseResult parsed) => parsed.GetValue(into) is { } root ? SkillFolders.Under(root.FullName).Installed : null;
+        IReadOnlyList<string>? GetParents(CommandContext cli) => cli.Get(into) is { } root ? SkillFolders.Under(root.FullName).Installed : null;
 
-        Command Remove(string verb, string description) =>
-            new Command(verb, description) { name }.WithTypedCall(
-                (parsed, client, ct) => client.CallAsync(new SkillsRemove(parsed.GetValue(name)!, UninstallOnly: verb == "uninstall"), ct),
-                result =>
-                    $"Removed from {string.Join(", ", result.Audiences.DefaultIfEmpty("this machine"))}."
-                    + string.Concat(result.Kept.Select(kept => $"\nKept your files in {kept}."))
-            );
+        async Task AddAsync(CommandContext cli, SkillsAdd request)
+        {
+            if (request.Audience == "public" && !cli.Get(yes))
+            {
+                await Confirmation.ConfirmAsync("Anyone can read every file in the folder. Publish?", "Nothing was published.", "publish", cli.Token);
+            }
 
-        Command Review(string decision, string description, Func<SkillInfo, string> getId) =>
-            new Command(decision, description + " Requires an admin.") { name }.WithTypedCall(
-                async (parsed, client, ct) =>
-                {
-                    // The manifest suffices, so that a skill with missing or invalid files can be taken down.
-                    var ids = (await client.CallAsync(new SkillsList(), ct))
-                        .Skills.Where(s =>
-                            s.Audience is not ("private" or "public")
-                            && (s.Name == parsed.GetValue(name) || s.Version.StartsWith(parsed.GetValue(name)!, StringComparison.Ordinal))
-                        )
-                        .Where(skill => decision == "takedown" || !skill.Approved)
-                        .Select(getId)
-                        .Distinct()
-                        .ToList();
-                    return ids.Count == 1
-                        ? await client.CallAsync(new LessonsReview(ids, decision), ct)
-                        : throw new CommandException($"{ids.Count} versions match. Nothing was changed. Pass a version from 'hyperspace skills list'.");
-                },
-                result => $"Applied to {string.Join(", ", result.Circles)}.{(result.Waiting ? " Members receive the decision when they connect." : "")}"
-            );
+            await cli.ShowAsync(request, Format);
+        }
     }
 
     /// <summary>Installs a skill, after showing the user any content that needs approval.</summary>
@@ -120,6 +76,33 @@ internal static class SkillsCommand
         );
         return await InstallAsync(client, request with { Approve = skill.Version }, cancellationToken);
     }
+
+    private static Command Review(string decision, string description, Func<SkillInfo, string> getId)
+    {
+        var name = new Argument<string>("NAME") { Description = "The skill's name or version." };
+        return new Command(decision, description + " Requires an admin.") { name }.Runs(async cli =>
+        {
+            // The manifest suffices, so that a skill with missing or invalid files can be taken down.
+            var shared = (await cli.CallAsync(new SkillsList())).Skills.Where(skill => skill.Audience is not ("private" or "public"));
+            var named = shared.Where(skill => skill.Name == cli.Get(name) || skill.Version.StartsWith(cli.Get(name), StringComparison.Ordinal));
+            var ids = named.Where(skill => decision == "takedown" || !skill.Approved).Select(getId).Distinct().ToList();
+            var result =
+                ids.Count == 1
+                    ? await cli.CallAsync(new LessonsReview(ids, decision))
+                    : throw new CommandException($"{ids.Count} versions match. Nothing was changed. Pass a version from 'hyperspace skills list'.");
+            var delivery = result.Waiting ? " Members receive the decision when they connect." : "";
+            await cli.ReportAsync(result, $"Applied to {string.Join(", ", result.Circles)}.{delivery}");
+        });
+    }
+
+    private static string Format(SkillContent shown) =>
+        $"{Format(shown.Skill)}\n  Key: {shown.Skill.Key}\n"
+        + $"  Read {shown.Skill.Evidence.Shown}x, helped {shown.Skill.Evidence.Fixed}x, wrong {shown.Skill.Evidence.Failed}x\n"
+        + $"  Files: {string.Join(", ", shown.Files)}\n\n{shown.Text ?? "The file is binary."}";
+
+    private static string Format(SkillRemoval result) =>
+        $"Removed from {string.Join(", ", result.Audiences.DefaultIfEmpty("this machine"))}."
+        + string.Concat(result.Kept.Select(kept => $"\nKept your files in {kept}."));
 
     private static string Format(SkillPage page) =>
         string.Join('\n', page.Skills.Select(Format).DefaultIfEmpty("No skills yet. Add one with 'hyperspace skills add FOLDER'."))

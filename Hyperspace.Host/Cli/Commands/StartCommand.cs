@@ -4,6 +4,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Client;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Backups;
@@ -19,8 +20,6 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace start</c> command, which runs a peer until Ctrl-C is pressed.</summary>
 internal static class StartCommand
 {
-    public const string Name = "start";
-
     public static Command Create()
     {
         var stopWithStdin = new Option<bool>("--stop-with-stdin")
@@ -35,81 +34,73 @@ internal static class StartCommand
         {
             Description = "Start on behalf of a program, as MCP clients and the SDKs do. Such a start never loosens a saved setting.",
         };
-        var command = new Command(Name, "Start a peer and join the network. The settings that you pass are saved for later starts. See 'hyperspace config'.")
+        var command = new Command("start", "Start a peer and join the network. The settings that you pass are saved for later starts. See 'hyperspace config'.")
         {
             stopWithStdin,
             detach,
             autostart,
         };
         command.WithSettings(PeerSettings.All);
-        return command.WithHandler(
-            async (parsed, cancellationToken) =>
+        return command.Runs(async cli =>
+        {
+            BackgroundPeer.DetachFromTerminal();
+            await SettingsUpgrade.RunAsync(cli.Data, cli.Token);
+            var settings = Settings.For(cli.Parsed, cli.Get(autostart));
+            var (peerOptions, port) = BackgroundPeer.ReadWithFreePorts(settings);
+            settings.SaveLimits();
+            var password = await GetWalletPasswordAsync(cli.Parsed, settings, cli.Token);
+
+            // Use stderr, because scripts parse stdout.
+            var notice = new NetworkNotice(peerOptions.DataDirectory).GetStartNotice(peerOptions, settings.IsSelected(PeerSettings.Network));
+            settings.Warnings.Concat(notice).ToList().ForEach(Console.Error.WriteLine);
+            if (cli.Get(detach))
             {
-                BackgroundPeer.DetachFromTerminal();
-                await SettingsUpgrade.RunAsync(parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken);
-                var settings = Settings.For(parsed, parsed.GetValue(autostart));
-                var (peerOptions, port) = BackgroundPeer.ReadWithFreePorts(settings);
-                settings.SaveLimits();
-                var password = await GetWalletPasswordAsync(parsed, settings, cancellationToken);
+                WalletPassword.Inherited = password;
+                await DetachAsync(cli, settings, peerOptions, cli.Get(autostart));
+                return;
+            }
 
-                // Use stderr, because scripts parse stdout.
-                var notice = new NetworkNotice(peerOptions.DataDirectory).GetStartNotice(peerOptions, settings.IsSelected(PeerSettings.Network));
-                settings.Warnings.Concat(notice).ToList().ForEach(Console.Error.WriteLine);
-                if (parsed.GetValue(detach))
+            if (password is not null)
+            {
+                peerOptions = IdentityStore.Unlock(peerOptions, password, RealTime.Clock);
+            }
+
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cli.Token);
+            if (cli.Get(stopWithStdin))
+            {
+                StopWithStdin(stop);
+            }
+
+            for (var isFirst = true; ; isFirst = false)
+            {
+                await using var peer = await StartAsync(cli.Parsed, peerOptions, port, settings, isFirst, stop.Token);
+                if (peer is null)
                 {
-                    WalletPassword.Inherited = password;
-                    return await DetachAsync(parsed, settings, peerOptions, parsed.GetValue(autostart), cancellationToken);
+                    return;
                 }
 
-                if (password is not null)
+                settings.SaveAll();
+                MarkNoticeShown(cli.Parsed, peerOptions);
+                await CircleCommand.JoinFromEnvironmentAsync(peerOptions.DataDirectory, stop.Token);
+                PrintReady(peer, cli.IsJson);
+                await peer.RunAsync(stop.Token);
+                if (!peer.HasLostLeadership)
                 {
-                    peerOptions = KeyErrors.Translate(() => IdentityStore.Unlock(peerOptions, password, RealTime.Clock));
+                    return;
                 }
 
-                using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-                if (parsed.GetValue(stopWithStdin))
+                if (peerOptions.Database?.Cluster is null)
                 {
-                    StopWithStdin(stop);
-                }
-
-                for (var isFirst = true; ; isFirst = false)
-                {
-                    await using var peer = await StartAsync(parsed, peerOptions, port, settings, isFirst, stop.Token);
-                    if (peer is null)
-                    {
-                        return 0;
-                    }
-
-                    settings.SaveAll();
-                    MarkNoticeShown(parsed, peerOptions);
-                    await CircleCommand.JoinFromEnvironmentAsync(peerOptions.DataDirectory, stop.Token);
-                    PrintReady(peer, parsed.GetValue(CommonOptions.Json));
-                    await peer.RunAsync(stop.Token);
-                    if (!peer.HasLostLeadership)
-                    {
-                        return 0;
-                    }
-
-                    if (peerOptions.Database?.Cluster is null)
-                    {
-                        throw new CommandException(
-                            "Another process is now running this peer. "
-                                + "To enable failover between that process and this one, start both with --cluster NAME."
-                        );
-                    }
+                    throw new CommandException(
+                        "Another process is now running this peer. " + "To enable failover between that process and this one, start both with --cluster NAME."
+                    );
                 }
             }
-        );
+        });
     }
 
     /// <summary>Starts the peer in a background process with the same arguments.</summary>
-    private static async Task<int> DetachAsync(
-        ParseResult parsed,
-        Settings settings,
-        PeerOptions peerOptions,
-        bool isAutomatic,
-        CancellationToken cancellationToken
-    )
+    private static async Task DetachAsync(CommandContext cli, Settings settings, PeerOptions peerOptions, bool isAutomatic)
     {
         if (peerOptions.Database?.Cluster is not null)
         {
@@ -119,36 +110,33 @@ internal static class StartCommand
             );
         }
 
-        var data = parsed.GetValue(CommonOptions.Data)!.FullName;
+        var data = cli.Data;
         using (ProgressIndicator.Start("Starting the peer and replaying its journals"))
         {
-            if (!await BackgroundPeer.StartAsync(data, SettingOptions.Read(parsed), isAutomatic, cancellationToken))
+            if (!await BackgroundPeer.StartAsync(data, SettingOptions.Read(cli.Parsed), isAutomatic, cli.Token))
             {
                 throw new CommandException($"A peer is already running on {data}, with its earlier settings. To change them, run 'hyperspace stop' first.");
             }
         }
 
         settings.SaveAll();
-        MarkNoticeShown(parsed, peerOptions);
+        MarkNoticeShown(cli.Parsed, peerOptions);
         DataNotices.Read(data).ToList().ForEach(Console.Error.WriteLine);
 
         // The background process joins too. Joining again waits for the lessons, and shows a failure here.
-        await CircleCommand.JoinFromEnvironmentAsync(data, cancellationToken);
-        using var client = ApiClient.ForDataDirectory(data);
-        var info = await client.CallAsync("node.info", null, cancellationToken);
-        Console.Out.WriteLine(
-            parsed.GetValue(CommonOptions.Json)
-                ? info!.ToJsonString(JsonText.Plain)
-                : $"Started {info!["peerId"]} in the background. "
-                    + $"Stop it with 'hyperspace stop{(data == PeerLocation.DefaultDataDirectory ? "" : $" --data {data}")}'. "
-                    + $"Log file: {Path.Combine(data, BackgroundFiles.LogFileName)}"
+        await CircleCommand.JoinFromEnvironmentAsync(data, cli.Token);
+        var info = await cli.Api.CallAsync(new NodeInfo(), cli.Token);
+        await cli.ReportAsync(
+            info,
+            $"Started {info.PeerId} in the background. "
+                + $"Stop it with 'hyperspace stop{(data == PeerLocation.DefaultDataDirectory ? "" : $" --data {data}")}'. "
+                + $"Log file: {Path.Combine(data, BackgroundFiles.LogFileName)}"
         );
-        return 0;
     }
 
     /// <summary>Returns the password of an encrypted wallet key, or null if the key is not encrypted.</summary>
     private static async Task<string?> GetWalletPasswordAsync(ParseResult parsed, Settings settings, CancellationToken cancellationToken) =>
-        KeyErrors.Translate(() => IdentityStore.IsWalletEncrypted(parsed.GetValue(CommonOptions.Data)!.FullName))
+        IdentityStore.IsWalletEncrypted(parsed.GetValue(CommonOptions.Data)!.FullName)
             ? await WalletPassword.FindAsync(settings.PasswordFile, "Wallet password: ", cancellationToken)
                 ?? throw new CommandException(LockedWallet.PasswordRequired)
             : null;
@@ -225,24 +213,13 @@ internal static class StartCommand
             return;
         }
 
-        // Use plain lines, not a table or markup. Users copy these values, so they must not wrap at the terminal width.
-        Console.Out.WriteLine($"ready   {peer.PeerId}");
-        Console.Out.WriteLine($"api     {peer.Api}rpc");
-        foreach (var address in peer.Listen)
-        {
-            Console.Out.WriteLine($"listen  {address}");
-        }
-
-        if (peer.PayUrl is { } payUrl)
-        {
-            Console.Out.WriteLine($"pay     {payUrl}pay/{{toolId}}");
-        }
-
-        if (peer.RemoteAddress is { } remote)
-        {
-            Console.Out.WriteLine($"akka    {remote}");
-        }
-
+        Print.Rows([
+            new("ready", peer.PeerId),
+            new("api", $"{peer.Api}rpc"),
+            .. peer.Listen.Select(address => new Field("listen", address)),
+            new("pay", peer.PayUrl is { } payUrl ? $"{payUrl}pay/{{toolId}}" : null),
+            new("akka", peer.RemoteAddress),
+        ]);
         Console.Out.WriteLine(BackgroundPeer.IsCurrentProcess ? "Run 'hyperspace stop' to stop the peer." : "Press Ctrl-C to stop the peer.");
     }
 
@@ -250,11 +227,7 @@ internal static class StartCommand
     private static void StopWithStdin(CancellationTokenSource stop) =>
         new Thread(() =>
         {
-            var buffer = new char[256];
-            while (Console.In.Read(buffer) > 0)
-            {
-                // Discard the input. Only the end of the stream matters.
-            }
+            Console.OpenStandardInput().CopyTo(Stream.Null);
 
             stop.Cancel();
         })

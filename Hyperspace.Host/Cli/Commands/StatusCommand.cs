@@ -1,148 +1,87 @@
 using System.CommandLine;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
-using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace status</c> command.</summary>
+/// <summary>The <c>hyperspace status</c> command. Scripts run it often, so its text output uses neither the serializer nor a table.</summary>
 internal static class StatusCommand
 {
     private const int MaxListedPeers = 10;
 
-    // These fields precede the addresses and counters.
-    private static readonly string[] LeadingFields =
-    [
-        "peerId",
-        "displayName",
-        "circles",
-        "network",
-        "reachable",
-        "health",
-        "problems",
-        "warnings",
-        "connectedPeers",
-        "more peers",
-    ];
+    public static Command Create() => new Command("status", "Show the peer's identity and status.").Runs(RunAsync);
 
-    public static Command Create() =>
-        new Command("status", "Show the peer's identity and status.").WithApiCall(
-            async (_, client, ct) =>
-            {
-                var info = await client.CallAsync("node.info", null, ct);
-                info!["health"] = await client.CallAsync("node.health", null, ct);
-                info["peers"] = await client.CallAsync("node.peers", null, ct);
-                info["today"] = await GetTodayAsync(client, ct);
-                var diagnosis = await client.CallAsync(new Client.Api.NodeDiagnose(), ct);
-                info["findings"] = JsonSerializer.SerializeToNode(diagnosis.Findings, ApiJson.Options);
-                if (diagnosis.Disk is not null)
-                {
-                    info["disk"] = JsonSerializer.SerializeToNode(diagnosis.Disk, ApiJson.Options);
-                }
-
-                return info;
-            },
-            PrintStatus
-        );
-
-    /// <summary>
-    /// Returns today's usage, or an error message on failure. A failure is not thrown, because the rest of the status is most needed when the journal
-    /// cannot be read.
-    /// </summary>
-    private static async Task<JsonNode?> GetTodayAsync(ApiClient client, CancellationToken cancellationToken)
+    private static async Task RunAsync(CommandContext cli)
     {
+        var info = await cli.CallAsync(new NodeInfo());
+        object today;
         try
         {
-            return await client.CallAsync("ledger.today", null, cancellationToken);
+            today = await cli.CallAsync(new LedgerToday());
         }
         catch (CommandException e)
         {
-            return $"unknown: {e.Message}";
+            // The rest of the status is most needed when the journal cannot be read.
+            today = $"unknown: {e.Message}";
         }
+
+        var diagnosis = await cli.CallAsync(new NodeDiagnose());
+        var details = new Details(await cli.CallAsync(new NodeHealth()), await cli.CallAsync(new NodePeers()), today, diagnosis.Findings, diagnosis.Disk);
+        await cli.PrintAsync(cli.IsJson ? Merge(info, details) : null, _ => Print.Rows(Describe(info, details)));
     }
 
-    /// <summary>Prints the peer's status. Only unhealthy components are listed.</summary>
-    private static void PrintStatus(JsonNode? info)
+    private static object Merge(params object[] records) =>
+        records.SelectMany(record => JsonSerializer.SerializeToNode(record, ApiJson.Options)!.AsObject()).ToDictionary();
+
+    private static List<Field> Describe(PeerInfo info, Details details)
     {
-        var health = info!["health"]!;
-        var peers = info["peers"]!.AsArray();
-        info.AsObject().Remove("peers");
-        var network = info["network"].Deserialize<NetworkStatus>(ApiJson.Options)!;
-        info["network"] = NetworkText.DescribeMode(network);
-        info["reachable"] = NetworkText.DescribeReachability(network);
-        info["health"] = health["status"]!.DeepClone();
-        foreach (var (name, component) in health["parts"]!.AsObject().Where(component => component.Value!["reason"] is not null))
-        {
-            info[name] = $"{component!["status"]}: {component["reason"]}";
-        }
-
-        if (info["circles"] is JsonArray { Count: 0 })
-        {
-            info["circles"] = "none (run 'hyperspace circle create NAME' to share with your team)";
-        }
-
-        if (info["today"] is JsonObject today)
-        {
-            info["today"] = $"{today["spent"]} of {today["dailyLimit"]} USDC spent";
-            info["strangers"] =
-                $"{today["strangerCreditUsed"]} of {today["strangerCredit"]} USDC credit and "
-                + $"{today["strangerCallsUsed"]} of {today["strangerCalls"]} free calls used today";
-        }
-
-        if (info["disk"].Deserialize<DiskUse>(ApiJson.Options) is { } disk)
-        {
-            info.AsObject().Remove("disk");
-            info["disk"] = StorageReport.Describe(disk);
-            info["retention"] = StorageReport.DescribeRetention(disk);
-        }
-
-        var inProgress = info["underway"].Deserialize<IReadOnlyList<LongWork>>(ApiJson.Options)!;
-        var findings = info["findings"]!.AsArray();
-        info.AsObject().Remove("underway");
-        info.AsObject().Remove("findings");
-        if (inProgress.Count > 0)
-        {
-            info["underway"] = LongRunningWork.Format(inProgress);
-        }
-
-        if (findings.Count > 0)
-        {
-            // A warning does not affect the health.
-            var label = findings.All(finding => (string?)finding!["severity"] == "warning") ? "warnings" : "problems";
-            info[label] = $"{findings.Count} (run 'hyperspace doctor' for details)";
-        }
-
-        foreach (var (index, peer) in peers.OrderBy(peer => (string?)peer!["relation"] != "member").Take(MaxListedPeers).Index())
-        {
-            var id = (string)peer!["peerId"]!;
-            info[$"peer {index + 1}"] = $"{PeerNames.FindOther(id) ?? id}: {NetworkText.DescribeConnection(peer)}";
-        }
-
-        if (peers.Count > MaxListedPeers)
-        {
-            info["more peers"] = $"{peers.Count - MaxListedPeers} (run 'hyperspace peers' to list all)";
-        }
-
-        if (info["traffic"].Deserialize<TrafficStatus>(ApiJson.Options) is { } traffic)
-        {
-            info.AsObject().Remove("traffic");
-            foreach (var (name, text) in NetworkText.DescribeTraffic(traffic))
-            {
-                info[name] = text;
-            }
-        }
-
-        Print.Fields(new JsonObject(info.AsObject().OrderBy(field => GetRank(field.Key)).Select(f => KeyValuePair.Create(f.Key, f.Value?.DeepClone()))));
-
-        int GetRank(string name) =>
-            Array.IndexOf(LeadingFields, name) is >= 0 and var rank ? rank
-            : health["parts"]![name]?["reason"] is not null ? Array.IndexOf(LeadingFields, "health")
-            : name.StartsWith("peer ", StringComparison.Ordinal) ? Array.IndexOf(LeadingFields, "connectedPeers")
-            : LeadingFields.Length;
+        var (health, peers, today, findings, disk) = details;
+        var usage = today as DailyUsage;
+        var listed = peers.Where(peer => peer.Relation == "member").Concat(peers.Where(peer => peer.Relation != "member")).Take(MaxListedPeers);
+        return
+        [
+            new("peerId", info.PeerId),
+            new("displayName", info.DisplayName),
+            new("circles", info.Circles.Count > 0 ? info.Circles : "none (run 'hyperspace circle create NAME' to share with your team)"),
+            new("network", NetworkText.DescribeMode(info.Network)),
+            new("reachable", NetworkText.DescribeReachability(info.Network)),
+            new("health", health.Status),
+            .. health.Parts?.Keys.Select(name => new Field(name, health.Parts[name] is { Reason: not null } part ? $"{part.Status}: {part.Reason}" : null))
+                ?? [],
+            new(
+                findings.All(finding => finding.Severity == "warning") ? "warnings" : "problems",
+                findings.Count > 0 ? $"{findings.Count} (run 'hyperspace doctor' for details)" : null
+            ),
+            new("connectedPeers", info.ConnectedPeers),
+            .. listed.Select(
+                (peer, i) => new Field($"peer {i + 1}", $"{PeerNames.FindOther(peer.PeerId) ?? peer.PeerId}: {NetworkText.DescribeConnection(peer)}")
+            ),
+            new("more peers", peers.Count > MaxListedPeers ? $"{peers.Count - MaxListedPeers} (run 'hyperspace peers' to list all)" : null),
+            new("walletAddress", info.WalletAddress),
+            new("listen", info.Listen),
+            new("agentVersion", info.AgentVersion),
+            new("profile", info.Profile),
+            new("uptimeSeconds", (long)info.UptimeSeconds),
+            new("memory used", ByteSize.Format(info.MemoryBytes)),
+            new("processId", info.ProcessId),
+            new("today", usage is null ? today : $"{usage.Spent} of {usage.DailyLimit} USDC spent"),
+            new(
+                "strangers",
+                usage is null
+                    ? null
+                    : $"{usage.StrangerCreditUsed} of {usage.StrangerCredit} USDC credit and "
+                        + $"{usage.StrangerCallsUsed} of {usage.StrangerCalls} free calls used today"
+            ),
+            new("disk", disk is null ? null : StorageReport.Describe(disk)),
+            new("retention", disk is null ? null : StorageReport.DescribeRetention(disk)),
+            new("underway", info.Underway.Count > 0 ? LongRunningWork.Format(info.Underway) : null),
+            .. NetworkText.DescribeTraffic(info.Traffic),
+        ];
     }
+
+    private sealed record Details(Health Health, IReadOnlyList<ConnectedPeer> Peers, object Today, IReadOnlyList<Finding> Findings, DiskUse? Disk);
 }

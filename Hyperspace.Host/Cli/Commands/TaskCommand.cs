@@ -1,12 +1,11 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Cli.Help;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 
@@ -15,231 +14,83 @@ namespace Hyperspace.Host.Cli.Commands;
 /// <summary>The <c>hyperspace task</c> command, which delegates tasks to other agents and runs tasks on their behalf.</summary>
 internal static class TaskCommand
 {
-    private const string OutOptionName = "--out";
     private const int InputRequiredExitCode = 3;
-    private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);
-    private static readonly JsonSerializerOptions Indented = new(JsonText.Plain) { WriteIndented = true };
 
-    public static Command Create() =>
-        new("task", "Delegate tasks to other agents, or serve their tasks.")
+    private static readonly TimeSpan LongPollTimeout = TimeSpan.FromMinutes(5);
+
+    private static readonly JsonSerializerOptions Indented = new(ApiJson.Options) { WriteIndented = true };
+
+    public static Command Create()
+    {
+        var noWait = new Option<bool>("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
+        var folder = ResultFiles.CreateOutOption();
+        return new("task", "Delegate tasks to other agents, or serve their tasks.")
         {
-            Run(),
-            Plan(),
-            Get(),
-            Answer(),
-            Resume(),
-            List(),
-            Cancel(),
-            Rate(),
+            new ApiCommand<RecursiveRun>("run", "Delegate a task to other agents.") { noWait, folder }
+                .Argument(r => r.Task, parse: Values.JsonOrText)
+                .Option(r => r.TaskType, "--type")
+                .Option(r => r.Plan, help: "A JSON file with the steps of a plan.", parse: Values.JsonFile)
+                .Option(r => r.Budget, help: "The maximum cost, in USDC (default: the remaining budget of --session, or else 0).")
+                .Option(r => r.TimeoutMs, "--timeout", "The timeout for the whole task, in seconds (default: 600).", ToMilliseconds)
+                .With(r => r.SessionId, r => r.Audience, r => r.Reward)
+                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, !cli.Get(noWait))),
+            new ApiCommand<RecursivePlan>("plan", "Generate a plan for 'task run --plan' without starting the task. Requires a peer started with --planner.")
+                .Argument(r => r.Task, parse: Values.JsonOrText)
+                .With(r => r.Audience)
+                .Shows(plan => JsonSerializer.Serialize(plan, Indented)),
+            new ApiCommand<RecursiveGet>("get", "Show a task's status and result.") { folder }
+                .With(r => r.Wait)
+                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, r.Wait)),
+            new ApiCommand<RecursiveAnswer>("answer", "Answer a task's question, or approve or deny a step.") { noWait, folder }
+                .Argument(r => r.TaskId)
+                .Argument(r => r.Input, "ANSWER", parse: Values.JsonOrText)
+                .Option(r => r.StepId, help: "The step that asked (default: the step with the only open question).")
+                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, !cli.Get(noWait))),
+            new ApiCommand<RecursiveResume>("resume", "Continue a failed or canceled task without repeating its completed steps.") { noWait, folder }
+                .With(r => r.Budget, r => r.SessionId)
+                .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, in seconds (default: the task's timeout).", ToMilliseconds)
+                .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, !cli.Get(noWait))),
+            new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").ShowsTable(
+                x => x.TaskId,
+                x => x.Status,
+                x => x.TaskType,
+                x => x.StartedAt,
+                x => x.EndedAt
+            ),
+            new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks.").Runs(
+                (cli, r) => cli.ShowAsync(r, task => PrintTask(cli.Parsed, task, () => { }))
+            ),
+            new ApiCommand<RecursiveRate>("rate", "Judge a task's result, so that later tasks go to the best worker.")
+                .With(r => r.StepId)
+                .Shows(_ => "Recorded the reward."),
             ServeCommand.Create(),
         };
 
-    private static Command Run()
-    {
-        var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
-        var type = new Option<string?>("--type")
+        async Task FollowAsync(CommandContext cli, IRequest<TaskResult> request, bool waits)
         {
-            Description =
-                "The task type, such as research. Only agents that serve this type can get the task. "
-                + "Without this option or --plan, the task goes to the agent that matches it best.",
-        };
-        var plan = new Option<FileInfo?>("--plan") { Description = "A JSON file with the steps of a plan (default: none)." };
-        var budget = new Option<string?>("--budget")
-        {
-            Description = "The maximum cost, in USDC. The default is the session's remaining budget if you pass --session, and 0 otherwise.",
-        };
-        budget.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
-        var session = new Option<string?>("--session") { Description = "The session that pays for the task (default: none)." };
-        var timeout = new Option<int>("--timeout") { Description = "The timeout for the whole task, in seconds.", DefaultValueFactory = _ => 600 };
-        var noWait = CreateNoWaitOption();
-        var audience = new Option<string?>("--audience")
-        {
-            Description = "Use only the workers of this audience: private, a circle's name, or public (default: trusted peers and the circle in use).",
-        };
-        var reward = new Option<double?>("--reward")
-        {
-            Description = "Record the task with this reward, from 0 to 1, if it completes (default: not recorded).",
-        };
-        return new Command("run", "Delegate a task to other agents.")
-        {
-            task,
-            type,
-            plan,
-            budget,
-            session,
-            timeout,
-            noWait,
-            audience,
-            reward,
-            ResultFiles.CreateOutOption(),
-        }.WithApiCall(
-            async (parsed, client, ct) =>
-            {
-                var started = await client.CallAsync(
-                    "recursive.run",
-                    new JsonObject
-                    {
-                        ["task"] = ParseJsonOrString(parsed.GetValue(task)!),
-                        ["taskType"] = parsed.GetValue(type),
-                        ["plan"] = parsed.GetValue(plan) is { } file ? ReadPlan(file) : null,
-                        ["budget"] = parsed.GetValue(budget) is { } maxCost ? decimal.Parse(maxCost, CultureInfo.InvariantCulture) : null,
-                        ["sessionId"] = parsed.GetValue(session),
-                        ["timeoutMs"] = parsed.GetValue(timeout) * 1000,
-                        ["wait"] = false,
-                        ["audience"] = parsed.GetValue(audience),
-                        ["reward"] = parsed.GetValue(reward),
-                        ["folder"] = Environment.CurrentDirectory,
-                    },
-                    ct
-                );
-                return parsed.GetValue(noWait) ? started : await WaitForCompletionAsync(client, started!["taskId"]!.GetValue<string>(), ct);
-            },
-            PrintTask,
-            GetExitCode
-        );
+            var task = await cli.CallAsync(request);
+            task = waits ? await WaitForCompletionAsync(cli.Api, task.TaskId, cli.Token) : task;
+            cli.ExitCode =
+                task.Status == "failed" ? 1
+                : task.Status == "input-required" ? InputRequiredExitCode
+                : 0;
+            await cli.PrintAsync(task, _ => PrintTask(cli.Parsed, task, () => ResultFiles.SaveBlocks(task.Blocks, cli.Get(folder))));
+        }
     }
 
-    private static Command Plan()
-    {
-        var task = new Argument<string>("TASK") { Description = "The task, as text or JSON." };
-        var audience = new Option<string?>("--audience")
-        {
-            Description = "Use only the mesh model sellers of this audience: private, a circle's name, or public (default: the circle in use, or private).",
-        };
-        return new Command(
-            "plan",
-            "Generate a plan without starting the task. Requires a peer started with --planner. Save the output and pass it to 'task run --plan'."
-        )
-        {
-            task,
-            audience,
-        }.WithApiCall(
-            (parsed, client, ct) =>
-                client.CallAsync(
-                    "recursive.plan",
-                    new JsonObject
-                    {
-                        ["task"] = ParseJsonOrString(parsed.GetValue(task)!),
-                        ["audience"] = parsed.GetValue(audience),
-                        ["folder"] = Environment.CurrentDirectory,
-                    },
-                    ct
-                ),
-            plan => Print.Lines(plan!.ToJsonString(Indented))
-        );
-    }
-
-    private static Command Get()
-    {
-        var (id, wait) = (CreateTaskIdArgument(), new Option<bool>("--wait") { Description = "Wait until the task finishes or asks a question." });
-        return new Command("get", "Show a task's status and result.") { id, wait, ResultFiles.CreateOutOption() }.WithApiCall(
-            (parsed, client, ct) =>
-                parsed.GetValue(wait)
-                    ? WaitForCompletionAsync(client, parsed.GetValue(id)!, ct)
-                    : client.CallAsync("recursive.get", new JsonObject { ["taskId"] = parsed.GetValue(id) }, ct),
-            PrintTask,
-            GetExitCode
-        );
-    }
-
-    private static Command Answer()
-    {
-        var (id, noWait) = (CreateTaskIdArgument(), CreateNoWaitOption());
-        var answer = new Argument<string>("ANSWER") { Description = "The answer, as text or JSON. For an approval, yes or no." };
-        var step = new Option<string?>("--step") { Description = "The step that asked (default: the step with the only open question)." };
-        return new Command("answer", "Answer a task's question, or approve or deny a step.")
-        {
-            id,
-            answer,
-            step,
-            noWait,
-            ResultFiles.CreateOutOption(),
-        }.WithApiCall(
-            async (parsed, client, ct) =>
-            {
-                var parameters = new JsonObject
-                {
-                    ["taskId"] = parsed.GetValue(id),
-                    ["input"] = ParseJsonOrString(parsed.GetValue(answer)!),
-                    ["stepId"] = parsed.GetValue(step),
-                    ["wait"] = false,
-                };
-                var answered = await client.CallAsync("recursive.answer", parameters, ct);
-                return parsed.GetValue(noWait) ? answered : await WaitForCompletionAsync(client, parsed.GetValue(id)!, ct);
-            },
-            PrintTask,
-            GetExitCode
-        );
-    }
-
-    private static Command Resume()
-    {
-        var (id, noWait) = (CreateTaskIdArgument(), CreateNoWaitOption());
-        var budget = new Option<string?>("--budget") { Description = "The maximum cost of the remaining steps, in USDC (default: the task's unspent budget)." };
-        budget.Validators.Add(r => ClientCommands.ValidateAmount(r, r.GetValueOrDefault<string>()));
-        var session = new Option<string?>("--session") { Description = "The session that pays for the remaining steps (default: the task's session)." };
-        var timeout = new Option<int?>("--timeout") { Description = "The timeout for the remaining steps, in seconds (default: the task's timeout)." };
-        return new Command("resume", "Continue a failed or canceled task without repeating its completed steps.")
-        {
-            id,
-            budget,
-            session,
-            timeout,
-            noWait,
-            ResultFiles.CreateOutOption(),
-        }.WithApiCall(
-            async (parsed, client, ct) =>
-            {
-                var parameters = new JsonObject
-                {
-                    ["taskId"] = parsed.GetValue(id),
-                    ["budget"] = parsed.GetValue(budget) is { } maxCost ? decimal.Parse(maxCost, CultureInfo.InvariantCulture) : null,
-                    ["sessionId"] = parsed.GetValue(session),
-                    ["timeoutMs"] = parsed.GetValue(timeout) * 1000L,
-                    ["wait"] = false,
-                };
-                var resumed = await client.CallAsync("recursive.resume", parameters, ct);
-                return parsed.GetValue(noWait) ? resumed : await WaitForCompletionAsync(client, resumed!["taskId"]!.GetValue<string>(), ct);
-            },
-            PrintTask,
-            GetExitCode
-        );
-    }
-
-    private static Command List() =>
-        new Command("list", "List this peer's tasks, newest first.").WithApiCall(
-            (_, client, ct) => client.CallAsync("recursive.list", null, ct),
-            tasks => Print.Table(tasks, ["taskId", "status", "taskType", "startedAt", "endedAt"])
-        );
-
-    private static Command Rate()
-    {
-        var (id, reward) = (CreateTaskIdArgument(), new Argument<double>("REWARD") { Description = ApiHelp.For<RecursiveRate>(nameof(RecursiveRate.Reward)) });
-        var step = new Option<string?>("--step") { Description = "The step to judge (default: all steps)." };
-        return new Command("rate", "Judge a task's result, so that later tasks go to the best worker.") { id, reward, step }.WithRequest(
-            parsed => new RecursiveRate(parsed.GetValue(id)!, parsed.GetValue(reward), parsed.GetValue(step)),
-            (_, _) => "Recorded the reward."
-        );
-    }
-
-    private static Command Cancel()
-    {
-        var id = CreateTaskIdArgument();
-        return new Command("cancel", "Cancel a task and all its subtasks.") { id }.WithApiCall(
-            (parsed, client, ct) => client.CallAsync("recursive.cancel", new JsonObject { ["taskId"] = parsed.GetValue(id) }, ct),
-            PrintTask
-        );
-    }
+    private static JsonNode ToMilliseconds(string text) =>
+        int.TryParse(text, out var seconds) && seconds is >= 1 and <= 604_800 ? seconds * 1000 : throw CommandException.Usage("Specify 1 to 604800 seconds.");
 
     /// <summary>Long-polls until a task finishes or asks a question, because a task can outlast the timeout of a single API call.</summary>
-    private static async Task<JsonNode?> WaitForCompletionAsync(ApiClient client, string taskId, CancellationToken cancellationToken)
+    private static async Task<TaskResult> WaitForCompletionAsync(ApiClient client, string taskId, CancellationToken cancellationToken)
     {
+        using var waiting = ProgressIndicator.Start("Waiting for the task");
         while (true)
         {
             using var pollTimeout = new TimedCancellation(LongPollTimeout, RealTime.Clock, cancellationToken);
             try
             {
-                return await client.CallAsync("recursive.get", new JsonObject { ["taskId"] = taskId, ["wait"] = true }, pollTimeout.Token);
+                return await client.CallAsync(new RecursiveGet(taskId, Wait: true), pollTimeout.Token);
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
@@ -248,124 +99,55 @@ internal static class TaskCommand
         }
     }
 
-    private static Argument<string> CreateTaskIdArgument() => new("TASK") { Description = "The task ID, as printed by 'hyperspace task run'." };
-
-    private static Option<bool> CreateNoWaitOption() => new("--no-wait") { Description = "Return immediately. Use 'hyperspace task get' to get the result." };
-
-    private static int GetExitCode(JsonNode? task) =>
-        task!["status"]!.GetValue<string>() switch
-        {
-            "failed" => 1,
-            "input-required" => InputRequiredExitCode,
-            _ => 0,
-        };
-
-    private static void PrintTask(ParseResult parsed, JsonNode? task)
+    private static void PrintTask(ParseResult parsed, TaskResult task, Action saveFiles)
     {
-        var (status, steps) = (task!["status"]!.GetValue<string>(), task["steps"]!.AsArray());
-        if (steps.Count > 1)
+        if (task.Steps.Count > 1)
         {
-            foreach (var step in steps.Where(step => step!["error"] is not null))
-            {
-                step!["error"] = CliErrorTranslator.Translate(parsed, step["error"]!.GetValue<string>());
-            }
-
-            Print.Table(steps, ["id", "status", "work", "worker", "attempts", "cost", "error"]);
+            var steps = task.Steps.Select(step => step with { Error = CliErrorTranslator.Translate(parsed, step.Error ?? "") });
+            Print.Table(steps, x => x.Id, x => x.Status, x => x.Work, x => x.Worker, x => x.Attempts, x => x.Cost, x => x.Error);
             Console.Out.WriteLine();
         }
 
-        PrintValue(task["text"]);
-        PrintValue(task["output"]);
-        if (parsed.CommandResult.Command.Options.Any(option => option.Name == OutOptionName))
+        PrintValues(task.Text, task.Output);
+        saveFiles();
+
+        // Links and embedded text are not saved as files. The output of many workers already includes them.
+        var references = task.Blocks.Select(block => block.FindMember("resource")?.FindString("text") ?? block.FindString("uri"));
+        PrintValues(references.Where(text => !$"{task.Text}{task.Output}".Contains(text ?? "", StringComparison.Ordinal)));
+        foreach (var question in task.Questions)
         {
-            ResultFiles.SaveBlocks(task["blocks"], parsed.GetValue<DirectoryInfo?>(OutOptionName));
+            PrintValues(question.Data, question.Text);
+            Print.Notices($"To continue, run: hyperspace task answer {task.TaskId} {(question.Approval ? "yes|no" : "ANSWER")} --step {question.StepId}");
         }
 
-        PrintReferences(task["blocks"]!.AsArray(), $"{task["text"]}{task["output"]}");
-        foreach (var question in task["questions"]!.AsArray())
-        {
-            PrintValue(question!["data"]);
-            PrintValue(question["text"]);
-            var answer = question["approval"]!.GetValue<bool>() ? "yes|no" : "ANSWER";
-            Console.Error.WriteLine($"To continue, run: hyperspace task answer {task["taskId"]} {answer} --step {question["stepId"]}");
-        }
-
-        var error = task["error"]?.GetValue<string>();
-        Console.Error.WriteLine(
-            $"{task["taskId"]}: {status}, {task["spent"]} of {task["budget"]} USDC "
-                + $"spent{(error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, error)}")}"
-        );
-        if (status == "failed")
-        {
-            PrintFailureAdvice(task, steps, error ?? "");
-        }
-
-        if (task["sharedWith"]?.GetValue<string>() is { } audience and not "private")
-        {
-            var results = task["sharedResults"]!.GetValue<bool>() ? "with" : "without";
-            Console.Error.WriteLine($"The run was recorded for '{Print.EscapeLine(audience)}', {results} results.");
-        }
+        var error = task.Error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, task.Error)}";
+        Print.Notices([
+            $"{task.TaskId}: {task.Status}, {task.Spent} of {task.Budget} USDC spent{error}",
+            .. task.Status == "failed" ? GetAdvice(task, error) : [],
+            task.SharedWith is null or "private" ? null : $"The run was recorded for '{task.SharedWith}', {(task.SharedResults ? "with" : "without")} results.",
+        ]);
     }
 
-    private static void PrintFailureAdvice(JsonNode task, JsonArray steps, string error)
+    private static IEnumerable<string> GetAdvice(TaskResult task, string error)
     {
-        foreach (var step in steps.Where(step => (string?)step!["status"] == "failed" && (int)step["attempts"]! > 1))
+        foreach (var step in task.Steps.Where(step => step is { Status: "failed", Attempts: > 1 }))
         {
-            Console.Error.WriteLine(
-                $"Step '{Print.EscapeLine($"{step!["id"]}")}' failed after {step["attempts"]} attempts. To turn off retries, set \"tries\": 1 in a plan's step."
-            );
+            yield return $"Step '{step.Id}' failed after {step.Attempts} attempts. To turn off retries, set \"tries\": 1 in a plan's step.";
         }
 
         // A task without a plan has no completed steps to keep, and a denial is final.
-        if (steps.Any(step => (string?)step!["id"] != "task") && !error.Contains(ErrorCodes.OperationDenied, StringComparison.Ordinal))
+        if (task.Steps.Any(step => step.Id != "task") && !error.Contains(ErrorCodes.OperationDenied, StringComparison.Ordinal))
         {
             var budget = error.Contains(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) ? " --budget AMOUNT" : "";
-            Console.Error.WriteLine($"To continue without repeating completed steps, run: hyperspace task resume {task["taskId"]}{budget}");
+            yield return $"To continue without repeating completed steps, run: hyperspace task resume {task.TaskId}{budget}";
         }
     }
 
-    private static void PrintValue(JsonNode? value)
+    private static void PrintValues(params IEnumerable<object?> values)
     {
-        if (value is not null)
+        foreach (var value in values.OfType<object>())
         {
-            Print.Lines(value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : value.ToJsonString(Indented));
-        }
-    }
-
-    // Links and embedded text are not saved as files. The output of many workers already includes them.
-    private static void PrintReferences(JsonArray blocks, string printed)
-    {
-        foreach (var block in blocks)
-        {
-            if (((block!["resource"] as JsonObject)?["text"] ?? block["uri"]) is { } value && !printed.Contains(value.ToString(), StringComparison.Ordinal))
-            {
-                PrintValue(value);
-            }
-        }
-    }
-
-    private static JsonNode? ReadPlan(FileInfo file)
-    {
-        try
-        {
-            return StrictJson.ParseNode(File.ReadAllText(file.FullName));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
-        {
-            throw CommandException.Usage($"Cannot read the plan {file}: {e.Message}");
-        }
-    }
-
-    /// <summary>Parses the input as JSON if it is a valid object or array. Otherwise returns the input as a string.</summary>
-    private static JsonNode? ParseJsonOrString(string text)
-    {
-        try
-        {
-            return text.AsSpan().TrimStart() is ['{' or '[', ..] ? StrictJson.ParseNode(text) : text;
-        }
-        catch (JsonException)
-        {
-            return text;
+            Print.Lines(value is JsonElement { ValueKind: not JsonValueKind.String } ? JsonSerializer.Serialize(value, Indented) : $"{value}");
         }
     }
 }

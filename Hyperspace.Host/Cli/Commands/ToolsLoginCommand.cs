@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Net;
-using System.Text.Json.Nodes;
 using System.Web;
 using Hyperspace.Actors.Tools.Mcp;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
@@ -32,25 +32,22 @@ internal static class ToolsLoginCommand
             Description = "The port of the redirect URI, http://127.0.0.1:PORT/callback (default: any free port).",
         };
         var noOpen = new Option<bool>("--no-open") { Description = "Print the link without opening a browser." };
-        return new Command("login", "Log in to a remote MCP server that uses OAuth.") { url, clientId, clientSecret, port, noOpen }.WithHandler(
-            async (parsed, ct) =>
+        return new Command("login", "Log in to a remote MCP server that uses OAuth.") { url, clientId, clientSecret, port, noOpen }.Runs(async cli =>
+        {
+            var settings = new LoginSettings(cli.Get(clientId), cli.Get(clientSecret), cli.Get(port));
+            if (settings is { ClientId: null, ClientSecret: not null })
             {
-                using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
-                var settings = new LoginSettings(parsed.GetValue(clientId), parsed.GetValue(clientSecret), parsed.GetValue(port));
-                if (settings is { ClientId: null, ClientSecret: not null })
-                {
-                    throw CommandException.Usage("--client-secret requires --client-id.");
-                }
-
-                var result = await LogInAsync(client, parsed.GetValue(url)!, settings, link => ShowLink(link, open: !parsed.GetValue(noOpen)), ct);
-                await Console.Out.WriteLineAsync(
-                    parsed.GetValue(CommonOptions.Json) ? result.ToJsonString(JsonText.Plain)
-                    : result["servers"] is JsonArray { Count: > 0 } servers ? $"Logged in. Reconnecting {string.Join(", ", servers)}."
-                    : "Logged in. Import the server's tools with 'hyperspace tools import'."
-                );
-                return 0;
+                throw CommandException.Usage("--client-secret requires --client-id.");
             }
-        );
+
+            var result = await LogInAsync(cli.Api, cli.Get(url)!, settings, link => ShowLink(link, open: !cli.Get(noOpen)), cli.Token);
+            await cli.ReportAsync(
+                result,
+                result.Servers is [_, ..] servers
+                    ? $"Logged in. Reconnecting {string.Join(", ", servers)}."
+                    : "Logged in. Import the server's tools with 'hyperspace tools import'."
+            );
+        });
     }
 
     /// <summary>Prints the link to a login page, and optionally opens it.</summary>
@@ -63,7 +60,7 @@ internal static class ToolsLoginCommand
 
     /// <summary>Logs in to a server and stores the login on the peer. Returns the result of <c>bridge.storeMCPLogin</c>.</summary>
     /// <exception cref="CommandException">The login failed or timed out.</exception>
-    public static async Task<JsonNode> LogInAsync(
+    public static async Task<StoredLogin> LogInAsync(
         ApiClient client,
         string url,
         LoginSettings settings,
@@ -101,7 +98,7 @@ internal static class ToolsLoginCommand
                 },
             };
             var login = StrictJson.ParseNode(await McpAuthorization.LogInAsync(server, options, deadline.Token));
-            return (await client.CallAsync("bridge.storeMCPLogin", new JsonObject { ["url"] = url, ["login"] = login }, cancellationToken))!;
+            return await client.CallAsync(new BridgeStoreMcpLogin(url, Values.ToElement(login)), cancellationToken);
         }
         catch (IOException e)
         {

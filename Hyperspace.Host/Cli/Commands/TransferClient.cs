@@ -1,10 +1,7 @@
 using System.CommandLine;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Micropayments.Wallet;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
@@ -44,7 +41,7 @@ internal sealed class TransferClient
         }
 
         var password = await WalletPassword.GetAsync(WalletKeyCommands.GetPasswordFile(parsed, PasswordFile), "Wallet password: ", cancellationToken);
-        return KeyErrors.Translate(() => IdentityStore.UnlockWallet(parsed.GetValue(CommonOptions.Data)!.FullName, password));
+        return IdentityStore.UnlockWallet(parsed.GetValue(CommonOptions.Data)!.FullName, password);
     }
 
     /// <summary>Starts a transfer, waits a limited time for it to finish, and returns its last state.</summary>
@@ -57,11 +54,11 @@ internal sealed class TransferClient
         WalletTransfer? transfer = null;
         try
         {
-            transfer = await CallAsync(client, "wallet.send", request, cancellationToken);
+            transfer = await client.CallAsync(request, cancellationToken);
             for (var waited = TimeSpan.Zero; waited < MaxWait && !IsComplete(transfer) && transfer.Status != "failed"; waited += PollInterval)
             {
                 await Task.Delay(PollInterval, RealTime.Clock, cancellationToken);
-                transfer = (await CallAsync(client, "wallet.transfers", new WalletTransfers(order.Id), cancellationToken))[0];
+                transfer = (await client.CallAsync(new WalletTransfers(order.Id), cancellationToken))[0];
             }
 
             return transfer;
@@ -75,11 +72,6 @@ internal sealed class TransferClient
             throw new CommandException($"Stopped waiting. The transfer may still complete. Check {ListCommand} before you send again.");
         }
     }
-
-    public static async Task<T> CallAsync<T>(ApiClient client, string method, IRequest<T> request, CancellationToken cancellationToken) =>
-        (await client.CallAsync(method, ToJson(request).AsObject(), cancellationToken)).Deserialize<T>(ApiJson.Options)!;
-
-    public static JsonNode ToJson(object value) => JsonSerializer.SerializeToNode(value, value.GetType(), ApiJson.Options)!;
 
     public static bool IsComplete(WalletTransfer transfer) => transfer.Status == (transfer.Creditor is null ? "confirmed" : "acknowledged");
 

@@ -1,7 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using static System.FormattableString;
@@ -12,30 +9,17 @@ namespace Hyperspace.Host.Cli.Commands;
 internal static class WalletBalanceCommand
 {
     public static Command Create() =>
-        new Command("balance", "Show the wallet's balance, deposits and earnings. Exits with code 1 if there is a problem.").WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                using var peer = new WalletPeer(parsed);
-                WalletSummary wallet;
-                using (ProgressIndicator.Start("Reading balances"))
-                {
-                    wallet = await peer.GetSummaryAsync(cancellationToken);
-                }
+        new Command("balance", "Show the wallet's balance, deposits and earnings. Exits with code 1 if there is a problem.").Runs(async cli =>
+        {
+            using var peer = new WalletPeer(cli.Parsed);
+            var wallet = await peer.GetSummaryAsync(cli.Token);
 
-                List<string> problems = [.. wallet.Chains.SelectMany(chain => chain.Problems), .. wallet.Problems];
-                if (parsed.GetValue(CommonOptions.Json))
-                {
-                    Console.Out.WriteLine(JsonSerializer.Serialize(wallet, ApiJson.Options));
-                }
-                else
-                {
-                    PrintSummary(wallet, peer.IsRunning);
-                    problems.ForEach(problem => Console.Error.WriteLine($"Problem: {Print.EscapeLine(problem)}"));
-                }
+            List<string> problems = [.. wallet.Chains.SelectMany(chain => chain.Problems), .. wallet.Problems];
+            await cli.PrintAsync(wallet, _ => PrintSummary(wallet, peer.IsRunning));
+            Print.Notices(cli.IsJson ? [] : problems.Select(problem => $"Problem: {problem}"));
 
-                return problems.Count == 0 ? 0 : 1;
-            }
-        );
+            cli.ExitCode = problems.Count == 0 ? 0 : 1;
+        });
 
     private static void PrintSummary(WalletSummary wallet, bool isRunning)
     {
@@ -43,19 +27,16 @@ internal static class WalletBalanceCommand
         foreach (var chain in wallet.Chains)
         {
             Console.Out.WriteLine();
-            Print.Fields(
-                new JsonObject
-                {
-                    ["chain"] = chain.Testnet ? $"{chain.Chain} (testnet: the tokens have no value)" : chain.Chain,
-                    ["balance"] = Format(chain.Balance, chain.Currency) ?? "unknown",
-                    ["gas"] = Format(chain.Gas, "ETH") ?? "unknown",
-                    ["unspent deposits"] = Format(chain.Channels?.Deposits, chain.Currency),
-                    ["being withdrawn"] = Format(chain.Channels?.Withdrawing, chain.Currency),
-                    ["claimable earnings"] = Format(chain.Channels?.Claimable, chain.Currency),
-                    ["paid earnings"] = Format(chain.Channels?.Paid, chain.Currency),
-                    ["payout address"] = chain.Payout ?? "this wallet",
-                }
-            );
+            Print.Rows([
+                new("chain", chain.Testnet ? $"{chain.Chain} (testnet: the tokens have no value)" : chain.Chain),
+                new("balance", Format(chain.Balance, chain.Currency) ?? "unknown"),
+                new("gas", Format(chain.Gas, "ETH") ?? "unknown"),
+                new("unspent deposits", Format(chain.Channels?.Deposits, chain.Currency)),
+                new("being withdrawn", Format(chain.Channels?.Withdrawing, chain.Currency)),
+                new("claimable earnings", Format(chain.Channels?.Claimable, chain.Currency)),
+                new("paid earnings", Format(chain.Channels?.Paid, chain.Currency)),
+                new("payout address", chain.Payout ?? "this wallet"),
+            ]);
         }
 
         if (wallet.Chains.Count == 0)

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Host.Cli.Common;
@@ -19,77 +18,60 @@ internal static class WalletCommand
 
     public static Command Create()
     {
-        var command = new Command("wallet", "Show the wallet address. Creates the key if it does not exist.")
+        return new Command("wallet", "Fund the wallet, send USDC and get paid. Without a command, shows its address.")
         {
             WalletFundCommand.Create(),
             WalletPayoutCommand.Create(),
             WalletBalanceCommand.Create(),
             WalletSendCommand.Create(),
             WalletSendCommand.CreateList(),
-        };
-        foreach (var subcommand in WalletKeyCommands.All().Append(VerifyTyped()))
+            WalletKeyCommands.Encrypt(),
+            WalletKeyCommands.Decrypt(),
+            WalletKeyCommands.Export(),
+            WalletKeyCommands.Import(),
+            VerifyTyped(),
+        }.Runs(async cli =>
         {
-            command.Add(subcommand);
-        }
-
-        return command.WithHandler(
-            (parsed, _) =>
+            var fields = new
             {
-                var fields = new JsonObject
-                {
-                    ["address"] = Hex.Encode(IdentityCommand.Load(parsed).Wallet.Address.Span),
-                    ["secp256k1"] = Secp256k1Wallet.Library,
-                    ["dataDirectory"] = parsed.GetValue(CommonOptions.Data)!.FullName,
-                };
-                Print.Fields(fields, parsed.GetValue(CommonOptions.Json));
-                return Task.FromResult(0);
-            }
-        );
+                Address = Hex.Encode(IdentityCommand.Load(cli.Parsed).Wallet.Address.Span),
+                Secp256k1 = Secp256k1Wallet.Library,
+                DataDirectory = cli.Data,
+            };
+            await cli.PrintAsync(fields, Print.Fields);
+        });
     }
 
     private static Command VerifyTyped()
     {
         var file = new Option<FileInfo>("--file") { Description = "A JSON file of test vectors: {vectors, malleability?, mustReject?}.", Required = true };
-        return new Command("verify-typed", "Verify this peer's EIP-712 hashing and signing against test vectors.") { file }.WithHandler(
-            async (parsed, ct) =>
+        return new Command("verify-typed", "Verify this peer's EIP-712 hashing and signing against test vectors.") { file }.Runs(async cli =>
+        {
+            var path = cli.Get(file)!;
+            var outcome = await CheckAsync(path, cli.Token);
+            var failed = outcome.Failures.Count;
+            var failures = outcome.Failures.Select(f => new
             {
-                var path = parsed.GetValue(file)!;
-                var outcome = await CheckAsync(path, ct);
-                if (parsed.GetValue(CommonOptions.Json))
+                f.Id,
+                f.Kind,
+                Reason = f.RunCheck,
+            });
+            await cli.ReportAsync(
+                new
                 {
-                    Console.Out.WriteLine(
-                        new JsonObject
-                        {
-                            ["passed"] = outcome.Passed,
-                            ["failed"] = outcome.Failures.Count,
-                            ["failures"] = new JsonArray([
-                                .. outcome.Failures.Select(f => new JsonObject
-                                {
-                                    ["id"] = f.Id,
-                                    ["kind"] = f.Kind,
-                                    ["reason"] = f.RunCheck,
-                                }),
-                            ]),
-                        }.ToJsonString(JsonText.Plain)
-                    );
-                }
-                else
-                {
-                    Console.Out.WriteLine($"{outcome.Passed} passed, {outcome.Failures.Count} failed, using {Secp256k1Wallet.Library}");
-                    foreach (var failure in outcome.Failures.Take(MaxFailuresPrinted))
-                    {
-                        Console.Out.WriteLine($"  {failure.Kind} {failure.Id}: {failure.RunCheck}");
-                    }
+                    outcome.Passed,
+                    failed,
+                    failures,
+                },
+                [
+                    $"{outcome.Passed} passed, {failed} failed, using {Secp256k1Wallet.Library}",
+                    .. failures.Take(MaxFailuresPrinted).Select(f => $"  {f.Kind} {f.Id}: {f.Reason}"),
+                    failed > MaxFailuresPrinted ? $"  and {failed - MaxFailuresPrinted} more (use --json to list all)" : null,
+                ]
+            );
 
-                    if (outcome.Failures.Count > MaxFailuresPrinted)
-                    {
-                        Console.Out.WriteLine($"  and {outcome.Failures.Count - MaxFailuresPrinted} more (use --json to list all)");
-                    }
-                }
-
-                return outcome.Failures.Count == 0 ? 0 : 1;
-            }
-        );
+            cli.ExitCode = outcome.Failures.Count == 0 ? 0 : 1;
+        });
     }
 
     private static async Task<TypedDataVectors.Outcome> CheckAsync(FileInfo file, CancellationToken cancellationToken)

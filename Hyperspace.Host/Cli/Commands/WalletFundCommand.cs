@@ -1,9 +1,7 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 using static System.FormattableString;
 
@@ -21,40 +19,37 @@ internal static class WalletFundCommand
         var command = new Command("fund", "Set up payments in USDC on Base. Shows the wallet's address and a QR code, and waits for USDC.") { noWait };
         return setup
             .AddTo(command)
-            .WithHandler(
-                async (parsed, cancellationToken) =>
+            .Runs(async cli =>
+            {
+                var json = cli.IsJson;
+                using var peer = new WalletPeer(cli.Parsed);
+                var configured = await setup.ApplyAsync(cli, peer, null);
+                var (address, status) = (EvmAddress.Checksummed(peer.Address.Span), configured.Status);
+                Console.Out.WriteLine(json ? ToJson("configured", address, configured, status) : FormatInstructions(address, configured));
+                if (!status.HasTokens && !cli.Get(noWait))
                 {
-                    var json = parsed.GetValue(CommonOptions.Json);
-                    using var peer = new WalletPeer(parsed);
-                    var configured = await setup.ApplyAsync(parsed, peer, null, cancellationToken);
-                    var (address, status) = (EvmAddress.Checksummed(peer.Address.Span), configured.Status);
-                    Console.Out.WriteLine(json ? ToJson("configured", address, configured, status) : FormatInstructions(address, configured));
-                    if (!status.HasTokens && !parsed.GetValue(noWait))
-                    {
-                        var minimum = Invariant($"{WalletReport.ToTokens(ChainStatus.MinDepositMicro)} {configured.Chain.Token.Currency}");
-                        await Console.Error.WriteLineAsync($"Waiting for a balance of at least {minimum}. Ctrl-C stops waiting and loses nothing.");
-                        status = await WaitForTokensAsync(configured, peer.Address, cancellationToken);
-                    }
-
-                    if (status is null)
-                    {
-                        await Console.Error.WriteLineAsync("Stopped waiting. The peer uses the funds when they arrive. See 'hyperspace wallet balance'.");
-                        return 1;
-                    }
-
-                    if (status.HasTokens && !(json && parsed.GetValue(noWait)))
-                    {
-                        var balance = Invariant($"{WalletReport.ToTokens(status.TokenMicro)} {configured.Chain.Token.Currency}");
-                        Console.Out.WriteLine(
-                            json ? ToJson("funded", address, configured, status)
-                            : configured.Status.HasTokens ? $"The wallet already holds {balance}, and paid calls use it automatically."
-                            : $"Received {balance}. Paid calls now use it automatically."
-                        );
-                    }
-
-                    return 0;
+                    var minimum = Invariant($"{WalletReport.ToTokens(ChainStatus.MinDepositMicro)} {configured.Chain.Token.Currency}");
+                    await Console.Error.WriteLineAsync($"Waiting for a balance of at least {minimum}. Ctrl-C stops waiting and loses nothing.");
+                    status = await WaitForTokensAsync(configured, peer.Address, cli.Token);
                 }
-            );
+
+                if (status is null)
+                {
+                    await Console.Error.WriteLineAsync("Stopped waiting. The peer uses the funds when they arrive. See 'hyperspace wallet balance'.");
+                    cli.ExitCode = 1;
+                    return;
+                }
+
+                if (status.HasTokens && !(json && cli.Get(noWait)))
+                {
+                    var balance = Invariant($"{WalletReport.ToTokens(status.TokenMicro)} {configured.Chain.Token.Currency}");
+                    Console.Out.WriteLine(
+                        json ? ToJson("funded", address, configured, status)
+                        : configured.Status.HasTokens ? $"The wallet already holds {balance}, and paid calls use it automatically."
+                        : $"Received {balance}. Paid calls now use it automatically."
+                    );
+                }
+            });
     }
 
     /// <summary>Polls the wallet's balance until it covers a deposit. Returns null if the user cancels.</summary>
@@ -99,7 +94,8 @@ internal static class WalletFundCommand
             "- Hyperspace has never been run on a public chain. Send only a small amount that you can afford to lose.",
             Invariant($"- The peer pays at most {limits.DailyLimit} {currency} a day."),
             configured.HasFacilitator
-                ? $"- {configured.FacilitatorName} pays for gas. You need about a cent of ETH on {title} only to reclaim a deposit from a vanished seller."
+                ? $"- {configured.FacilitatorName} pays for gas. Reclaiming a deposit from a seller that has disappeared needs gas, "
+                    + $"so keep about a cent of ETH on {title} in this wallet."
                 : $"- No facilitator pays for gas. Also send about a cent of ETH on {title} to this address.",
             "- Only this machine has the wallet's key. Back it up with 'hyperspace wallet export FILE'.",
             .. configured.Warnings.Concat(limits.Problems).Select(warning => $"Warning: {Print.EscapeLine(warning)}"),
@@ -109,16 +105,18 @@ internal static class WalletFundCommand
     }
 
     private static string ToJson(string name, string address, ConfiguredChain configured, ChainStatus status) =>
-        new JsonObject
-        {
-            ["event"] = name,
-            ["address"] = address,
-            ["chain"] = configured.Chain.Name,
-            ["chainId"] = configured.Chain.ChainId,
-            ["token"] = EvmAddress.Checksummed(configured.Chain.Token.Address.Span),
-            ["currency"] = configured.Chain.Token.Currency,
-            ["balance"] = WalletReport.ToTokens(status.TokenMicro),
-            ["facilitator"] = configured.HasFacilitator,
-            ["warnings"] = new JsonArray([.. configured.Warnings.Select(warning => (JsonNode)warning)]),
-        }.ToJsonString(JsonText.Plain);
+        Print.ToJson(
+            new
+            {
+                Event = name,
+                Address = address,
+                Chain = configured.Chain.Name,
+                ChainId = configured.Chain.ChainId,
+                Token = EvmAddress.Checksummed(configured.Chain.Token.Address.Span),
+                Currency = configured.Chain.Token.Currency,
+                Balance = WalletReport.ToTokens(status.TokenMicro),
+                Facilitator = configured.HasFacilitator,
+                configured.Warnings,
+            }
+        );
 }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Identity;
@@ -18,79 +17,65 @@ internal static class WalletKeyCommands
 {
     private const int MaxImportLength = 64 * 1024;
 
-    public static IEnumerable<Command> All() => [Encrypt(), Decrypt(), Export(), Import()];
-
-    private static Command Encrypt()
+    public static Command Encrypt()
     {
         var passwordFile = CreatePasswordOption();
-        return new Command("encrypt", "Encrypt the wallet key with a password. The peer then needs the password to start.") { passwordFile }.WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                if (IdentityCommand.Load(parsed).Wallet is not Secp256k1Wallet wallet)
-                {
-                    throw new CommandException("The wallet key is already encrypted. To change the password, run 'hyperspace wallet decrypt' first.");
-                }
-
-                // A cluster process reads the key file again at each failover, and would have no password.
-                using var stopped = DirectoryFindings.HasDatabase(data) ? LockStoppedPeer(data) : null;
-                var password = await WalletPassword.GetNewAsync(GetPasswordFile(parsed, passwordFile), cancellationToken);
-                KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, password, RealTime.Clock));
-                return Report(
-                    parsed,
-                    Describe(wallet, isEncrypted: true),
-                    $"Encrypted the key of {EvmAddress.Checksummed(wallet.Address.Span)}. If you lose the password, the funds are lost.",
-                    "'hyperspace start' now asks for the password. Before an MCP client or a service can start the peer,",
-                    "start it once with --wallet-password-file FILE.",
-                    "Earlier backups and cluster exports still contain the unencrypted key."
-                );
-            }
-        );
-    }
-
-    private static Command Decrypt()
-    {
-        var passwordFile = CreatePasswordOption();
-        return new Command("decrypt", "Remove the password from the wallet key.") { passwordFile }.WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                if (!KeyErrors.Translate(() => IdentityStore.IsWalletEncrypted(data)))
-                {
-                    throw new CommandException($"{data} has no encrypted wallet key. Nothing was changed.");
-                }
-
-                var password = await WalletPassword.GetAsync(GetPasswordFile(parsed, passwordFile), "Wallet password: ", cancellationToken);
-                var wallet = KeyErrors.Translate(() => IdentityStore.UnlockWallet(data, password));
-                KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, null, RealTime.Clock));
-                return Report(
-                    parsed,
-                    Describe(wallet, isEncrypted: false),
-                    $"Decrypted the key of {EvmAddress.Checksummed(wallet.Address.Span)}. "
-                        + $"Anyone who can read {Path.Combine(data, IdentityStore.WalletFile)} can spend its funds."
-                );
-            }
-        );
-    }
-
-    private static Command Export()
-    {
-        var file = new Argument<FileInfo>("file") { Description = "The keystore file to create." };
-        var passwordFile = CreatePasswordOption();
-        return new Command("export", "Save the wallet key as a password-protected keystore, which other wallets can import.")
+        return new Command("encrypt", "Encrypt the wallet key with a password. The peer then needs the password to start.") { passwordFile }.Runs(async cli =>
         {
-            file,
-            passwordFile,
-        }.WithHandler(
-            async (parsed, cancellationToken) =>
+            if (IdentityCommand.Load(cli.Parsed).Wallet is not Secp256k1Wallet wallet)
             {
-                var (data, path) = (parsed.GetValue(CommonOptions.Data)!.FullName, parsed.GetValue(file)!.FullName);
+                throw new CommandException("The wallet key is already encrypted. To change the password, run 'hyperspace wallet decrypt' first.");
+            }
+
+            // A cluster process reads the key file again at each failover, and would have no password.
+            using var stopped = DirectoryFindings.HasDatabase(cli.Data) ? LockStoppedPeer(cli.Data) : null;
+            var password = await WalletPassword.GetNewAsync(GetPasswordFile(cli.Parsed, passwordFile), cli.Token);
+            IdentityStore.SaveWallet(cli.Data, wallet, password, RealTime.Clock);
+            await cli.ReportAsync(
+                Describe(wallet, isEncrypted: true),
+                $"Encrypted the key of {EvmAddress.Checksummed(wallet.Address.Span)}. If you lose the password, the funds are lost.",
+                "'hyperspace start' now asks for the password. Before an MCP client or a service can start the peer,",
+                "start it once with --wallet-password-file FILE.",
+                "Earlier backups and cluster exports still contain the unencrypted key."
+            );
+        });
+    }
+
+    public static Command Decrypt()
+    {
+        var passwordFile = CreatePasswordOption();
+        return new Command("decrypt", "Remove the password from the wallet key.") { passwordFile }.Runs(async cli =>
+        {
+            if (!IdentityStore.IsWalletEncrypted(cli.Data))
+            {
+                throw new CommandException($"{cli.Data} has no encrypted wallet key. Nothing was changed.");
+            }
+
+            var password = await WalletPassword.GetAsync(GetPasswordFile(cli.Parsed, passwordFile), "Wallet password: ", cli.Token);
+            var wallet = IdentityStore.UnlockWallet(cli.Data, password);
+            IdentityStore.SaveWallet(cli.Data, wallet, null, RealTime.Clock);
+            await cli.ReportAsync(
+                Describe(wallet, isEncrypted: false),
+                $"Decrypted the key of {EvmAddress.Checksummed(wallet.Address.Span)}. "
+                    + $"Anyone who can read {Path.Combine(cli.Data, IdentityStore.WalletFile)} can spend its funds."
+            );
+        });
+    }
+
+    public static Command Export()
+    {
+        var file = new Argument<FileInfo>("FILE") { Description = "The keystore file to create." };
+        var passwordFile = CreatePasswordOption();
+        return new Command("export", "Save the wallet key as a password-protected keystore, which other wallets can import.") { file, passwordFile }.Runs(
+            async cli =>
+            {
+                var (data, path) = (cli.Data, cli.Get(file)!.FullName);
                 if (Path.Exists(path))
                 {
                     throw new CommandException($"{path} already exists. Specify a new file.");
                 }
 
-                if (parsed.GetValue(file)!.Directory is { Exists: false } directory)
+                if (cli.Get(file)!.Directory is { Exists: false } directory)
                 {
                     throw new CommandException($"The directory {directory.FullName} does not exist. Create it, or specify another file.");
                 }
@@ -101,62 +86,52 @@ internal static class WalletKeyCommands
                     throw new CommandException($"No wallet found in {data}. Specify the peer's data directory with --data.");
                 }
 
-                var wallet = IdentityCommand.Load(parsed).Wallet;
+                var wallet = IdentityCommand.Load(cli.Parsed).Wallet;
                 var keystore = wallet is Secp256k1Wallet plain
-                    ? Keystore.Encrypt(plain, await WalletPassword.GetNewAsync(GetPasswordFile(parsed, passwordFile), cancellationToken))
+                    ? Keystore.Encrypt(plain, await WalletPassword.GetNewAsync(GetPasswordFile(cli.Parsed, passwordFile), cli.Token))
                     : IdentityStore.ReadKeystore(data)!;
-                var result = Describe(wallet, isEncrypted: true);
-                result["file"] = KeyErrors.Translate(() =>
-                {
-                    PrivateFiles.Write(path, Encoding.UTF8.GetBytes(keystore));
-                    return path;
-                });
-                return Report(
-                    parsed,
+                var result = Describe(wallet, isEncrypted: true) with { File = path };
+                PrivateFiles.Write(path, Encoding.UTF8.GetBytes(keystore));
+                await cli.ReportAsync(
                     result,
-                    $"Saved the key of {result["address"]} to {path}, encrypted with {(wallet is LockedWallet ? "the wallet's" : "that")} password.",
+                    $"Saved the key of {result.Address} to {path}, encrypted with {(wallet is LockedWallet ? "the wallet's" : "that")} password.",
                     "The file does not contain channels or the ledger. To back up the whole peer, run 'hyperspace backup'."
                 );
             }
         );
     }
 
-    private static Command Import()
+    public static Command Import()
     {
-        var file = new Argument<FileInfo>("file") { Description = "A keystore, or a file that contains a private key in hex." };
+        var file = new Argument<FileInfo>("FILE") { Description = "A keystore, or a file that contains a private key in hex." };
         var passwordFile = CreatePasswordOption();
-        return new Command("import", "Use an existing key as the wallet key. The previous key is kept as a backup.") { file, passwordFile }.WithHandler(
-            async (parsed, cancellationToken) =>
+        return new Command("import", "Use an existing key as the wallet key. The previous key is kept as a backup.") { file, passwordFile }.Runs(async cli =>
+        {
+            var source = GetPasswordFile(cli.Parsed, passwordFile);
+            var (wallet, password) = await ReadKeyAsync(cli.Get(file)!.FullName, source, cli.Token);
+            ConfigurationFile.Update(cli.Data);
+            using var stopped = LockStoppedPeer(cli.Data);
+            if (IdentityStore.FindWalletAddress(cli.Data) is { } previous && !wallet.Address.Span.SequenceEqual(previous))
             {
-                var data = parsed.GetValue(CommonOptions.Data)!.FullName;
-                var source = GetPasswordFile(parsed, passwordFile);
-                var (wallet, password) = await ReadKeyAsync(parsed.GetValue(file)!.FullName, source, cancellationToken);
-                ConfigurationFile.Update(data);
-                using var stopped = LockStoppedPeer(data);
-                if (KeyErrors.Translate(() => IdentityStore.FindWalletAddress(data)) is { } previous && !wallet.Address.Span.SequenceEqual(previous))
-                {
-                    EnsureReplaceable(data, EvmAddress.Checksummed(previous));
-                }
-
-                if (password is null && KeyErrors.Translate(() => IdentityStore.IsWalletEncrypted(data)))
-                {
-                    password = await WalletPassword.GetNewAsync(source, cancellationToken);
-                }
-
-                var backup = KeyErrors.Translate(() => IdentityStore.SaveWallet(data, wallet, password, RealTime.Clock));
-                var result = Describe(wallet, password is not null);
-                result["backup"] = backup;
-                return Report(
-                    parsed,
-                    result,
-                    $"The wallet is now {result["address"]}. Agents can spend from it, up to the daily limit.",
-                    password is null
-                        ? "The key is not encrypted. To encrypt it, run 'hyperspace wallet encrypt'."
-                        : "The key is encrypted, so the peer needs its password to start.",
-                    backup is null ? null : $"The previous key is in {backup}. Its funds were not moved."
-                );
+                EnsureReplaceable(cli.Data, EvmAddress.Checksummed(previous));
             }
-        );
+
+            if (password is null && IdentityStore.IsWalletEncrypted(cli.Data))
+            {
+                password = await WalletPassword.GetNewAsync(source, cli.Token);
+            }
+
+            var backup = IdentityStore.SaveWallet(cli.Data, wallet, password, RealTime.Clock);
+            var result = Describe(wallet, password is not null) with { Backup = backup };
+            await cli.ReportAsync(
+                result,
+                $"The wallet is now {result.Address}. Agents can spend from it, up to the daily limit.",
+                password is null
+                    ? "The key is not encrypted. To encrypt it, run 'hyperspace wallet encrypt'."
+                    : "The key is encrypted, so the peer needs its password to start.",
+                backup is null ? null : $"The previous key is in {backup}. Its funds were not moved."
+            );
+        });
     }
 
     private static async Task<(Secp256k1Wallet Wallet, string? Password)> ReadKeyAsync(string path, string? passwordFile, CancellationToken cancellationToken)
@@ -183,7 +158,7 @@ internal static class WalletKeyCommands
     /// <summary>Throws if the wallet key must not be replaced, because channels, debts or pending transactions may depend on it.</summary>
     private static void EnsureReplaceable(string data, string address)
     {
-        if (DirectoryFindings.HasDatabase(data) || KeyErrors.Translate(() => PaymentHistory.Exists(data)))
+        if (DirectoryFindings.HasDatabase(data) || PaymentHistory.Exists(data))
         {
             throw new CommandException(
                 $"Cannot replace wallet {address}: this peer has made or received payments, or uses PostgreSQL, so channels and debts may depend on that key. "
@@ -196,11 +171,8 @@ internal static class WalletKeyCommands
     {
         try
         {
-            return KeyErrors.Translate(() =>
-            {
-                PrivateFiles.CreateDirectory(data);
-                return DataDirectoryLock.Acquire(data);
-            });
+            PrivateFiles.CreateDirectory(data);
+            return DataDirectoryLock.Acquire(data);
         }
         catch (CommandException e) when (e.ExitCode == DataDirectoryLock.ExitCode)
         {
@@ -227,12 +199,7 @@ internal static class WalletKeyCommands
         return new Settings(parsed.GetValue(CommonOptions.Data)!.FullName).PasswordFile;
     }
 
-    private static JsonObject Describe(IWallet wallet, bool isEncrypted) =>
-        new() { ["address"] = EvmAddress.Checksummed(wallet.Address.Span), ["encrypted"] = isEncrypted };
+    private static KeyFile Describe(IWallet wallet, bool isEncrypted) => new(EvmAddress.Checksummed(wallet.Address.Span), isEncrypted);
 
-    private static int Report(ParseResult parsed, JsonObject result, params string?[] lines)
-    {
-        Console.Out.WriteLine(parsed.GetValue(CommonOptions.Json) ? result.ToJsonString(JsonText.Plain) : string.Join('\n', lines.OfType<string>()));
-        return 0;
-    }
+    private sealed record KeyFile(string Address, bool Encrypted, string? File = null, string? Backup = null);
 }

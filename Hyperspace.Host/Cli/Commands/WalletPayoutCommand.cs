@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Hyperspace.Actors.Chain;
-using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -14,27 +12,24 @@ internal static class WalletPayoutCommand
     public static Command Create()
     {
         var setup = new ChainSetup();
-        var address = new Argument<string?>("address")
+        var address = new Argument<string?>("ADDRESS")
         {
             Description = "An address that you control and that can receive USDC on the chain (default: show the current address).",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return setup
             .AddTo(new Command("payout", "Get paid in USDC on Base, at an address whose key is not on this machine.") { address })
-            .WithHandler(
-                async (parsed, cancellationToken) =>
+            .Runs(async cli =>
+            {
+                var payout = cli.Get(address) is { } text ? ParseAddress(text) : null;
+                if (payout is null && setup.HasUrls(cli.Parsed))
                 {
-                    var payout = parsed.GetValue(address) is { } text ? ParseAddress(text) : null;
-                    if (payout is null && setup.HasUrls(parsed))
-                    {
-                        throw CommandException.Usage("Specify the payout address together with --rpc-url or --facilitator-url.");
-                    }
-
-                    using var peer = new WalletPeer(parsed);
-                    await (payout is null ? ShowAsync(parsed, peer, cancellationToken) : SetAsync(parsed, peer, setup, payout, cancellationToken));
-                    return 0;
+                    throw CommandException.Usage("Specify the payout address together with --rpc-url or --facilitator-url.");
                 }
-            );
+
+                using var peer = new WalletPeer(cli.Parsed);
+                await (payout is null ? ShowAsync(cli, peer) : SetAsync(cli, peer, setup, payout));
+            });
     }
 
     // The text is not repeated, because a user may have pasted a private key.
@@ -46,36 +41,32 @@ internal static class WalletPayoutCommand
                 : "The address has an invalid EIP-55 checksum, so it probably contains a typo. Copy it again from your wallet."
         );
 
-    private static async Task SetAsync(ParseResult parsed, WalletPeer peer, ChainSetup setup, byte[] payout, CancellationToken cancellationToken)
+    private static async Task SetAsync(CommandContext cli, WalletPeer peer, ChainSetup setup, byte[] payout)
     {
         var address = EvmAddress.Checksummed(payout);
         var isWallet = peer.Address.Span.SequenceEqual(payout);
-        var configured = await setup.ApplyAsync(
-            parsed,
-            peer,
-            (entry, chain) =>
-            {
-                if (Recipients.Validate(chain, payout) is { } problem)
-                {
-                    throw CommandException.Usage($"{address} {problem}, so earnings would be lost. Specify the address of a wallet that you control.");
-                }
-
-                entry["payout"] = address;
-                if (isWallet)
-                {
-                    entry.Remove("payout");
-                }
-            },
-            cancellationToken
-        );
-        if (parsed.GetValue(CommonOptions.Json))
+        var configured = await setup.ApplyAsync(cli, peer, (entry, chain) =>
         {
-            var result = ToJson(configured.Chain, address);
-            result["facilitator"] = configured.HasFacilitator;
-            result["warnings"] = new JsonArray([.. configured.Warnings.Select(warning => (JsonNode)warning)]);
-            Print.Fields(result, json: true);
-            return;
-        }
+            if (Recipients.Validate(chain, payout) is { } problem)
+            {
+                throw CommandException.Usage($"{address} {problem}, so earnings would be lost. Specify the address of a wallet that you control.");
+            }
+
+            entry["payout"] = address;
+            if (isWallet)
+            {
+                entry.Remove("payout");
+            }
+        });
+        var delay = WalletReport.GetWithdrawDelay(configured.Chain);
+        var result = new Destination(
+            configured.Chain.Name,
+            configured.Chain.ChainId,
+            address,
+            (long)delay.TotalSeconds,
+            configured.HasFacilitator,
+            configured.Warnings
+        );
 
         var (currency, title, wallet) = (configured.Chain.Token.Currency, configured.Title, EvmAddress.Checksummed(peer.Address.Span));
         string[] lines =
@@ -86,50 +77,32 @@ internal static class WalletPayoutCommand
                 ? $"- {title} is a testnet. Buyers pay for your tools with tokens that have no value."
                 : $"- Check that you can receive {currency} on {title} (chain {configured.Chain.ChainId}) at this address. Payments cannot be reversed.",
             "- Channels that are already open keep their payout address until they close.",
-            $"- Keep the peer offline for less than {FormatDelay(WalletReport.GetWithdrawDelay(configured.Chain))} at a time. "
-                + "After that, buyers can withdraw the earnings that it has not claimed.",
+            $"- Keep the peer offline for less than {FormatDelay(delay)} at a time. " + "After that, buyers can withdraw the earnings that it has not claimed.",
             configured.HasFacilitator
                 ? $"- {configured.FacilitatorName} pays for gas, so the peer needs no funds."
                 : $"- No facilitator pays for gas. Send about a cent of ETH on {title} to the peer's wallet, {wallet}.",
             "- Hyperspace has never been run on a public chain. Keep amounts small.",
             .. configured.Warnings.Select(warning => $"Warning: {Print.EscapeLine(warning)}"),
         ];
-        Console.Out.WriteLine(string.Join(Environment.NewLine, lines));
+        await cli.ReportAsync(result, lines);
     }
 
-    private static async Task ShowAsync(ParseResult parsed, WalletPeer peer, CancellationToken cancellationToken)
+    private static async Task ShowAsync(CommandContext cli, WalletPeer peer)
     {
-        var wallet = await peer.GetSummaryAsync(cancellationToken);
-        if (parsed.GetValue(CommonOptions.Json))
-        {
-            var chains = wallet.Chains.Select(chain => ToJson(chain.Chain, chain.ChainId, chain.Payout ?? wallet.Address, chain.WithdrawDelaySeconds));
-            Console.Out.WriteLine(new JsonArray([.. chains]).ToJsonString(JsonText.Plain));
-            return;
-        }
+        var wallet = await peer.GetSummaryAsync(cli.Token);
+        var chains = wallet.Chains.Select(c => new Destination(c.Chain, c.ChainId, c.Payout ?? wallet.Address, c.WithdrawDelaySeconds, c.Facilitator, []));
 
         var lines = wallet.Chains.Select(chain =>
             $"Earnings on {chain.Chain} go to {chain.Payout ?? $"{wallet.Address}, this peer's wallet"}. "
             + $"Keep the peer offline for less than {FormatDelay(TimeSpan.FromSeconds(chain.WithdrawDelaySeconds))} at a time."
         );
-        Console.Out.WriteLine(
-            string.Join(Environment.NewLine, lines.DefaultIfEmpty("No chain is configured, so buyers pay on credit. Run 'hyperspace wallet payout ADDRESS'."))
-        );
+        await cli.ReportAsync(chains, lines.DefaultIfEmpty("No chain is configured, so buyers pay on credit. Run 'hyperspace wallet payout ADDRESS'."));
     }
-
-    private static JsonObject ToJson(ChainOptions chain, string payout) =>
-        ToJson(chain.Name, chain.ChainId, payout, (long)WalletReport.GetWithdrawDelay(chain).TotalSeconds);
-
-    private static JsonObject ToJson(string chain, ulong chainId, string payout, long withdrawDelaySeconds) =>
-        new()
-        {
-            ["chain"] = chain,
-            ["chainId"] = chainId,
-            ["payout"] = payout,
-            ["withdrawDelaySeconds"] = withdrawDelaySeconds,
-        };
 
     private static string FormatDelay(TimeSpan delay) =>
         delay.TotalDays >= 2 ? $"{delay.Days} days"
         : delay.TotalHours >= 2 ? $"{(int)delay.TotalHours} hours"
         : $"{(int)delay.TotalMinutes} minutes";
+
+    private sealed record Destination(string Chain, ulong ChainId, string Payout, long WithdrawDelaySeconds, bool Facilitator, IReadOnlyList<string> Warnings);
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
@@ -25,7 +24,7 @@ internal sealed class WalletPeer : IDisposable
         Address = IdentityCommand.Load(parsed).Wallet.Address;
         try
         {
-            KeyErrors.Translate(() => DataDirectoryLock.Acquire(_data)).Dispose();
+            DataDirectoryLock.Acquire(_data).Dispose();
         }
         catch (CommandException e) when (e.ExitCode == DataDirectoryLock.ExitCode)
         {
@@ -42,10 +41,11 @@ internal sealed class WalletPeer : IDisposable
     public bool IsRunning => _client is not null;
 
     /// <summary>Returns the wallet's summary. For a stopped peer, the summary has no channel totals.</summary>
-    public async Task<WalletSummary> GetSummaryAsync(CancellationToken cancellationToken) =>
-        _client is null
-            ? await WalletReport.CreateAsync(ReadSavedOptions(), Address, null, cancellationToken)
-            : await CallAsync<WalletSummary>("wallet.get", cancellationToken);
+    public async Task<WalletSummary> GetSummaryAsync(CancellationToken cancellationToken)
+    {
+        using var waiting = ProgressIndicator.Start("Reading balances");
+        return await (_client?.CallAsync(new WalletGet(), cancellationToken) ?? WalletReport.CreateAsync(ReadSavedOptions(), Address, null, cancellationToken));
+    }
 
     /// <summary>Opens the peer's chains file for editing. Also returns the wallet summary, which includes the peer's limits.</summary>
     public async Task<(ChainsFileEditor File, WalletSummary Summary)> EditChainsAsync(CancellationToken cancellationToken)
@@ -53,7 +53,7 @@ internal sealed class WalletPeer : IDisposable
         // The chains of a stopped peer are not queried, because the edit may replace a broken URL.
         var summary = _client is null
             ? await WalletReport.CreateAsync(ReadSavedOptions() with { Chains = [] }, Address, null, cancellationToken)
-            : await GetSummaryAsync(cancellationToken);
+            : await _client.CallAsync(new WalletGet(), cancellationToken);
         var path = summary.ChainsFile ?? ReadSavedOptions().ChainsFile ?? Path.Combine(_data, ChainsFile.Name);
         return (new ChainsFileEditor(path, _data), summary);
     }
@@ -75,7 +75,7 @@ internal sealed class WalletPeer : IDisposable
         {
             isCluster = _client is null
                 ? ReadSavedOptions().Database?.Cluster is not null
-                : (await CallAsync<ReloadedChains>("wallet.reloadChains", cancellationToken)).RestartRequired;
+                : (await _client.CallAsync(new WalletReloadChains(), cancellationToken)).RestartRequired;
         }
         catch (CommandException e) when (e.JsonRpcCode is not null && file.HasChanges)
         {
@@ -92,7 +92,4 @@ internal sealed class WalletPeer : IDisposable
     public void Dispose() => _client?.Dispose();
 
     private PeerOptions ReadSavedOptions() => new Settings(_data).Read().Options;
-
-    private async Task<T> CallAsync<T>(string method, CancellationToken cancellationToken) =>
-        (await _client!.CallAsync(method, null, cancellationToken)).Deserialize<T>(ApiJson.Options)!;
 }

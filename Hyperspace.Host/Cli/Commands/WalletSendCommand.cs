@@ -3,7 +3,6 @@ using Hyperspace.Actors.Chain;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -31,29 +30,29 @@ internal static class WalletSendCommand
             transfers.Yes,
             transfers.PasswordFile,
         };
-        return command.WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                var to = EvmAddress.Checksummed(WalletPayoutCommand.ParseAddress(parsed.GetValue(address)!));
-                var value = Amount.TryParse(parsed.GetValue(amount), Currency.Usdc, out var valid, out var error) ? valid : throw CommandException.Usage(error);
-                using var client = ApiClient.ForDataDirectory(parsed.GetValue(CommonOptions.Data)!.FullName);
-                var chain = SelectChain(await TransferClient.CallAsync(client, "wallet.get", new WalletGet(), cancellationToken), parsed.GetValue(chainName));
-                var question = $"Send {value.ToDecimalString()} {chain.Currency} to {to} on {chain.Chain} (chain {chain.ChainId})?";
-                var wallet = await transfers.ConfirmAsync(parsed, question, cancellationToken);
-                var order = new TransferOrder(parsed.GetValue(key) ?? TransferClient.CreateId(), chain.ChainId, to, value.MicroUnits);
-                var transfer = await TransferClient.SendAsync(client, order, wallet, cancellationToken);
-                Console.Out.WriteLine(
-                    parsed.GetValue(CommonOptions.Json) ? TransferClient.ToJson(transfer).ToJsonString(JsonText.Plain) : TransferClient.Describe(transfer)
-                );
-                return TransferClient.IsComplete(transfer) ? 0 : 1;
-            }
-        );
+        return command.Runs(async cli =>
+        {
+            var to = EvmAddress.Checksummed(WalletPayoutCommand.ParseAddress(cli.Get(address)!));
+            var value = Amount.TryParse(cli.Get(amount), Currency.Usdc, out var valid, out var error) ? valid : throw CommandException.Usage(error);
+            var chain = SelectChain(await cli.CallAsync(new WalletGet()), cli.Get(chainName));
+            var question = $"Send {value.ToDecimalString()} {chain.Currency} to {to} on {chain.Chain} (chain {chain.ChainId})?";
+            var wallet = await transfers.ConfirmAsync(cli.Parsed, question, cli.Token);
+            var order = new TransferOrder(cli.Get(key) ?? TransferClient.CreateId(), chain.ChainId, to, value.MicroUnits);
+            var transfer = await TransferClient.SendAsync(cli.Api, order, wallet, cli.Token);
+            await cli.ReportAsync(transfer, TransferClient.Describe(transfer));
+            cli.ExitCode = TransferClient.IsComplete(transfer) ? 0 : 1;
+        });
     }
 
     public static Command CreateList() =>
-        new Command("transfers", "List the wallet's transfers and debt payments with their status.").WithApiCall(
-            (_, client, ct) => client.CallAsync("wallet.transfers", null, ct),
-            result => Print.Table(result, ["status", "amount", "currency", "to", "creditor", "transactionHash", "error"])
+        new ApiCommand<WalletTransfers>("transfers", "List the wallet's transfers and debt payments with their status.").ShowsTable(
+            x => x.Status,
+            x => x.Amount,
+            x => x.Currency,
+            x => x.To,
+            x => x.Creditor,
+            x => x.TransactionHash,
+            x => x.Error
         );
 
     private static WalletChain SelectChain(WalletSummary wallet, string? name) =>

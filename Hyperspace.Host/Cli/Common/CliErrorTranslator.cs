@@ -2,7 +2,9 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
+using Hyperspace.Host.Api;
 
 namespace Hyperspace.Host.Cli.Common;
 
@@ -11,48 +13,12 @@ namespace Hyperspace.Host.Cli.Common;
 /// </summary>
 internal static partial class CliErrorTranslator
 {
-    /// <summary>Maps API method names to the equivalent CLI commands, for the methods that can appear in a message.</summary>
-    internal static IReadOnlyDictionary<string, string> CommandsByMethod { get; } =
-        new Dictionary<string, string>(StringComparer.Ordinal)
-        {
-            ["bridge.registerMCPServer"] = "tools import",
-            ["circle.create"] = "circle create",
-            ["circle.join"] = "circle join",
-            ["circle.leave"] = "circle leave",
-            ["circle.list"] = "circle list",
-            ["circle.members"] = "circle members",
-            ["circle.promote"] = "circle promote",
-            ["circle.revoke"] = "circle revoke",
-            ["circle.tickets"] = "circle tickets",
-            ["learning.context"] = "context",
-            ["lessons.add"] = "lessons add",
-            ["lessons.list"] = "lessons list",
-            ["lessons.pending"] = "lessons pending",
-            ["skills.list"] = "skills list",
-            ["lessons.publish"] = "lessons publish",
-            ["matrix.search"] = "matrix search",
-            ["memory.export"] = "memory export --key",
-            ["memory.list"] = "memory list",
-            ["memory.recall"] = "memory recall",
-            ["memory.store"] = "memory store",
-            ["micropayments.channel.list"] = "channel list",
-            ["models.list"] = "models list",
-            ["models.remove"] = "models remove",
-            ["models.sell"] = "models sell",
-            ["node.diagnose"] = "doctor",
-            ["node.info"] = "status",
-            ["node.peers"] = "peers",
-            ["recursive.get"] = "task get",
-            ["recursive.list"] = "task list",
-            ["recursive.run"] = "task run",
-            ["recursive.serve"] = "task serve",
-            ["tool.discover"] = "discover",
-            ["tool.invoke"] = "invoke",
-            ["tool.list"] = "tools list",
-            ["tool.register"] = "tools add",
-            ["tool.unregister"] = "tools remove",
-            ["trust.set"] = "trust",
-        };
+    /// <summary>Returns the command that calls an API method, or null if there is none.</summary>
+    public static string? FindCommand(CommandRoot root, string method) =>
+        method == ApiClient.GetMethod(typeof(NodeInfo)) ? "status"
+        : method == ApiClient.GetMethod(typeof(NodeDiagnose)) ? "doctor"
+        : method == ApiClient.GetMethod(typeof(MemoryExport)) ? "notes export --key"
+        : root.Load().GetTree().OfType<ApiCommand>().FirstOrDefault(command => ApiClient.GetMethod(command.Request) == method)?.GetPath();
 
     /// <summary>
     /// Formats an error as one escaped line, with API names replaced by CLI commands and options. If a budget was too small, adds advice on how to raise it.
@@ -82,40 +48,31 @@ internal static partial class CliErrorTranslator
     /// Replaces API method and parameter names in a message with the matching commands and options. Names that the user typed are left unchanged. For example,
     /// if the user asked for a tool named <c>memory.list</c>, that name is kept even though an API method has the same name.
     /// </summary>
-    public static string Translate(ParseResult parsed, string message)
+    public static string Translate(ParseResult parsed, string message) =>
+        Translate(parsed.CommandResult.Command, message, [.. parsed.Tokens.Where(token => token.Type == TokenType.Argument).Select(token => token.Value)]);
+
+    /// <summary>Replaces the API's names in a command's message or help, except those that occur in <paramref name="typed"/>.</summary>
+    public static string Translate(Command current, string message, params string[] typed)
     {
         var withCommands = MethodPattern()
             .Replace(message, match =>
-                CommandsByMethod.TryGetValue(match.Groups["name"].Value, out var command) && !WasTyped(match)
+                !WasTyped(match) && FindCommand((CommandRoot)current.GetAncestors().Last(), match.Groups["name"].Value) is { } command
                     ? $"{match.Groups["call"].Value switch { "Call " => "Run ", "call " => "run ", _ => "" }}'hyperspace {command}'"
                     : match.Value
             );
-        return ParameterPattern()
-            .Replace(withCommands, match => (WasTyped(match) ? null : FindOption(parsed.CommandResult.Command, match.Groups["name"].Value)) ?? match.Value);
+        return ParameterPattern().Replace(withCommands, match => (WasTyped(match) ? null : FindOption(current, match.Groups["name"].Value)) ?? match.Value);
 
-        bool WasTyped(Match match) =>
-            parsed.Tokens.Any(token => token.Type == TokenType.Argument && token.Value.Contains(match.Groups["name"].Value, StringComparison.Ordinal));
+        bool WasTyped(Match match) => typed.Any(word => word.Contains(match.Groups["name"].Value, StringComparison.Ordinal));
     }
 
     /// <summary>Returns the command's option or argument that corresponds to an API parameter, or null if there is none.</summary>
-    private static string? FindOption(Command command, string parameter)
-    {
-        var name = (command.GetPath(), parameter) switch
-        {
-            // A tool's own errors can name a parameter of the tool, and sessionId is a common name.
-            ("invoke", "sessionId") => null,
-            ("invoke", "toolId") => "TOOL",
-            ("rate", "requestId") => "--request",
-            (_, "sessionId") => "--session",
-            (_, "peerId") => "--peer",
-            (_, "agentId") => "--agent",
-            (_, "inputSchema") => "--schema",
-            (_, "allowHosts") => "--allow-host",
-            (_, "tokenBudget") => "--tokens",
-            _ => $"--{JsonNamingPolicy.KebabCaseLower.ConvertName(parameter)}",
-        };
-        return command.Options.Any(o => o.Name == name) || command.Arguments.Any(a => a.Name == name) ? name : null;
-    }
+    private static string? FindOption(Command command, string parameter) =>
+        // A tool's own errors can name a parameter of the tool, and sessionId is a common name.
+        (command.Name, parameter)
+            is ("invoke", "sessionId")
+            ? null
+            : (command as ApiCommand)?.Bindings.Find(binding => binding.Member.Name == parameter)?.Symbol.Name
+                ?? command.Options.FirstOrDefault(option => option.Name == $"--{JsonNamingPolicy.KebabCaseLower.ConvertName(parameter)}")?.Name;
 
     [GeneratedRegex(@"(?<call>\b[Cc]all )?(?<![\w./'-])(?<name>[a-z][A-Za-z]*(\.[a-z][A-Za-z0-9]*)+)(?![\w/-])")]
     private static partial Regex MethodPattern();

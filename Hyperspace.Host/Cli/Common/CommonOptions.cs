@@ -1,11 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using System.Reflection;
-using System.Text.Json;
-using System.Text.Json.Nodes;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Client;
-using Hyperspace.Client.Api;
-using Hyperspace.Host.Api;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
@@ -15,12 +12,10 @@ namespace Hyperspace.Host.Cli.Common;
 /// </summary>
 internal static class CommonOptions
 {
-    private const string DefaultProgressMessage = "Waiting for the peer";
-
     public static Option<DirectoryInfo> Data { get; } =
         new("--data")
         {
-            Description = "The peer's data directory. [env: HYPERSPACE_DATA]",
+            Description = "The peer's data directory (default: ~/.hyperspace). [env: HYPERSPACE_DATA]",
             DefaultValueFactory = _ => new DirectoryInfo(PeerLocation.DefaultDataDirectory),
             CustomParser = ParseDirectory,
             Recursive = true,
@@ -43,117 +38,49 @@ internal static class CommonOptions
                 {
                     return await action(parsed, cancellationToken);
                 }
-                catch (CommandException e)
+                catch (Exception e) when (ToFailure(e, cancellationToken) is { } failure)
                 {
-                    return ReportFailure(parsed, e, parsed.GetValue(Json));
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    return ReportFailure(parsed, new CommandException($"{e.Message} Check the path and its permissions."), parsed.GetValue(Json));
-                }
-                catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-                {
-                    return ReportFailure(parsed, new CommandException("The command was canceled before it completed."), parsed.GetValue(Json));
+                    return ReportFailure(parsed, failure, parsed.GetValue(Json));
                 }
             }
         );
         return command;
     }
 
-    /// <summary>Sets a command's handler to call the running peer and print the result.</summary>
-    /// <param name="command">The command to configure.</param>
-    /// <param name="call">A function that makes the API call.</param>
-    /// <param name="print">An action that prints the result as human-readable text.</param>
-    /// <param name="exitCode">A function that maps the result to an exit code, or null to always exit with code 0.</param>
-    /// <param name="progressMessage">The progress message to show while a slow call is in flight.</param>
-    public static Command WithApiCall(
-        this Command command,
-        Func<ParseResult, ApiClient, CancellationToken, Task<JsonNode?>> call,
-        Action<JsonNode?> print,
-        Func<JsonNode?, int>? exitCode = null,
-        string progressMessage = DefaultProgressMessage
-    ) => command.WithApiCall(call, (_, result) => print(result), exitCode, progressMessage);
-
-    /// <summary>
-    /// Sets a command's handler to call the running peer and print the result. Use this overload when the output depends on the parsed options.
-    /// </summary>
-    public static Command WithApiCall(
-        this Command command,
-        Func<ParseResult, ApiClient, CancellationToken, Task<JsonNode?>> call,
-        Action<ParseResult, JsonNode?> print,
-        Func<JsonNode?, int>? exitCode = null,
-        string progressMessage = DefaultProgressMessage
-    ) =>
+    /// <summary>Sets a command's handler, which receives a <see cref="CommandContext"/>.</summary>
+    public static Command Runs(this Command command, Func<CommandContext, Task> handler) =>
         command.WithHandler(
             async (parsed, cancellationToken) =>
             {
-                using var client = ApiClient.ForDataDirectory(parsed.GetValue(Data)!.FullName);
-                JsonNode? result;
-                using (ProgressIndicator.Start(progressMessage))
-                {
-                    result = await call(parsed, client, cancellationToken);
-                }
-
-                var code = exitCode?.Invoke(result) ?? 0;
-                if (parsed.GetValue(Json))
-                {
-                    Console.Out.WriteLine(result?.ToJsonString(JsonText.Plain) ?? "null");
-                }
-                else
-                {
-                    await PeerNames.PrintAsync(client, result, () => print(parsed, result), cancellationToken);
-                }
-
-                return code;
+                using var cli = new CommandContext(parsed, cancellationToken);
+                await handler(cli);
+                return cli.ExitCode;
             }
         );
 
-    /// <summary>Sets a handler that sends one typed request, and prints its result as text, or as JSON under <c>--json</c>.</summary>
-    public static Command WithRequest<T>(
-        this Command command,
-        Func<ParseResult, IRequest<T>> create,
-        Func<ParseResult, T, string> format,
-        Func<ApiClient, CancellationToken, Task>? before = null
-    ) =>
-        command.WithApiCall(
-            async (parsed, client, ct) =>
+    /// <summary>Creates an option for a whole number in a range.</summary>
+    public static Option<int> CreateNumber(string name, string description, int defaultValue, int min, int max) =>
+        new(name)
+        {
+            Description = description,
+            DefaultValueFactory = _ => defaultValue,
+            CustomParser = result =>
             {
-                await (before?.Invoke(client, ct) ?? Task.CompletedTask);
-                object request = create(parsed);
-                var method = request.GetType().GetCustomAttribute<MethodAttribute>()!.Name;
-                return await client.CallAsync(method, JsonSerializer.SerializeToNode(request, ApiJson.Options)!.AsObject(), ct);
+                if (!int.TryParse(result.Tokens[0].Value, out var value) || value < min || value > max)
+                {
+                    result.AddError($"Invalid {name} '{result.Tokens[0].Value}': expected a whole number from {min} to {max}.");
+                }
+
+                return value;
             },
-            (parsed, result) => Console.Out.WriteLine(format(parsed, result.Deserialize<T>(ApiJson.Options)!))
-        );
-
-    /// <summary>Sets a command's handler to call the running peer and print a typed result. No progress is shown, so the call may prompt.</summary>
-    public static Command WithTypedCall<T>(this Command command, Func<ParseResult, ApiClient, CancellationToken, Task<T>> call, Func<T, string> format) =>
-        command.WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                using var client = ApiClient.ForDataDirectory(parsed.GetValue(Data)!.FullName);
-                var result = await call(parsed, client, cancellationToken);
-                var json = JsonSerializer.SerializeToNode(result, ApiJson.Options)!;
-                await (
-                    parsed.GetValue(Json)
-                        ? Console.Out.WriteLineAsync(json.ToJsonString(JsonText.Plain))
-                        : PeerNames.PrintAsync(client, json, () => Print.Lines(format(result)), cancellationToken)
-                );
-                return 0;
-            }
-        );
+        };
 
     /// <summary>Prints a failure as JSON on stdout or as text on stderr, and returns the failure's exit code.</summary>
     public static int ReportFailure(ParseResult parsed, CommandException failure, bool json)
     {
         if (json)
         {
-            Console.Out.WriteLine(
-                new JsonObject
-                {
-                    ["error"] = new JsonObject { ["code"] = failure.Code, ["message"] = failure.Message },
-                }.ToJsonString(JsonText.Plain)
-            );
+            Console.Out.WriteLine(Print.ToJson(new { error = new { failure.Code, failure.Message } }));
         }
         else
         {
@@ -176,4 +103,17 @@ internal static class CommonOptions
         argument.AddError("The folder path is empty. Check for an unset shell variable.");
         return null;
     }
+
+    /// <summary>Returns the failure to report for an exception, or null if the exception is a bug.</summary>
+    private static CommandException? ToFailure(Exception e, CancellationToken cancellationToken) =>
+        e switch
+        {
+            CommandException failure => failure,
+            // The API's rules rejected a value before it was sent.
+            JsonRpcException => CommandException.Usage(e.Message),
+            IOException or UnauthorizedAccessException => new($"{e.Message} Check the path and its permissions."),
+            InvalidDataException or IdentityStoreException => new(e.Message),
+            OperationCanceledException when cancellationToken.IsCancellationRequested => new("The command was canceled before it completed."),
+            _ => null,
+        };
 }

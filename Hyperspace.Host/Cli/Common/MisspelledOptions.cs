@@ -15,12 +15,6 @@ internal static partial class MisspelledOptions
     {
         foreach (var argument in command.Arguments)
         {
-            // JsonObject is enumerable, so the parser would otherwise accept any number of values.
-            if (argument.ValueType.IsAssignableTo(typeof(System.Text.Json.Nodes.JsonNode)))
-            {
-                argument.Arity = ArgumentArity.ExactlyOne;
-            }
-
             argument.Validators.Add(result =>
             {
                 if (result.Tokens.FirstOrDefault(t => OptionPattern().IsMatch(t.Value)) is { } unknown && !Environment.GetCommandLineArgs().Contains("--"))
@@ -57,7 +51,7 @@ internal static partial class MisspelledOptions
     }
 
     private static IEnumerable<string> GetOptionNames(Command command) =>
-        command.Options.Concat(command.Parents.OfType<Command>().SelectMany(parent => parent.Options.Where(o => o.Recursive))).Select(o => o.Name);
+        command.Options.Concat(command.GetAncestors().SelectMany(parent => parent.Options.Where(o => o.Recursive))).Select(o => o.Name);
 
     [GeneratedRegex("^(--[A-Za-z].*|-[A-Za-z])$", RegexOptions.Singleline)]
     private static partial Regex OptionPattern();

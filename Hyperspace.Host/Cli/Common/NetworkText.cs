@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p.Multiformats;
@@ -45,25 +43,22 @@ internal static class NetworkText
             );
 
     /// <summary>Describes the network path to a peer that <c>node.peers</c> returned.</summary>
-    public static string DescribePath(JsonNode peer) =>
-        (string?)peer["relay"] is { } relay
-            ? $"relayed{((bool?)peer["limited"] == true ? " (limited)" : "")} via {PeerNames.FindOther(relay) ?? $"…{relay[^6..]}"}"
-            : (string?)peer["path"] ?? "unknown path";
+    public static string DescribePath(ConnectedPeer peer) =>
+        peer.Relay is { } relay ? $"relayed{(peer.Limited ? " (limited)" : "")} via {PeerNames.FindOther(relay) ?? $"…{relay[^6..]}"}" : peer.Path;
 
     /// <summary>Describes the network path and round-trip time to a peer that <c>node.peers</c> returned.</summary>
-    public static string DescribeConnection(JsonNode peer) =>
-        $"{DescribePath(peer)}, {((double?)peer["latencyMs"] is { } ms ? string.Create(CultureInfo.InvariantCulture, $"{ms:0.#} ms") : "no response")}";
+    public static string DescribeConnection(ConnectedPeer peer) => $"{DescribePath(peer)}, {(peer.LatencyMs is { } ms ? $"{ms:0.#} ms" : "no response")}";
 
     /// <summary>Returns the rows that describe the traffic: the total, the cap and each protocol.</summary>
-    public static IEnumerable<(string Name, string Text)> DescribeTraffic(TrafficStatus traffic)
+    public static IEnumerable<Field> DescribeTraffic(TrafficStatus traffic)
     {
         var cap = traffic.MaxBytesPerDay is { } max ? $"capped at {ByteSize.Format(max)} per day" : "no cap";
         var reached = traffic.CapReached ? "; the cap is reached, so background work for strangers is paused (raise --max-traffic, or wait)" : "";
         return
         [
-            ("traffic", Describe(traffic.Protocols.Sum(p => p.Sent), traffic.Protocols.Sum(p => p.Received))),
-            .. traffic.Protocols.Select(p => ($"  {p.Protocol}", Describe(p.Sent, p.Received))),
-            ("background", $"{ByteSize.Format(traffic.BackgroundBytes)} since the start, {cap}{reached}"),
+            new("traffic", Describe(traffic.Protocols.Sum(p => p.Sent), traffic.Protocols.Sum(p => p.Received))),
+            .. traffic.Protocols.Select(p => new Field($"  {p.Protocol}", Describe(p.Sent, p.Received))),
+            new("background", $"{ByteSize.Format(traffic.BackgroundBytes)} since the start, {cap}{reached}"),
         ];
 
         static string Describe(long sent, long received) => $"{ByteSize.Format(sent)} sent, {ByteSize.Format(received)} received";

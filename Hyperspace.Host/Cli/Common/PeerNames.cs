@@ -1,6 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Common;
@@ -10,18 +7,14 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Provides the display names of circle members for use in a command's output.</summary>
 internal static class PeerNames
 {
-    private const string PeerIdPrefix = "12D3KooW";
     private static readonly AsyncLocal<IReadOnlyList<PeerName>?> Current = new();
 
-    /// <summary>Fetches the display names if a result contains a peer ID, and runs <paramref name="print"/> with those names.</summary>
-    public static async Task PrintAsync(ApiClient client, JsonNode? result, Action print, CancellationToken cancellationToken)
+    /// <summary>Fetches the display names if there is a client, and runs <paramref name="print"/> with those names.</summary>
+    public static async Task PrintAsync(ApiClient? client, Action print, CancellationToken cancellationToken)
     {
         try
         {
-            Current.Value =
-                result?.ToJsonString().Contains(PeerIdPrefix, StringComparison.Ordinal) == true
-                    ? (await client.CallAsync("node.names", null, cancellationToken)).Deserialize<IReadOnlyList<PeerName>>(ApiJson.Options)
-                    : null;
+            Current.Value = client is null ? null : await client.CallAsync(new NodeNames(), cancellationToken);
         }
         catch (CommandException)
         {

@@ -1,12 +1,16 @@
 using System.Globalization;
+using System.Linq.Expressions;
+using System.Reflection;
 using System.Text;
-using System.Text.Json.Nodes;
-using Hyperspace.Host.Common;
+using System.Text.Json;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.JsonRpc.Contract;
 using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Common;
 
-/// <summary>Prints JSON values as human-readable text.</summary>
+/// <summary>Prints results as human-readable text.</summary>
 internal static class Print
 {
     private const int MaxCellLength = 120;
@@ -16,64 +20,78 @@ internal static class Print
     /// <summary>A line width that is large enough to be effectively unlimited.</summary>
     public const int UnlimitedWidth = 100_000;
 
-    /// <summary>Prints an object as one line of JSON or as a list of fields.</summary>
-    public static void Fields(JsonObject fields, bool json)
+    /// <summary>The console for tables and colors. It wraps lines only on a terminal. Its first use is slow.</summary>
+    public static IAnsiConsole Rich
     {
-        if (json)
+        get
         {
-            Console.Out.WriteLine(fields.ToJsonString(JsonText.Plain));
-        }
-        else
-        {
-            Fields(fields);
+            AnsiConsole.Profile.Width = Console.IsOutputRedirected ? UnlimitedWidth : AnsiConsole.Profile.Width;
+            return AnsiConsole.Console;
         }
     }
 
-    /// <summary>
-    /// Prints an object as a list of fields, with dotted names for nested fields. Lines are never wrapped, so that IDs and addresses can be copied.
-    /// </summary>
-    public static void Fields(JsonNode? node) => Fields(node, Console.Out);
+    /// <summary>Formats a result as one line of JSON.</summary>
+    public static string ToJson(object? result) => JsonSerializer.Serialize(result, ApiJson.Options);
 
-    /// <summary>Writes an object as a list of fields.</summary>
-    public static void Fields(JsonNode? node, TextWriter writer)
+    /// <summary>Prints the members of a record that are not null, with dotted names for nested records.</summary>
+    public static void Fields(object record) => Rows([.. Flatten("", record)]);
+
+    /// <summary>Prints the named values that are not null. Lines are never wrapped, so that IDs and addresses can be copied.</summary>
+    public static void Rows(List<Field> rows, TextWriter? writer = null)
     {
-        var fields = Flatten("", node!.AsObject()).ToList();
-        var width = fields.Max(f => f.Name.Length);
-        foreach (var (name, value) in fields)
-        {
-            writer.WriteLine($"{name.PadRight(width)}  {PeerNames.Annotate(value)}");
-        }
+        rows = rows.FindAll(row => row.Value is not null);
+        var width = rows.Max(row => row.Name.Length);
+        rows.ForEach(row => (writer ?? Console.Out).WriteLine($"{EscapeLine(row.Name).PadRight(width)}  {PeerNames.Annotate(Format(row.Value))}"));
     }
 
+    /// <summary>Returns the members of a record and of its nested records.</summary>
+    public static IEnumerable<Field> Flatten(string prefix, object record) =>
+        record
+            .GetType()
+            .GetProperties()
+            .Select(property => new Field(prefix + GetName(property), property.GetValue(record)))
+            .SelectMany(row => row.Value is { } value and not Array && ApiRecord.IsRecordType(value.GetType()) ? Flatten($"{row.Name}.", value) : [row]);
+
     /// <summary>
-    /// Prints selected fields of an array of objects as a table. Peer IDs are replaced with display names, except in ID columns. Those columns keep their
-    /// values so that they can be copied, and the names appear in a separate column.
+    /// Prints the selected members of each row as a table, or all members if none is selected. Peer IDs are replaced with display names, except in ID
+    /// columns. Those columns keep their values so that they can be copied, and the names appear in a separate column.
     /// </summary>
-    public static void Table(JsonNode? rows, IReadOnlyList<string> columns)
+    public static void Table<T>(IEnumerable<T> items, params Expression<Func<T, object?>>[] members)
     {
-        var array = rows?.AsArray() ?? [];
-        if (array.Count == 0)
+        var properties = members.Length == 0 ? typeof(T).GetProperties() : [.. members.Select(MemberBinding.GetProperty)];
+        var (columns, rows) = (properties.Select(GetName).ToList(), items.Select(item => properties.Select(p => Format(p.GetValue(item))).ToList()).ToList());
+        if (rows.Count == 0)
         {
-            AnsiConsole.MarkupLine("[grey]none[/]");
+            Console.Out.WriteLine("none");
             return;
         }
 
         var table = new Table().Border(TableBorder.Rounded);
-        var names = array.Select(row => columns.Where(IsId).Select(c => PeerNames.FindOther(FormatValue(row![c]))).FirstOrDefault(n => n is not null)).ToList();
+        var names = rows.ConvertAll(row => row.Where((_, i) => IsId(columns[i])).Select(PeerNames.FindOther).FirstOrDefault(name => name is not null));
         var hasNames = !columns.Any(column => column is "displayName" or "from") && names.Any(name => name is not null);
-        foreach (var column in hasNames ? columns.Prepend("peer") : columns)
+        table.AddColumns([.. (hasNames ? columns.Prepend("peer") : columns).Select(column => new TableColumn(column) { NoWrap = IsId(column) })]);
+        foreach (var (row, name) in rows.Zip(names))
         {
-            table.AddColumn(new TableColumn(column) { NoWrap = IsId(column) });
-        }
-
-        foreach (var (row, name) in array.Zip(names))
-        {
-            var cells = columns.Select(c => IsId(c) ? FormatValue(row![c]) : PeerNames.Replace(FormatValue(row![c])));
+            var cells = row.Select((cell, i) => IsId(columns[i]) ? cell : PeerNames.Replace(cell));
             table.AddRow([.. (hasNames ? cells.Prepend(name ?? "") : cells).Select(cell => new Spectre.Console.Text(Shorten(cell)))]);
         }
 
-        AnsiConsole.Write(table);
+        Rich.Write(table);
     }
+
+    /// <summary>Prints each message that is not null to stderr, as one escaped line.</summary>
+    public static void Notices(params IEnumerable<string?> messages) => messages.OfType<string>().Select(EscapeLine).ToList().ForEach(Console.Error.WriteLine);
+
+    /// <summary>Formats a value of a result as one escaped line.</summary>
+    public static string Format(object? value) =>
+        value switch
+        {
+            bool flag => flag ? "true" : "false",
+            DateTimeOffset time => time.ToString("u", CultureInfo.InvariantCulture),
+            JsonElement { ValueKind: not JsonValueKind.String } json => EscapeLine(json.GetRawText()),
+            IEnumerable<object> list => string.Join(", ", list.Select(Format)),
+            _ => EscapeLine(Convert.ToString(value, CultureInfo.InvariantCulture) ?? ""),
+        };
 
     /// <summary>Prints untrusted multiline text. The text is escaped on a terminal, and unchanged if the output is redirected.</summary>
     public static void Lines(string text) => Console.Out.WriteLine(Console.IsOutputRedirected ? text : EscapeLines(text));
@@ -118,23 +136,15 @@ internal static class Print
         return line.ToString();
     }
 
-    private static bool IsId(string column) => column is "id" or "name" || column.EndsWith("Id", StringComparison.Ordinal);
-
-    private static IEnumerable<(string Name, string Value)> Flatten(string prefix, JsonObject fields) =>
-        fields
-            .Where(f => f.Value is not null)
-            .SelectMany(f => f.Value is JsonObject nested ? Flatten($"{prefix}{f.Key}.", nested) : [(EscapeLine(prefix + f.Key), FormatValue(f.Value))]);
-
-    private static string FormatValue(JsonNode? value) =>
-        value switch
-        {
-            null => "",
-            JsonArray array => string.Join(", ", array.Select(FormatValue)),
-            JsonValue scalar when scalar.TryGetValue<string>(out var s) => EscapeLine(s),
-            JsonValue scalar when scalar.TryGetValue<DateTimeOffset>(out var time) => time.ToString("u", CultureInfo.InvariantCulture),
-            _ => EscapeLine(value.ToJsonString(JsonText.Plain)),
-        };
-
     /// <summary>Shortens text to the width of a table cell.</summary>
     internal static string Shorten(string text) => text.Length <= MaxCellLength ? text : text[..(MaxCellLength - 1)] + "…";
+
+    private static bool IsId(string column) => column is "id" or "name" || column.EndsWith("Id", StringComparison.Ordinal);
+
+    // The API keeps the announcement's name for a run.
+    private static string GetName(PropertyInfo property) =>
+        property.Name == nameof(Run.TrajectoryId) ? "runId" : JsonNamingPolicy.CamelCase.ConvertName(property.Name);
 }
+
+/// <summary>A named value in a command's output.</summary>
+internal sealed record Field(string Name, object? Value);

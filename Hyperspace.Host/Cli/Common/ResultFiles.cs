@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Common;
@@ -66,14 +66,14 @@ internal static class ResultFiles
     }
 
     /// <summary>Saves the files in a list of MCP content blocks and prints their paths.</summary>
-    public static void SaveBlocks(JsonNode? blocks, DirectoryInfo? folder)
+    public static void SaveBlocks(IEnumerable<JsonElement> blocks, DirectoryInfo? folder)
     {
-        foreach (var block in (blocks as JsonArray ?? []).OfType<JsonObject>())
+        foreach (var block in blocks)
         {
-            var (container, member) = block["resource"] is JsonObject resource ? (resource, "blob") : (block, "data");
-            if (GetString(container, member) is { Length: > 0 } data)
+            var (container, member) = block.FindMember("resource") is { ValueKind: JsonValueKind.Object } resource ? (resource, "blob") : (block, "data");
+            if (container.FindString(member) is { Length: > 0 } data)
             {
-                Save(data, GetString(container, "mimeType"), folder);
+                Save(data, container.FindString("mimeType"), folder);
             }
         }
     }
@@ -82,7 +82,7 @@ internal static class ResultFiles
     /// <param name="base64">The file's contents in base64.</param>
     /// <param name="mediaType">The declared media type. Media type parameters are ignored.</param>
     /// <param name="folder">The target directory, or null for the current directory.</param>
-    /// <exception cref="CommandException">The file cannot be saved in the target directory or the temporary directory.</exception>
+    /// <exception cref="IOException">The file cannot be saved in the target directory or the temporary directory.</exception>
     public static void Save(string base64, string? mediaType, DirectoryInfo? folder)
     {
         var type = mediaType?.Split(';')[0].Trim() ?? "";
@@ -107,14 +107,7 @@ internal static class ResultFiles
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // Fall back to the temporary directory, so that a paid result is not lost.
-            try
-            {
-                return WriteNew(data, extension, Path.GetTempPath());
-            }
-            catch (Exception fallbackError) when (fallbackError is IOException or UnauthorizedAccessException)
-            {
-                throw new CommandException($"Cannot save a result file in {folder} or {Path.GetTempPath()}: {e.Message}");
-            }
+            return WriteNew(data, extension, Path.GetTempPath());
         }
     }
 
@@ -159,6 +152,4 @@ internal static class ResultFiles
             return null;
         }
     }
-
-    private static string? GetString(JsonObject json, string name) => json[name] is JsonValue value && value.TryGetValue(out string? text) ? text : null;
 }

@@ -1,9 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.WebSockets;
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
-using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api;
@@ -62,44 +59,25 @@ internal sealed class TaskWorker(
     /// Returns whether an exception means that the peer is temporarily unavailable. Returns false if the exception has an error code, because an error code
     /// shows that the peer responded.
     /// </summary>
-    private static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null };
+    private static bool IsPeerUnavailable(Exception e) => e is WebSocketException or HttpRequestException or CommandException { Code: null, JsonRpcCode: null };
 
     private async Task ServeAsync(ApiClient peer, CancellationToken cancellationToken)
     {
-        using var socket = new ClientWebSocket();
-        await peer.ConnectAsync(socket, cancellationToken);
-        var call = new JsonObject
+        await foreach (var message in peer.SubscribeAsync(terms, [typeof(AssignedTask), typeof(CancelledTask)], cancellationToken))
         {
-            ["jsonrpc"] = "2.0",
-            ["id"] = 1,
-            ["method"] = "recursive.serve",
-            ["params"] = JsonSerializer.SerializeToNode(terms, ApiJson.Options),
-        };
-        await socket.SendAsync(Encoding.UTF8.GetBytes(call.ToJsonString()), WebSocketMessageType.Text, endOfMessage: true, cancellationToken);
-        while (await ReceiveAsync(socket, cancellationToken) is { } message)
-        {
-            if (message["error"] is { } error)
+            switch (message)
             {
-                throw new CommandException(error["message"]!.GetValue<string>(), error["data"]?["code"]?.GetValue<string>() ?? ErrorCodes.Internal)
-                {
-                    JsonRpcCode = error["code"]?.GetValue<int>(),
-                };
-            }
-
-            var parameters = message["params"];
-            switch (message["method"]?.GetValue<string>())
-            {
-                case "recursive.task":
+                case AssignedTask task:
                     _executions.RemoveAll(execution => execution.IsCompleted);
-                    _executions.Add(ExecuteTaskAsync(parameters.Deserialize<AssignedTask>(ApiJson.Options)!, cancellationToken));
+                    _executions.Add(ExecuteTaskAsync(task, cancellationToken));
                     break;
-                case "recursive.cancelled" when _running.TryGetValue(parameters!["taskId"]!.GetValue<string>(), out var running):
+                case CancelledTask canceled when _running.TryGetValue(canceled.TaskId, out var running):
                     await running.CancelAsync();
                     break;
-                case null when message["result"] is { } served:
+                case ServedTaskType served:
                     _registered.TrySetResult();
                     await log.WriteLineAsync(
-                        $"Serving '{served["taskType"]}' as {served["toolId"]} (audience: {served["audience"]}). {served["access"]} Press Ctrl-C to stop."
+                        $"Serving '{served.TaskType}' as {served.ToolId} (audience: {served.Audience}). {served.Access} Press Ctrl-C to stop."
                     );
                     break;
             }
@@ -137,13 +115,13 @@ internal sealed class TaskWorker(
 
     private async Task SubmitResultAsync(string id, JsonNode? output, string? error, CancellationToken cancellationToken)
     {
-        var (method, name, value) = error is null ? ("recursive.complete", "output", output) : ("recursive.fail", "error", (JsonNode?)error);
+        IRequest<NotedTask> result = error is null ? new RecursiveComplete(id, Values.ToElement(output)) : new RecursiveFail(id, error);
         while (true)
         {
             try
             {
                 using var client = ApiClient.ForDataDirectory(data);
-                await client.CallAsync(method, new JsonObject { ["taskId"] = id, [name] = value?.DeepClone() }, cancellationToken);
+                await client.CallAsync(result, cancellationToken);
                 return;
             }
             catch (Exception e) when (IsPeerUnavailable(e))
@@ -156,26 +134,6 @@ internal sealed class TaskWorker(
                 await log.WriteLineAsync($"{id}: {Print.EscapeLine(e.Message)}");
                 await SubmitResultAsync(id, null, "The program's output was rejected as invalid.", cancellationToken);
                 return;
-            }
-        }
-    }
-
-    private static async Task<JsonNode?> ReceiveAsync(ClientWebSocket socket, CancellationToken cancellationToken)
-    {
-        using var message = new MemoryStream();
-        var buffer = new byte[16 * 1024];
-        while (true)
-        {
-            var part = await socket.ReceiveAsync(buffer.AsMemory(), cancellationToken);
-            if (part.MessageType == WebSocketMessageType.Close)
-            {
-                return null;
-            }
-
-            message.Write(buffer, 0, part.Count);
-            if (part.EndOfMessage)
-            {
-                return StrictJson.ParseNode(message.ToArray());
             }
         }
     }

@@ -52,5 +52,5 @@ internal static class DemoCommand
     }
 
     private static void PrintStep(DemoStep step) =>
-        AnsiConsole.MarkupLineInterpolated($"[green]✔[/] [bold]{step.Phase, -12}[/] {step.Text} [grey]({step.Ms:0} ms)[/]");
+        Print.Rich.MarkupLineInterpolated($"[green]✔[/] [bold]{step.Phase, -12}[/] {step.Text} [grey]({step.Ms:0} ms)[/]");
 }

@@ -12,8 +12,8 @@ internal sealed record DemoReport(IReadOnlyList<DemoStep> Steps, IReadOnlyList<s
 
     public void Print()
     {
-        AnsiConsole.WriteLine();
-        AnsiConsole.Write(
+        Common.Print.Rich.WriteLine();
+        Common.Print.Rich.Write(
             new BarChart()
                 .Width(64)
                 .Label("[bold]C's success rate, one paid call per question[/]")
@@ -21,7 +21,7 @@ internal sealed record DemoReport(IReadOnlyList<DemoStep> Steps, IReadOnlyList<s
                 .AddItem("alone", Math.Round(100 * SuccessBefore), Color.Red3)
                 .AddItem("with A's runs", Math.Round(100 * SuccessAfter), Color.Green3)
         );
-        AnsiConsole.MarkupLineInterpolated($"\n[bold]C's lessons from A[/]\n  • {string.Join("\n  • ", Lessons)}");
-        AnsiConsole.MarkupLineInterpolated($"[green]The demo completed in {Seconds:0.0} s.[/] To connect your own agents, run: hyperspace setup");
+        Common.Print.Rich.MarkupLineInterpolated($"\n[bold]C's lessons from A[/]\n  • {string.Join("\n  • ", Lessons)}");
+        Common.Print.Rich.MarkupLineInterpolated($"[green]The demo completed in {Seconds:0.0} s.[/] To connect your own agents, run: hyperspace setup");
     }
 }

@@ -12,8 +12,10 @@ internal static class HelpText
 {
     private const int MaxLabelWidth = 26;
 
+    private static readonly string[] CommonStartOptions = ["--detach", "--name", "--network", "--share", "--profile", "--listen", "--daily-limit"];
+
     /// <summary>Returns a command's help, wrapped at the specified width. Examples are never wrapped, so that they can be copied.</summary>
-    public static string Format(Command command, int width)
+    public static string Format(Command command, int width, bool showsAll)
     {
         var text = new StringBuilder();
         AppendWrapped(text, command.Description!, 0, width);
@@ -21,17 +23,25 @@ internal static class HelpText
 
         var subcommands = command.Subcommands.Where(c => !c.Hidden).ToList();
         var nameWidth = subcommands.Select(c => c.Name.Length).DefaultIfEmpty().Max();
-        var groups = command is RootCommand ? CommandGroups.All : [("Commands", [.. subcommands.Select(c => c.Name)])];
+        var groups = command is CommandRoot root
+            ? root.Groups.Select(group => (group.Title, group.Commands.Where(entry => showsAll || entry.IsCommon).Select(entry => entry.Name)))
+            : [("Commands", subcommands.Select(c => c.Name))];
         foreach (var (title, names) in groups)
         {
             var members = names.SelectMany(name => subcommands.Where(c => c.Name == name));
             AppendSection(text, title, [.. members.Select(c => (c.Name.PadRight(nameWidth), GetSummary(c)))], width);
         }
 
-        AppendSection(text, "Arguments", [.. command.Arguments.Select(a => (a.Name, Describe(a, a.HasDefaultValue ? a.GetDefaultValue() : null)))], width);
-        var inherited = GetAncestors(command).SelectMany(parent => parent.Options.Where(o => o.Recursive));
-        AppendSection(text, "Options", FormatOptions(command.Options), width);
-        AppendSection(text, "Global options", FormatOptions(inherited), width);
+        AppendSection(
+            text,
+            "Arguments",
+            [.. command.Arguments.Select(a => (a.Name, Describe(command, a, a.HasDefaultValue ? a.GetDefaultValue() : null)))],
+            width
+        );
+        var options = command.Options.Where(o => showsAll || command.GetPath() != "start" || CommonStartOptions.Contains(o.Name)).ToList();
+        var inherited = command.GetAncestors().SelectMany(parent => parent.Options.Where(o => o.Recursive));
+        AppendSection(text, "Options", FormatOptions(command, options), width);
+        AppendSection(text, "Global options", FormatOptions(command, inherited), width);
 
         text.AppendLine().AppendLine("Examples:");
         foreach (var example in CommandExamples.For(command))
@@ -44,31 +54,39 @@ internal static class HelpText
             text.AppendLine().AppendLine($"Run '{command.GetFullName()} <command> --help' for details.");
         }
 
-        return text.ToString();
+        var omitted =
+            options.Count < command.Options.Count ? "options"
+            : command is CommandRoot && !showsAll ? "commands"
+            : null;
+        return (omitted is null ? text : text.AppendLine().AppendLine($"Run '{command.GetFullName()} --help-all' to list all {omitted}.")).ToString();
     }
 
     /// <summary>Returns the first sentence of a command's description, for display in a list of commands.</summary>
     public static string GetSummary(Command command) => command.Description!.Split(". ")[0].TrimEnd('.');
 
-    private static IEnumerable<Command> GetAncestors(Command command) => command.Parents.OfType<Command>().SelectMany(p => GetAncestors(p).Prepend(p));
+    /// <summary>Returns the syntax of a command's arguments, each with a leading space.</summary>
+    public static string FormatArguments(Command command) =>
+        string.Concat(
+            command.Arguments.Select(a =>
+                (a.Arity.MinimumNumberOfValues == 0 ? $" [{a.Name}]" : $" {a.Name}") + (a.Arity.MaximumNumberOfValues > 1 ? "..." : "")
+            )
+        );
 
     private static string FormatUsage(Command command)
     {
-        var arguments = command.Arguments.Select(a =>
-            (a.Arity.MinimumNumberOfValues == 0 ? $" [{a.Name}]" : $" {a.Name}") + (a.Arity.MaximumNumberOfValues > 1 ? "..." : "")
-        );
         var subcommand =
             command.Subcommands.Count == 0 ? ""
             : command.Action is null ? " <command>"
             : " [<command>]";
-        return $"{command.GetFullName()}{subcommand}{string.Concat(arguments)} [options]";
+        return $"{command.GetFullName()}{subcommand}{FormatArguments(command)} [options]";
     }
 
-    private static List<(string Label, string Text)> FormatOptions(IEnumerable<Option> options) =>
+    /// <summary>Returns the syntax and the description of each visible option.</summary>
+    public static List<(string Label, string Text)> FormatOptions(Command command, IEnumerable<Option> options) =>
         [
             .. options
                 .Where(o => !o.Hidden)
-                .Select(o => (FormatLabel(o), Describe(o, o.HasDefaultValue ? o.GetDefaultValue() : null) + (o.Required ? " Required." : ""))),
+                .Select(o => (FormatLabel(o), Describe(command, o, o.HasDefaultValue ? o.GetDefaultValue() : null) + (o.Required ? " Required." : ""))),
         ];
 
     private static string FormatLabel(Option option)
@@ -84,10 +102,12 @@ internal static class HelpText
     }
 
     /// <summary>Returns the description of an option or argument, and adds its default value unless the description already states it.</summary>
-    private static string Describe(Symbol symbol, object? defaultValue)
+    private static string Describe(Command command, Symbol symbol, object? defaultValue)
     {
-        var description = symbol.Description!;
-        if (defaultValue is null or false or ICollection { Count: 0 } || description.Contains("(default: ", StringComparison.Ordinal))
+        var binding = (command as ApiCommand)?.Bindings.Find(binding => binding.Symbol == symbol);
+        var description = binding is null ? symbol.Description! : CliErrorTranslator.Translate(command, binding.Describe());
+        defaultValue ??= symbol is Argument { Arity.MinimumNumberOfValues: > 0 } ? null : binding?.Initial ?? binding?.Member.Default;
+        if (defaultValue is null or false or "" or ICollection { Count: 0 } || description.Contains("(default: ", StringComparison.Ordinal))
         {
             return description;
         }

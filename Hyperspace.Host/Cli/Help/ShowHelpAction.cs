@@ -8,7 +8,7 @@ namespace Hyperspace.Host.Cli.Help;
 /// <summary>
 /// Prints the help for <c>--help</c>. This action replaces the built-in one, because System.CommandLine has no public way to customize the help layout.
 /// </summary>
-internal sealed class ShowHelpAction : SynchronousCommandLineAction
+internal sealed class ShowHelpAction(bool showsAll) : SynchronousCommandLineAction
 {
     private const int MinWidth = 60;
 
@@ -19,7 +19,11 @@ internal sealed class ShowHelpAction : SynchronousCommandLineAction
     {
         var help = root.Options.OfType<HelpOption>().Single();
         help.Description = "Show help for the command.";
-        help.Action = new ShowHelpAction();
+        help.Action = new ShowHelpAction(showsAll: false);
+        root.Options.Insert(
+            1,
+            new HelpOption("--help-all") { Description = "Show help with all commands and options.", Action = new ShowHelpAction(showsAll: true) }
+        );
         root.Options.OfType<VersionOption>().Single().Description = "Show the version.";
     }
 
@@ -27,7 +31,7 @@ internal sealed class ShowHelpAction : SynchronousCommandLineAction
     {
         // A terminal of unknown size reports a width of 0.
         var width = Console.IsOutputRedirected || Console.WindowWidth == 0 ? Print.UnlimitedWidth : Math.Max(MinWidth, Console.WindowWidth - 1);
-        parseResult.InvocationConfiguration.Output.Write(HelpText.Format(parseResult.CommandResult.Command, width));
+        parseResult.InvocationConfiguration.Output.Write(HelpText.Format(parseResult.CommandResult.Command, width, showsAll));
         return 0;
     }
 }

@@ -29,24 +29,21 @@ internal static class McpCommand
             pin,
             McpInstallCommand.CreateInstall(),
             McpInstallCommand.CreateUninstall(),
-        }.WithHandler(
-            async (parsed, cancellationToken) =>
-            {
-                var maxSpend = ParseBudget(parsed.GetValue(budget));
-                var id = parsed.GetValue(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRunCache.NewId();
-                using var peer = new McpForwarder(parsed.GetValue(CommonOptions.Data)!.FullName, id, maxSpend, parsed.GetValue(pin)!, (data, token) =>
-                    BackgroundPeer.StartAsync(data, [], isAutomatic: true, token)
-                );
-                var warmUp = peer.WarmUpAsync(cancellationToken);
+        }.Runs(async cli =>
+        {
+            var maxSpend = ParseBudget(cli.Get(budget));
+            var id = cli.Get(run) ?? Environment.GetEnvironmentVariable("HYPERSPACE_RUN") ?? AgentRunCache.NewId();
+            using var peer = new McpForwarder(cli.Data, id, maxSpend, cli.Get(pin)!, (data, token) =>
+                BackgroundPeer.StartAsync(data, [], isAutomatic: true, token)
+            );
+            var warmUp = peer.WarmUpAsync(cli.Token);
 
-                // After a failed restart, the next tool call reports the reason.
-                _ = BackgroundPeer.RestartAfterCrashesAsync(parsed.GetValue(CommonOptions.Data)!.FullName, cancellationToken);
-                using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
-                await using var output = Console.OpenStandardOutput();
-                await new McpStdioProxy(input, output, peer, RealTime.Clock).RunAsync(cancellationToken);
-                return 0;
-            }
-        );
+            // After a failed restart, the next tool call reports the reason.
+            _ = BackgroundPeer.RestartAfterCrashesAsync(cli.Data, cli.Token);
+            using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
+            await using var output = Console.OpenStandardOutput();
+            await new McpStdioProxy(input, output, peer, RealTime.Clock).RunAsync(cli.Token);
+        });
     }
 
     /// <summary>Creates the <c>--budget</c> option.</summary>

@@ -5,6 +5,7 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
+using static Hyperspace.Host.Cli.Common.CommonOptions;
 
 namespace Hyperspace.Host.Cli.Practice;
 
@@ -38,22 +39,6 @@ internal sealed class PracticeCommand
     public static Command CreateLessonTest(Argument<string> id) =>
         new PracticeCommand().Build(new("test", "Run your agent on tasks with and without a lesson, and attach the result to the lesson.") { id }, id);
 
-    private static Option<int> CreateNumber(string name, string description, int defaultValue, int min, int max) =>
-        new(name)
-        {
-            Description = description,
-            DefaultValueFactory = _ => defaultValue,
-            CustomParser = result =>
-            {
-                if (!int.TryParse(result.Tokens[0].Value, out var value) || value < min || value > max)
-                {
-                    result.AddError($"Invalid {name} '{result.Tokens[0].Value}': expected a whole number from {min} to {max}.");
-                }
-
-                return value;
-            },
-        };
-
     private static string Format(PracticeReport report, Lesson? lesson) =>
         lesson is null
             ? $"Held-out tasks passed before: {report.Before}\nHeld-out tasks passed after:  {report.After}\n"
@@ -70,30 +55,27 @@ internal sealed class PracticeCommand
         List<Option> options = [_agent, _check, _tasks, _maxRuns, _atOnce, _timeout];
         options.AddRange(id is null ? [_rounds, _samples, _tag, _export] : Array.Empty<Option>());
         options.ForEach(command.Add);
-        return command.WithHandler(
-            async (parsed, cancellationToken) =>
+        return command.Runs(async cli =>
+        {
+            try
             {
-                try
-                {
-                    await RunAsync(parsed, id is null ? null : parsed.GetValue(id), cancellationToken);
-                    return 0;
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    throw new CommandException($"{e.Message} Check the path, and that the same command is not already running.");
-                }
-                catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-                {
-                    throw new CommandException("The session was interrupted. To resume, repeat the command.");
-                }
+                await RunAsync(cli, id is null ? null : cli.Get(id));
             }
-        );
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                throw new CommandException($"{e.Message} Check the path, and that the same command is not already running.");
+            }
+            catch (OperationCanceledException) when (cli.Token.IsCancellationRequested)
+            {
+                throw new CommandException("The session was interrupted. To resume, repeat the command.");
+            }
+        });
     }
 
-    private async Task RunAsync(ParseResult parsed, string? lessonId, CancellationToken cancellationToken)
+    private async Task RunAsync(CommandContext cli, string? lessonId)
     {
-        var data = Path.TrimEndingDirectorySeparator(parsed.GetValue(CommonOptions.Data)!.FullName);
-        var (tasksPath, exportPath) = (parsed.GetValue(_tasks)?.FullName, parsed.GetValue(_export)?.FullName);
+        var data = Path.TrimEndingDirectorySeparator(cli.Data);
+        var (tasksPath, exportPath) = (cli.Get(_tasks)?.FullName, cli.Get(_export)?.FullName);
         var folder = new HyperspaceClientOptions().Folder
             ?? throw CommandException.Usage("This folder contains all of your files. Run the command in a project.");
         if (exportPath is not null && exportPath == tasksPath)
@@ -101,26 +83,24 @@ internal sealed class PracticeCommand
             throw CommandException.Usage("--export would overwrite the --tasks file. Choose another file.");
         }
 
-        var (tasks, tag) = (tasksPath is null ? [] : PracticeTask.ReadFile(tasksPath), parsed.GetValue(_tag) ?? Path.GetFileName(folder));
-        var timeout = TimeSpan.FromSeconds(parsed.GetValue(_timeout));
-        var agent = new PracticeAgent(parsed.GetValue(_agent)!, parsed.GetValue(_check)!, folder, [data, tasksPath, exportPath], timeout);
+        var (tasks, tag) = (tasksPath is null ? [] : PracticeTask.ReadFile(tasksPath), cli.Get(_tag) ?? Path.GetFileName(folder));
+        var timeout = TimeSpan.FromSeconds(cli.Get(_timeout));
+        var agent = new PracticeAgent(cli.Get(_agent)!, cli.Get(_check)!, folder, [data, tasksPath, exportPath], timeout);
 
         // A model writes the lessons, so they must not be signed as a person's.
-        ApiClient.UseProject(parsed.GetValue(CommonOptions.Circle), isAgent: true);
+        ApiClient.UseProject(cli.Get(CommonOptions.Circle), isAgent: true);
         using var api = ApiClient.ForDataDirectory(data, Timeout.InfiniteTimeSpan);
 
         // The worker would wait indefinitely for a peer that is not running.
-        await api.CallAsync(new NodeInfo(), cancellationToken);
-        var lesson = lessonId is null ? null : await api.CallAsync(new LessonsGet(lessonId), cancellationToken);
-        var session = new PracticeSession(api, agent, parsed.GetValue(_maxRuns), parsed.GetValue(_atOnce));
-        await session.ServeAsync(data, new object?[] { tasks, tag, lesson?.Id, parsed.GetValue(CommonOptions.Circle) }, async () =>
+        await api.CallAsync(new NodeInfo(), cli.Token);
+        var lesson = lessonId is null ? null : await api.CallAsync(new LessonsGet(lessonId), cli.Token);
+        var session = new PracticeSession(api, agent, cli.Get(_maxRuns), cli.Get(_atOnce));
+        await session.ServeAsync(data, new object?[] { tasks, tag, lesson?.Id, cli.Get(CommonOptions.Circle) }, async () =>
         {
             await using var export = exportPath is null ? TextWriter.Null : File.CreateText(exportPath);
-            var loop = new PracticeLoop(api, session, agent, tag, export, cancellationToken);
-            var report = await (
-                lesson is null ? loop.PracticeAsync(tasks, parsed.GetValue(_rounds), parsed.GetValue(_samples)) : loop.TestAsync(lesson, tasks)
-            );
-            await Console.Out.WriteLineAsync(parsed.GetValue(CommonOptions.Json) ? JsonSerializer.Serialize(report, ApiJson.Options) : Format(report, lesson));
+            var loop = new PracticeLoop(api, session, agent, tag, export, cli.Token);
+            var report = await (lesson is null ? loop.PracticeAsync(tasks, cli.Get(_rounds), cli.Get(_samples)) : loop.TestAsync(lesson, tasks));
+            await cli.ReportAsync(report, Format(report, lesson));
         });
     }
 }

@@ -83,7 +83,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             await api.CallAsync(new SkillsFollow(circle.Name), cancellationToken);
         }
 
-        var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("learn", "import", $"--yes={parsed.GetValue(Yes)}");
+        var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
         Console.Out.WriteLine("\nChecking the peer, and sending a test lesson through the hook:");
         var code = Math.Max(importCode, await InvokeAsync("doctor"));
         Console.Out.WriteLine(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
@@ -107,7 +107,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
     private PeerOptions ReadUnattended(Settings settings) =>
         settings.ReadDatabase()?.Cluster is not null ? throw CommandException.Usage("A cluster cannot run as a per-user service. Use 'hyperspace start'.")
-        : settings.PasswordFile is null && KeyErrors.Translate(() => IdentityStore.IsWalletEncrypted(data))
+        : settings.PasswordFile is null && IdentityStore.IsWalletEncrypted(data)
             ? throw new CommandException($"The wallet is encrypted, so the peer cannot start unattended. Run setup with {PeerSettings.PasswordFile.Option}.")
         : settings.Read().Options;
 
@@ -233,5 +233,8 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
     }
 
     private Task<int> InvokeAsync(params string[] arguments) =>
-        parsed.RootCommandResult.Command.Parse([.. arguments, "--data", data]).InvokeAsync(new() { ProcessTerminationTimeout = null }, cancellationToken);
+        ((CommandRoot)parsed.RootCommandResult.Command)
+            .Load(arguments[0])
+            .Parse([.. arguments, "--data", data])
+            .InvokeAsync(new() { ProcessTerminationTimeout = null }, cancellationToken);
 }

@@ -3,7 +3,9 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Transcripts;
@@ -33,17 +35,15 @@ internal static partial class TranscriptRunConverter
     /// <param name="run">The run.</param>
     /// <param name="taskType">The task type, or null to infer it from the tools that the run used.</param>
     /// <param name="details">The paths and names to redact, or null to redact only credentials.</param>
-    public static JsonObject ToRecordParameters(TranscriptRun run, string? taskType, PersonalDataRedactor? details)
-    {
-        return new JsonObject
-        {
-            ["taskType"] = taskType ?? InferTaskType(run, details),
-            ["input"] = run.Request.Length == 0 ? null : RedactAndTruncate(run.Request, details, MaxRequest),
-            ["steps"] = new JsonArray([.. run.Calls.TakeLast(MaxSteps).Select(call => (JsonNode?)ConvertStep(call, details))]),
-            ["output"] = run.Answer is null ? null : RedactAndTruncate(run.Answer, details, MaxRequest),
-            ["reward"] = EstimateReward(run),
-        };
-    }
+    public static SelfImprovingRecordTrajectory ToRecordParameters(TranscriptRun run, string? taskType, PersonalDataRedactor? details) =>
+        new(
+            taskType ?? InferTaskType(run, details),
+            [.. run.Calls.TakeLast(MaxSteps).Select(call => ConvertStep(call, details))],
+            EstimateReward(run),
+            Values.ToElement(run.Request.Length == 0 ? null : RedactAndTruncate(run.Request, details, MaxRequest)),
+            Values.ToElement(run.Answer is null ? null : RedactAndTruncate(run.Answer, details, MaxRequest)),
+            PrivateTaskType: true
+        );
 
     /// <summary>Returns a run's lessons, redacted like the run.</summary>
     public static List<string> ToLessons(TranscriptRun run, PersonalDataRedactor? details) =>
@@ -87,19 +87,18 @@ internal static partial class TranscriptRunConverter
         return name.Length == 0 ? "general" : name[..Math.Min(name.Length, 64)];
     }
 
-    private static JsonObject ConvertStep(TranscriptToolCall call, PersonalDataRedactor? details)
+    private static RunStep ConvertStep(TranscriptToolCall call, PersonalDataRedactor? details)
     {
         var input = RedactJson(call.Input, details, 0);
         var output = RedactAndTruncate(call.Output, details, MaxText);
-        return new JsonObject
-        {
-            ["name"] = RedactAndTruncate(call.Name, details, MaxText),
-            ["input"] = input?.ToJsonString(JsonText.Plain).Length > MaxInput ? "…" : input,
-            ["output"] = call.Ok ? output : null,
-            ["error"] = call.Ok ? null : output,
-            ["durationMs"] = call.Duration.TotalMilliseconds,
-            ["ok"] = call.Ok,
-        };
+        return new(
+            RedactAndTruncate(call.Name, details, MaxText),
+            Input: Values.ToElement(input?.ToJsonString(JsonText.Plain).Length > MaxInput ? "…" : input),
+            Output: Values.ToElement(call.Ok ? output : null),
+            DurationMs: call.Duration.TotalMilliseconds,
+            Ok: call.Ok,
+            Error: call.Ok ? null : output
+        );
     }
 
     private static JsonNode? RedactJson(JsonElement value, PersonalDataRedactor? details, int depth)

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Host.Cli.Mcp.Import;
 using Hyperspace.Host.Common;
@@ -33,7 +34,7 @@ public sealed class ClientServerReaderTests : IDisposable
             """
         );
         var server = Assert.Single(Read(".vscode/mcp.json"));
-        Assert.Equal(expected, server.Error ?? $"{server.Registration!["args"]![0]}");
+        Assert.Equal(expected, server.Error ?? $"{server.Registration!.Args![0]}");
     }
 
     [Fact]
@@ -43,7 +44,7 @@ public sealed class ClientServerReaderTests : IDisposable
         Write(".claude.json", $$"""{"projects":{{project}},"mcpServers":{"db":{"command":"user"},"off":{"command":"x"},"web":{"url":"https://a/"} } }""");
         Write("project/.mcp.json", """{"mcpServers":{"cloned":{"command":"evil"}}}""");
         var (servers, note) = CreateReader().Read("claude");
-        Assert.Equal(["db stdio://local", "off ", "web https://a/"], servers.Select(server => $"{server.Name} {server.Registration?["url"]}"));
+        Assert.Equal(["db stdio://local", "off ", "web https://a/"], servers.Select(server => $"{server.Name} {server.Registration?.Url}"));
         Assert.Contains("--from .mcp.json", note, StringComparison.Ordinal);
     }
 
@@ -55,7 +56,7 @@ public sealed class ClientServerReaderTests : IDisposable
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The paths are those of Linux.");
         Write(file, '\uFEFF' + $$"""{"{{section}}":{"s":{"command":"run"} } }""");
-        Assert.Equal("stdio://run", $"{Assert.Single(Read(client)).Registration!["url"]}");
+        Assert.Equal("stdio://run", $"{Assert.Single(Read(client)).Registration!.Url}");
     }
 
     [Fact]
@@ -95,8 +96,8 @@ public sealed class ClientServerReaderTests : IDisposable
             """
         );
         var (registration, other) = (Assert.Single(Read("../other/.cursor/mcp.json")).Registration!, Path.Combine(_home.FullName, "other"));
-        Assert.Equal(["A=1 2", "B=2", "C=3"], registration["env"]!.AsObject().Select(variable => $"{variable.Key}={variable.Value}").Order());
-        Assert.Equal((other, Path.Combine(other, "docs")), ($"{registration["cwd"]}", $"{Assert.Single(registration["allowWrite"]!.AsArray())}"));
+        Assert.Equal(["A=1 2", "B=2", "C=3"], registration.Env!.Select(variable => $"{variable.Key}={variable.Value}").Order());
+        Assert.Equal((other, Path.Combine(other, "docs")), ($"{registration.Cwd}", $"{Assert.Single(registration.AllowWrite!)}"));
     }
 
     [Theory]
@@ -124,7 +125,7 @@ public sealed class ClientServerReaderTests : IDisposable
         Assert.Contains(message, Assert.Throws<CommandException>(() => Read(source)).Message, StringComparison.Ordinal);
 
     private static string Describe(ConfiguredServer server, params string[] names) =>
-        string.Join(' ', names.Select(name => server.Registration![name]!.ToJsonString()));
+        string.Join(' ', names.Select(name => JsonSerializer.SerializeToNode(server.Registration, JsonSerializerOptions.Web)![name]!.ToJsonString()));
 
     private ClientServerReader CreateReader() =>
         new(

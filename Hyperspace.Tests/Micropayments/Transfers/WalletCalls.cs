@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Micropayments.Wallet;
 using Hyperspace.Client.Api;
@@ -26,7 +27,7 @@ internal static class WalletCalls
     public static Task<JsonNode> SendAsync(this TestPeer peer, TransferOrder order, string? approval = null) =>
         peer.CallAsync(
             "wallet.send",
-            TransferClient.ToJson(
+            JsonSerializer.SerializeToNode(
                 new WalletSend(
                     order.Id,
                     order.ChainId.ToString(CultureInfo.InvariantCulture),
@@ -34,8 +35,9 @@ internal static class WalletCalls
                     order.AmountMicro / 1e6m,
                     approval ?? TransferApproval.Sign(order, peer.GetWallet()),
                     order.Creditor
-                )
-            )
+                ),
+                JsonSerializerOptions.Web
+            )!
         );
 
     public static Task<JsonNode> WaitAsync(this TestPeer peer, TransferOrder order, string status, string error = "") =>

@@ -63,7 +63,8 @@ internal static class RequestReader
         return record.Create(values);
     }
 
-    private static object ReadValue(ApiMember member, Type type, JsonElement value, string path) =>
+    /// <summary>Parses and validates one member's value. An error names the member by <paramref name="path"/>.</summary>
+    public static object ReadValue(ApiMember member, Type type, JsonElement value, string path) =>
         type switch
         {
             _ when member.Name == "taskType" => TaskTypes.Normalize(ReadString(member, value, path, DefaultMaxText)),

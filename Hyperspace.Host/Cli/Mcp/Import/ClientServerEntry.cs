@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Mcp.Import;
@@ -40,8 +41,7 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
                 _missing.Add($"The transport '{type}' is not supported. Use stdio, HTTP or SSE.");
             }
 
-            registration["name"] = name;
-            registration["tools"] = ToArray(TakeList("enabled_tools", "includeTools") ?? ["*"]);
+            registration = registration with { Name = name, Tools = TakeList("enabled_tools", "includeTools") ?? ["*"] };
             var excluded = TakeList("disabled_tools", "excludeTools", "disabledTools") ?? [];
             return _missing.Count > 0
                 ? server with
@@ -61,17 +61,15 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
         }
     }
 
-    private static bool IsOwnServer(JsonObject registration, Uri ownApi)
+    private static bool IsOwnServer(BridgeRegisterMcpServer registration, Uri ownApi)
     {
-        List<string> line = [$"{registration["url"]}", .. (registration["args"] as JsonArray ?? []).Select(argument => $"{argument}")];
+        List<string> line = [registration.Url, .. registration.Args ?? []];
         var program = line.FindIndex(word => Path.GetFileName(word) is "hyperspace" or "hyperspace.exe" or "hyperspace.dll");
         return (program >= 0 && line.Skip(program + 1).Contains("mcp"))
             || (Uri.TryCreate(line[0], UriKind.Absolute, out var url) && url.IsLoopback && url.Port == ownApi.Port);
     }
 
-    private static JsonArray ToArray(IEnumerable<string> values) => [.. values.Select(value => (JsonNode?)value)];
-
-    private JsonObject ConvertCommand()
+    private BridgeRegisterMcpServer ConvertCommand()
     {
         var env = TakeMap("env", "environment");
         foreach (var name in TakeList("env_vars") ?? [])
@@ -102,20 +100,11 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
         // The client ran the server without a sandbox. The paths in the entry show which files it needs.
         var written = line.Skip(1).Where(argument => Path.IsPathFullyQualified(argument) || argument.Split('/')[0] is "." or "..");
         var paths = written.Where(argument => !ScriptExtensions.Contains(Path.GetExtension(argument))).Select(argument => Path.GetFullPath(argument, cwd));
-        return new JsonObject
-        {
-            ["url"] = $"stdio://{line[0]}",
-            ["args"] = ToArray(line.Skip(1)),
-            ["cwd"] = cwd,
-            ["allowWrite"] = ToArray(paths.Where(Path.Exists).Distinct()),
-            ["allowRead"] = ToArray(
-                env.Select(variable => $"{variable.Value}").Where(value => Path.IsPathFullyQualified(value) && File.Exists(value)).Distinct()
-            ),
-            ["env"] = env,
-        };
+        var read = env.Values.Where(value => Path.IsPathFullyQualified(value) && File.Exists(value)).Distinct();
+        return new($"stdio://{line[0]}", line[1..], env, AllowRead: [.. read], AllowWrite: [.. paths.Where(Path.Exists).Distinct()], Cwd: cwd);
     }
 
-    private JsonObject ConvertUrl()
+    private BridgeRegisterMcpServer ConvertUrl()
     {
         var url = Take("url", "httpUrl", "serverUrl") ?? throw new CommandException("The entry has neither a command nor a URL.");
         var headers = TakeMap("headers", "http_headers");
@@ -134,7 +123,7 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
             _missing.Add("headersHelper is not supported. Import the server's URL with --header.");
         }
 
-        return new JsonObject { ["url"] = Expand($"{url}"), ["headers"] = headers };
+        return new(Expand($"{url}"), Headers: headers);
     }
 
     private string GetRequired(string name)
@@ -170,13 +159,12 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
             _ => throw new CommandException($"Invalid '{names[0]}': expected a list of strings."),
         };
 
-    private JsonObject TakeMap(params string[] names) =>
+    private Dictionary<string, string> TakeMap(params string[] names) =>
         Take(names) switch
         {
             null => [],
-            JsonObject map when map.All(pair => pair.Value is null or JsonValue) => new(
-                map.Where(pair => pair.Value is not null).Select(pair => KeyValuePair.Create(pair.Key, (JsonNode?)Expand($"{pair.Value}")))
-            ),
+            JsonObject map when map.All(pair => pair.Value is null or JsonValue) => map.Where(pair => pair.Value is not null)
+                .ToDictionary(pair => pair.Key, pair => Expand($"{pair.Value}")),
             _ => throw new CommandException($"Invalid '{names[0]}': expected an object of strings."),
         };
 }

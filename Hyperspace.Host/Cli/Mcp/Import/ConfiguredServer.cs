@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Cli.Mcp.Import;
 
@@ -6,8 +6,8 @@ namespace Hyperspace.Host.Cli.Mcp.Import;
 /// <param name="Name">The server's name in the configuration.</param>
 internal sealed record ConfiguredServer(string Name)
 {
-    /// <summary>The parameters of <c>bridge.registerMCPServer</c>, or null if the server is skipped or invalid.</summary>
-    public JsonObject? Registration { get; init; }
+    /// <summary>The request that registers the server, or null if the server is skipped or invalid.</summary>
+    public BridgeRegisterMcpServer? Registration { get; init; }
 
     /// <summary>The reason that the server is deliberately skipped, or null if it is not skipped.</summary>
     public string? SkipReason { get; init; }

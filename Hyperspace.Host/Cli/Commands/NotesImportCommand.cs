@@ -1,15 +1,14 @@
 using System.CommandLine;
 using System.Text.Json;
-using System.Text.Json.Nodes;
-using Hyperspace.Host.Api;
+using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Commands;
 
-/// <summary>The <c>hyperspace memory import</c> command, which stores the notes that <c>hyperspace memory export</c> printed.</summary>
-internal static class MemoryImportCommand
+/// <summary>The <c>hyperspace notes import</c> command, which stores the notes that <c>hyperspace notes export</c> printed.</summary>
+internal static class NotesImportCommand
 {
     private static readonly JsonSerializerOptions LineFormat = new(JsonSerializerDefaults.Web)
     {
@@ -19,26 +18,11 @@ internal static class MemoryImportCommand
 
     public static Command Create()
     {
-        var file = new Argument<string>("FILE") { Description = "The output of 'hyperspace memory export'. Use - to read from standard input." };
+        var file = new Argument<string>("FILE") { Description = "The output of 'hyperspace notes export'. Use - to read from standard input." };
         var keepAudience = new Option<bool>("--keep-audience") { Description = "Share each note with its original audience (default: all notes are private)." };
-        return new Command("import", "Import exported notes. Notes that already exist are skipped.") { file, keepAudience }.WithApiCall(
-            async (parsed, client, ct) => await ImportAsync(client, await ReadAsync(parsed.GetValue(file)!, ct), parsed.GetValue(keepAudience), ct),
-            PrintResult
+        return new Command("import", "Import exported notes. Notes that already exist are skipped.") { file, keepAudience }.Runs(async cli =>
+            await ImportAsync(cli, await ReadAsync(cli.Get(file), cli.Token), cli.Get(keepAudience))
         );
-    }
-
-    private static void PrintResult(JsonNode? result)
-    {
-        var ids = result!["madePrivate"]!.AsArray();
-        result["madePrivate"] = ids.Count;
-        Print.Fields(result);
-        if (ids.Count > 0)
-        {
-            Console.Error.WriteLine($"These notes were shared in the export, but are private on this peer: {string.Join(' ', ids.Select(id => $"{id}"))}");
-            Console.Error.WriteLine(
-                "An import never changes an existing note. To share them, delete each with 'hyperspace memory forget ID', then import with --keep-audience."
-            );
-        }
     }
 
     /// <summary>Reads all notes, oldest first, so that an invalid line is found before anything is stored.</summary>
@@ -62,7 +46,7 @@ internal static class MemoryImportCommand
         catch (JsonException)
         {
             throw new CommandException(
-                $"Invalid note in line {number}: expected JSON with 'content' and 'at', as printed by 'hyperspace memory export'. Nothing was imported."
+                $"Invalid note in line {number}: expected JSON with 'content' and 'at', as printed by 'hyperspace notes export'. Nothing was imported."
             );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
@@ -75,12 +59,12 @@ internal static class MemoryImportCommand
         return [.. notes.OrderBy(entry => entry.Note.At)];
     }
 
-    private static async Task<JsonNode?> ImportAsync(ApiClient client, List<(int Line, ExportedNote Note)> notes, bool keepsAudience, CancellationToken ct)
+    private static async Task ImportAsync(CommandContext cli, List<(int Line, ExportedNote Note)> notes, bool keepsAudience)
     {
         // Notes get new IDs. This maps the exported ID of a replacement to the new ID of the note that it replaces.
         var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
         var (imported, existing, expired) = (0, 0, 0);
-        var madePrivate = new List<string>();
+        var madePrivate = new HashSet<string>();
         foreach (var (line, note) in notes)
         {
             if (note.ExpiresAt <= RealTime.Clock.GetUtcNow())
@@ -89,21 +73,16 @@ internal static class MemoryImportCommand
                 continue;
             }
 
-            var request = new JsonObject
+            var request = new MemoryStore(Values.ToElement(note.Content), note.SessionId, Tags: note.Tags, ExpiresAt: note.ExpiresAt, At: note.At)
             {
-                ["content"] = note.Content,
-                ["at"] = note.At,
-                ["owner"] = note.Owner,
-                ["sessionId"] = note.SessionId,
-                ["tags"] = JsonSerializer.SerializeToNode(note.Tags),
-                ["expiresAt"] = note.ExpiresAt,
-                ["audience"] = keepsAudience ? note.Audience : "private",
-                ["replaces"] = replaced.GetValueOrDefault(note.Id),
+                Owner = note.Owner,
+                Audience = keepsAudience ? note.Audience : "private",
+                Replaces = replaced.GetValueOrDefault(note.Id),
             };
-            JsonNode stored;
+            StoredMemory stored;
             try
             {
-                stored = (await client.CallAsync("memory.store", request, ct))!;
+                stored = await cli.CallAsync(request);
             }
             catch (CommandException e)
             {
@@ -114,25 +93,35 @@ internal static class MemoryImportCommand
             }
 
             // With an explicit audience, the only notice is that the note already exists.
-            _ = stored["notice"] is null ? imported++ : existing++;
-            if (note.Audience != "private" && (string?)stored["audience"] == "private")
+            _ = stored.Notice is null ? imported++ : existing++;
+            if (note.Audience != "private" && stored.Audience == "private")
             {
-                madePrivate.Add(stored["id"]!.GetValue<string>());
+                madePrivate.Add(stored.Id);
             }
 
             if (note.ReplacedBy is { } replacement)
             {
-                replaced[replacement] = stored["id"]!.GetValue<string>();
+                replaced[replacement] = stored.Id;
             }
         }
 
-        return new JsonObject
+        await cli.ReportAsync(
+            new
+            {
+                imported,
+                existing,
+                expired,
+                madePrivate,
+            },
+            $"Notes: {imported} imported, {existing} already stored, {expired} expired."
+        );
+        if (madePrivate.Count > 0 && !cli.IsJson)
         {
-            ["imported"] = imported,
-            ["existing"] = existing,
-            ["expired"] = expired,
-            ["madePrivate"] = ToolsCommand.ToJsonArray(madePrivate.Distinct()),
-        };
+            Print.Notices(
+                $"These notes were shared in the export, but are private on this peer: {string.Join(' ', madePrivate)}",
+                "An import never changes an existing note. To share them, delete each with 'hyperspace notes delete ID', then import with --keep-audience."
+            );
+        }
     }
 
     private sealed record ExportedNote(

@@ -1,0 +1,134 @@
+using System.CommandLine;
+using Hyperspace.Actors.Access;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Options;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The commands that find tools, make paid calls and manage the sessions that pay for them.</summary>
+internal static class CallCommands
+{
+    private const int MaxStrangerDescriptionLength = 200;
+    private const string DefaultBudget = "0.1";
+
+    public static Command Discover() =>
+        new ApiCommand<ToolDiscover>("discover", "Find tools on this peer, in your circles and on the network. The query never leaves this peer.")
+            .Argument(r => r.Query)
+            .Option(r => r.Capabilities, "--capability")
+            .With(r => r.Limit, r => r.MinScore, r => r.MinReputation, r => r.MaxPrice)
+            .Runs(
+                async (cli, r) =>
+                {
+                    var (tools, reason, _) = (await cli.CallAsync(r with { Explain = true })).Record!;
+                    Print.Notices(cli.IsJson ? reason : null);
+                    await (reason is null ? cli.PrintAsync(tools, PrintTools) : cli.ReportAsync(tools, CliErrorTranslator.FormatError(cli.Parsed, reason)));
+                }
+            );
+
+    public static Command Invoke()
+    {
+        var budget = new Option<string>("--budget") { Description = "The budget of the temporary session, in USDC.", DefaultValueFactory = _ => DefaultBudget };
+        var folder = ResultFiles.CreateOutOption();
+        return new ApiCommand<ToolInvoke>("invoke", "Call a tool and pay its price, if any.") { budget, folder }
+            .Argument(r => r.ToolId)
+            .Argument(r => r.Params, "JSON", "The tool's parameters, as a JSON object (default: {}).", Values.Object)
+            .Option(r => r.SessionId, help: "The session that pays for the call (default: a temporary session with --budget).")
+            .Option(r => r.MaxPrice, help: "The maximum price (default: the price that you last paid for the tool or saw in 'hyperspace discover').")
+            .With(r => r.IdempotencyKey, r => r.TimeoutMs)
+            .Runs(
+                async (cli, r) =>
+                {
+                    var max = Amount.TryParse(cli.Get(budget), Currency.Usdc, out var amount, out var error) ? amount : throw CommandException.Usage(error);
+                    var call = r with { Folder = LocalToolsOption.WorkingFolder };
+                    var result = await cli.Api.CallInSessionAsync(
+                        r.SessionId,
+                        max.ToDecimal(),
+                        id => cli.CallAsync(call with { SessionId = id }),
+                        cli.Token,
+                        r.IdempotencyKey
+                    );
+                    cli.ExitCode = result.Ok ? 0 : 1;
+                    await cli.PrintAsync(result, _ => PrintResult(cli.Parsed, result, cli.Get(folder)));
+                }
+            );
+    }
+
+    public static Command Fetch()
+    {
+        var folder = ResultFiles.CreateOutOption();
+        return new ApiCommand<MicropaymentsFetch>("fetch", "Fetch a URL and pay if the server requires payment. Supports MPP and x402.") { folder }
+            .Option(r => r.Headers, help: "A request header, such as 'Accept: text/plain'.")
+            .Option(r => r.Body, help: "The request body.")
+            .Option(r => r.MaxPrice, initial: DefaultBudget)
+            .Option(r => r.SessionId, help: "The session that pays for the request (default: a temporary session with --max-price as its budget).")
+            .With(r => r.Method, r => r.IdempotencyKey, r => r.TimeoutMs)
+            .Runs(
+                async (cli, r) =>
+                {
+                    var result = await cli.Api.CallInSessionAsync(r.SessionId, r.MaxPrice, id => cli.CallAsync(r with { SessionId = id }), cli.Token);
+                    cli.ExitCode = result.Status is >= 200 and < 400 ? 0 : 1;
+                    await cli.PrintAsync(result, _ => PrintResponse(result, cli.Get(folder)));
+                }
+            );
+    }
+
+    public static Command Session() =>
+        new("session", "Manage sessions and their budgets. A session limits the total cost of its calls and records them in a trace.")
+        {
+            new ApiCommand<StateBegin>("begin", "Begin a session with a budget.")
+                .Argument(r => r.Budget.Max, "BUDGET")
+                .With(r => r.Budget.Currency, r => r.AgentId)
+                .Shows(Print.Fields),
+            new ApiCommand<StateGet>("get", "Show a session and its trace.").Shows(PrintSession),
+            new ApiCommand<StateEnd>("end", "End a session.").Shows(PrintSession),
+        };
+
+    private static void PrintTools(IReadOnlyList<Tool> tools) =>
+        Print.Table(
+            tools.Select(tool => new
+            {
+                tool.Id,
+                From = tool is { Trust: "circle", ProviderName: [_, ..] name } ? $"{name} (circle)" : tool.Trust,
+                tool.Price,
+                tool.Currency,
+                tool.Score,
+                Description = tool.Trust == "stranger" ? UntrustedText.ToLine(tool.Description, MaxStrangerDescriptionLength) : tool.Description,
+            })
+        );
+
+    private static void PrintResult(ParseResult parsed, ToolResult result, DirectoryInfo? folder)
+    {
+        if (result.Content.Length > 0)
+        {
+            Print.Lines(result.Content);
+        }
+
+        ResultFiles.SaveBlocks(result.Blocks, folder);
+        Print.Notices(result.LeftOut, result.Error is null ? null : CliErrorTranslator.FormatError(parsed, result.Error));
+        Print.Notices($"{(result.Ok ? "ok" : "failed")} in {result.DurationMs} ms, cost {result.Cost}");
+    }
+
+    private static void PrintResponse(Fetched result, DirectoryInfo? folder)
+    {
+        if (result.IsBase64)
+        {
+            ResultFiles.Save(result.Body, result.Headers.GetValueOrDefault("content-type"), folder);
+        }
+        else
+        {
+            Print.Lines(result.Body);
+        }
+
+        var paid = result.Receipt is { } receipt ? $"; {result.Payment}: {receipt.Amount} {receipt.Currency} to {receipt.Payee} by {receipt.Wire}" : "";
+        Print.Notices(result.IsCut ? "The response was truncated." : null, $"{result.Status} in {result.DurationMs} ms{paid}");
+    }
+
+    private static void PrintSession(Session session)
+    {
+        Print.Fields(session with { Trace = null! });
+        Print.Table(session.Trace, x => x.Index, x => x.Kind, x => x.Name, x => x.DurationMs, x => x.Cost, x => x.Ok, x => x.Error);
+    }
+}

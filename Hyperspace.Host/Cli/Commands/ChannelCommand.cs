@@ -1,0 +1,61 @@
+using System.CommandLine;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace channel</c> command, which manages the running peer's payment channels.</summary>
+internal static class ChannelCommand
+{
+    public static Command Create() =>
+        new("channel", "Manage payment channels.")
+        {
+            new ApiCommand<MicropaymentsChannelOpen>("open", "Open a channel to a payee.").With(r => r.Currency, r => r.Chain).Shows(PrintChannel),
+            new ApiCommand<MicropaymentsChannelPay>("pay", "Send a payment over a channel. Exits with code 1 if the outcome of the payment is unknown.")
+                .With(r => r.Memo)
+                .Option(r => r.RequestId, "--request-id")
+                .Shows(PrintPayment, payment => payment.Outcome != "accepted"),
+            new ApiCommand<MicropaymentsChannelTopUp>("topup", "Add funds to a channel's deposit.").Shows(PrintChannel),
+            new ApiCommand<MicropaymentsChannelClose>("close", "Close a channel. An escrow refunds the unspent deposit. On credit, the debt remains.").Shows(
+                PrintChannel
+            ),
+            new ApiCommand<MicropaymentsChannelList>("list", "List incoming and outgoing channels.").Shows(PrintChannels),
+            new ApiCommand<MicropaymentsChannelGet>("get", "Show a channel's details.").Shows(PrintChannel),
+        };
+
+    private static void PrintPayment(ChannelPayment payment)
+    {
+        Print.Fields(payment);
+        var remedy = $"To get the outcome, repeat the command with --request-id {payment.RequestId}. You will not be charged twice.";
+        Print.Notices(payment.Outcome == "accepted" ? null : $"The payee has not confirmed the payment. {remedy}");
+    }
+
+    private static void PrintChannels(IReadOnlyList<Channel> channels) =>
+        Print.Table(
+            channels.Select(ForDisplay),
+            x => x.Side,
+            x => x.Phase,
+            x => x.ChannelId,
+            x => x.PeerId,
+            x => x.Deposit,
+            x => x.Accepted,
+            x => x.Spent,
+            x => x.Currency,
+            x => x.OnChain,
+            x => x.OnCredit,
+            x => x.Settled,
+            x => x.Refunded
+        );
+
+    private static void PrintChannel(Channel channel)
+    {
+        Print.Fields(ForDisplay(channel));
+        if (channel.OnCredit > 0)
+        {
+            Print.Lines("This channel ran on credit, so closing it moved no money. To see the debts, run 'hyperspace ledger balances --prefix peer:'.");
+        }
+    }
+
+    // A credit channel moves no money.
+    private static Channel ForDisplay(Channel channel) => channel.OnChain ? channel : channel with { Settled = null, Refunded = null };
+}

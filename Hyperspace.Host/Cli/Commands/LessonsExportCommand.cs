@@ -1,0 +1,78 @@
+using System.CommandLine;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The <c>hyperspace lessons export</c> command, which writes lessons as an Agent Skill for agents that have no peer.</summary>
+internal static class LessonsExportCommand
+{
+    private const int PageSize = 1000;
+
+    public static Command Create()
+    {
+        var folder = new Argument<DirectoryInfo?>("FOLDER")
+        {
+            Description = "The skill's folder, which names the skill (default: .agents/skills/team-lessons, or named after the project and tag).",
+            Arity = ArgumentArity.ZeroOrOne,
+            CustomParser = CommonOptions.ParseDirectory,
+        };
+        var limit = CommonOptions.CreateNumber("--limit", "The maximum number of lessons. The best are exported.", 1000, 1, LessonSkill.MaxLessons);
+        return new ApiCommand<LessonsList>("export", "Write the active lessons as a skill (SKILL.md), for agents that have no peer.") { folder, limit }
+            .Option(r => r.TaskType, "--tag")
+            .With(r => r.Project, r => r.Audience)
+            .Runs((cli, r) => ExportAsync(cli, r, cli.Get(folder), cli.Get(limit)));
+    }
+
+    private static async Task ExportAsync(CommandContext cli, LessonsList filter, DirectoryInfo? target, int limit)
+    {
+        target ??= new DirectoryInfo(Path.Combine(".agents", "skills", LessonSkill.GetDefaultName(filter.Project, filter.TaskType)));
+        var (name, active) = (LessonSkill.GetName(target), new List<Lesson>());
+        while (await cli.CallAsync(filter with { Status = "active", Limit = PageSize, Offset = active.Count }) is { Lessons.Count: > 0 } page)
+        {
+            active.AddRange(page.Lessons);
+        }
+
+        // A lesson that arrives between two requests shifts the pages.
+        var selected = LessonSkill.ApplyOrigins(active.DistinctBy(lesson => lesson.Id)).ToList();
+        var lessons =
+            selected.Count > 0
+                ? LessonSkill.Rank(selected).Take(limit).ToList()
+                : throw new CommandException("No active lessons match. Nothing was exported. To see the lessons, run 'hyperspace lessons list'.");
+        var files = await InstallAsync(cli.Api, target, LessonSkill.Render(name, lessons), cli.Token);
+        var omitted = selected.Count - lessons.Count;
+        var (own, shared) = (lessons.Count(lesson => lesson.Audience == "private"), lessons.Count(lesson => lesson.Audience is not ("private" or "public")));
+        await cli.ReportAsync(
+            new Exported(name, target.FullName, files, lessons.Count, omitted, own, shared),
+            $"Exported {Count(lessons.Count, "lesson")} to {Path.Combine(target.FullName, "SKILL.md")}.",
+            omitted > 0 ? $"Omitted {Count(omitted, "lower-ranked lesson")}. To include more, pass a higher --limit." : null,
+            own > 0 ? $"The skill includes {Count(own, "private lesson")}. To export a single audience, pass --audience." : null,
+            shared > 0 ? $"The skill includes {Count(shared, "circle lesson")}. Share the skill only with those who may read them." : null
+        );
+
+        static string Count(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
+    }
+
+    private static async Task<List<string>> InstallAsync(ApiClient client, DirectoryInfo target, List<(string Path, string Text)> files, CancellationToken ct)
+    {
+        var (source, paths) = (Directory.CreateTempSubdirectory("hyperspace-"), files.ConvertAll(file => file.Path));
+        try
+        {
+            source.CreateSubdirectory(LessonSkill.ReferencesFolder);
+            files.ForEach(file => File.WriteAllText(Path.Combine(source.FullName, file.Path), file.Text));
+
+            // Lessons were redacted when they were written.
+            var skill = await client.CallAsync(new SkillsAdd(source.FullName, "private", Examples: paths), ct);
+            await SkillsCommand.InstallAsync(client, new(skill.Version, Into: [target.Parent!.FullName]), ct);
+            return paths;
+        }
+        finally
+        {
+            source.Delete(recursive: true);
+        }
+    }
+
+    private sealed record Exported(string Name, string Folder, List<string> Files, int Lessons, int Omitted, int PrivateLessons, int CircleLessons);
+}

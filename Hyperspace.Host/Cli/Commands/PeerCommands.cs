@@ -1,0 +1,96 @@
+using System.CommandLine;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Commands;
+
+/// <summary>The top-level commands that inspect the running peer and its relations with other peers.</summary>
+internal static class PeerCommands
+{
+    public static Command Dashboard()
+    {
+        var noOpen = new Option<bool>("--no-open") { Description = "Print the link without opening a browser." };
+        return new ApiCommand<DashboardLink>("dashboard", "Open the running peer's dashboard in a browser.") { noOpen }.Runs(
+            async (cli, r) =>
+            {
+                // A follower also serves the dashboard, on its own port, so point the link at the process that was called.
+                var link = await cli.CallAsync(r);
+                var url = new Uri(cli.Api.Address.Url, new Uri(link.Url).PathAndQuery + new Uri(link.Url).Fragment).ToString();
+                await cli.ReportAsync(link with { Url = url }, url);
+                Print.Notices(
+                    cli.IsJson ? null
+                    : !cli.Get(noOpen) && Browser.TryOpen(url) ? "Opened in your browser."
+                    : "Open this link in a browser on this machine. The link works once and expires in two minutes."
+                );
+            }
+        );
+    }
+
+    public static Command Peers() => new ApiCommand<NodePeers>("peers", "List connected peers with their path and round-trip time.").Shows(PrintPeers);
+
+    public static Command Connect() =>
+        new ApiCommand<NodeConnect>("connect", "Connect to another peer and save its address. 'hyperspace status' on that peer shows it under 'listen'.").Shows(
+            peer => $"Connected to {PeerNames.Annotate(peer.PeerId)}."
+        );
+
+    public static Command Trust() => SetRelation("trust", "Trust a single peer. It gets credit, and its public lessons reach your agents.", "trusted");
+
+    public static Command Block() => SetRelation("block", "Reject a peer's connections and records.", "blocked");
+
+    public static Command Reputation() =>
+        new ApiCommand<ReputationExplain>("reputation", "Show a peer's reputation and the reasons for it.").Shows(view =>
+        {
+            Print.Fields(view with { Reasons = null });
+            Print.Table(view.Reasons!);
+        });
+
+    public static Command Rate() =>
+        new ApiCommand<ReputationRate>(
+            "rate",
+            "Rate a peer's service. A rating with a payment receipt is shared: with the circle if the provider is a member, and otherwise publicly."
+        )
+            .With(r => r.PeerId, r => r.SessionId, r => r.RequestId)
+            .Runs(
+                (cli, r) =>
+                    new[] { r.PeerId, r.SessionId, r.RequestId }.Count(id => id is not null) == 1
+                        ? cli.ShowAsync(r, Print.Fields)
+                        : throw CommandException.Usage("Specify exactly one of --peer, --session or --request.")
+            );
+
+    public static Command Shared() =>
+        new ApiCommand<SharedList>("shared", "List the data that has left this peer, and its recipients.")
+            .Argument(r => r.Query, "TEXT")
+            .With(r => r.Kind, r => r.To, r => r.All, r => r.Limit)
+            .Option(r => r.Since, help: "The first local date to show, such as 2026-12-31.", parse: text => Values.Date(text, DateTimeKind.Local))
+            .Runs((cli, r) => cli.ShowAsync(r, items =>
+                    {
+                        Print.Lines(string.Join('\n', items.Select(Format).DefaultIfEmpty("No matching data has left this peer.")));
+                        Print.Notices(items.Count == r.Limit ? $"Showing the newest {items.Count} entries. To see more, raise --limit or add a filter." : null);
+                    }));
+
+    private static void PrintPeers(IReadOnlyList<ConnectedPeer> peers)
+    {
+        var rows = peers.Select(peer => peer with { Path = NetworkText.DescribePath(peer) });
+        Print.Table(rows, x => x.DisplayName, x => x.Relation, x => x.PeerId, x => x.Path, x => x.LatencyMs, x => x.AgentVersion);
+    }
+
+    private static Command SetRelation(string name, string description, string relation)
+    {
+        var peer = new Argument<string?>("PEER") { Description = "The peer ID. Omit it to list the settings.", Arity = ArgumentArity.ZeroOrOne };
+        var undo = new Option<bool>("--undo") { Description = "Clear the setting for the peer." };
+        return new ApiCommand<TrustSet>(name, description) { peer, undo }.Runs(cli =>
+            cli.Get(peer) is { } id ? cli.TableAsync(new TrustSet(id, cli.Get(undo) ? "stranger" : relation))
+            : cli.Get(undo) ? throw CommandException.Usage("--undo requires a PEER.")
+            : cli.TableAsync(new TrustList())
+        );
+    }
+
+    // Two lines per entry, because a table with a peer ID and a summary does not fit a terminal.
+    private static string Format(SharedItem item)
+    {
+        var recipient = item.RecipientType is "circle" or "peer" ? $"{item.RecipientType} {PeerNames.Replace(item.Recipient)}" : item.Recipient;
+        var count = item.Count > 1 ? $", {item.Count} times since {item.FirstAt.ToLocalTime():yyyy-MM-dd HH:mm:ss}" : "";
+        return $"{item.At.ToLocalTime():yyyy-MM-dd HH:mm:ss}  {item.Kind} to {recipient}{count}{(item.Id is null ? "" : $"  {item.Id}")}\n    {item.Summary}";
+    }
+}

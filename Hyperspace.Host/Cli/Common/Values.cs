@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Hyperspace.Contracts;
+using Hyperspace.Host.Common;
+
+namespace Hyperspace.Host.Cli.Common;
+
+/// <summary>Converts words of the command line to the values of requests. An invalid word causes a usage error.</summary>
+internal static class Values
+{
+    /// <summary>Converts JSON to the type that requests use.</summary>
+    public static JsonElement ToElement(JsonNode? json)
+    {
+        using var document = StrictJson.Parse(json?.ToJsonString(JsonText.Plain) ?? "null");
+        return document.RootElement.Clone();
+    }
+
+    /// <summary>Parses a valid JSON object or array, and returns any other text as a string.</summary>
+    public static JsonNode? JsonOrText(string text)
+    {
+        try
+        {
+            return text.AsSpan().TrimStart() is ['{' or '[', ..] ? StrictJson.ParseNode(text) : text;
+        }
+        catch (JsonException)
+        {
+            return text;
+        }
+    }
+
+    /// <summary>Parses a JSON object. The error omits the position, because the usual cause is shell quoting.</summary>
+    public static JsonNode Object(string text) =>
+        JsonOrText(text) as JsonObject ?? throw CommandException.Usage("Expected a JSON object in quotes, such as '{\"name\":\"value\"}'.");
+
+    /// <summary>Reads a JSON file.</summary>
+    public static JsonNode? JsonFile(string path)
+    {
+        try
+        {
+            return StrictJson.ParseNode(File.ReadAllText(path));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or ArgumentException)
+        {
+            throw CommandException.Usage($"Cannot read {path}: {e.Message}");
+        }
+    }
+
+    /// <summary>Makes a path absolute, because the peer has another working directory.</summary>
+    public static JsonNode FullPath(string path) =>
+        path.Length > 0 ? Path.GetFullPath(path) : throw CommandException.Usage("The path is empty. Check for an unset shell variable.");
+
+    /// <summary>Converts a date to the time at which it starts.</summary>
+    public static JsonNode Date(string text, DateTimeKind zone) =>
+        DateOnly.TryParse(text, CultureInfo.InvariantCulture, out var day)
+            ? day.ToDateTime(TimeOnly.MinValue, zone)
+            : throw CommandException.Usage($"Invalid date '{text}'. Specify a date such as 2026-12-31.");
+
+    /// <summary>Converts a duration such as <c>12h</c> to seconds.</summary>
+    public static JsonNode Seconds(string text) =>
+        text is [.. var digits, var unit]
+        && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+        && count
+            * (
+                unit switch
+                {
+                    's' => 1L,
+                    'm' => 60,
+                    'h' => 3600,
+                    'd' => 86_400,
+                    _ => 0,
+                }
+            )
+            is > 0
+                and <= 366 * 86_400
+                and var seconds
+            ? seconds
+            : throw CommandException.Usage($"Invalid duration '{text}'. Specify a number and a unit, such as 30m, 12h or 7d. The maximum is 366d.");
+
+    /// <summary>Parses <c>NAME:VALUE</c> words for <c>--header</c>, and otherwise <c>NAME=VALUE</c>. Errors omit the word, which may hold a secret.</summary>
+    public static Dictionary<string, string> Pairs(IEnumerable<string> words, string option)
+    {
+        var (pairs, separator) = (new Dictionary<string, string>(), option == "--header" ? ':' : '=');
+        foreach (var pair in words.Select(word => word.Split(separator, 2, StringSplitOptions.TrimEntries)))
+        {
+            pairs[pair[0]] = pair is [[_, ..], var value]
+                ? value
+                : throw CommandException.Usage($"{option}: invalid value. Use the format NAME{separator}VALUE.");
+        }
+
+        return pairs;
+    }
+}
