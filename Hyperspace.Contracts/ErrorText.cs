@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text.RegularExpressions;
 
 namespace Hyperspace.Contracts;
 
@@ -18,6 +19,12 @@ public static class ErrorText
     /// text.
     /// </summary>
     public static string GetKnownCode(string text) => GetCode(text) is var code && KnownCodes.Contains(code) ? code : "";
+
+    /// <summary>
+    /// Removes the advice that names a parameter of the JSON-RPC API, for the callers of other interfaces. Such advice is a sentence of the form "To ..., ...".
+    /// </summary>
+    public static string WithoutApiAdvice(string text) =>
+        Regex.Replace(text, @" with the same idempotencyKey| To [a-z ]{1,30},[a-z ]{1,40}(timeoutMs|maxPrice|maxCost)[a-z ,]{0,80}\.", "");
 
     /// <summary>Formats a failure as <c>CODE: message</c>, or as the message alone if the code is empty.</summary>
     public static string Format(string code, string message) => code.Length == 0 ? message : code + Separator + message;

@@ -116,7 +116,9 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         if (command is SessionCommands.CheckRefund checkRefund)
         {
             // An open reservation without a timer belongs to a call that is still running in this process.
-            if (_state?.Refundable.ContainsKey(checkRefund.ReservationId) == true || Timers.IsTimerActive(checkRefund.ReservationId))
+            if (checkRefund.Payment is { } payment)
+                OnPaymentStatus(payment);
+            else if (_state?.Refundable.ContainsKey(checkRefund.ReservationId) == true || Timers.IsTimerActive(checkRefund.ReservationId))
                 Self.Tell(new PollPayment(checkRefund.ReservationId, _options.InitialResolveDelay));
             return;
         }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
@@ -9,68 +10,94 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools;
 
 /// <summary>
-/// The entry point for tool commands. Runs each call in its own child actor, forwards searches to the discovery actor, and forwards all other commands to the
+/// The entry point for tool commands. Supervises the running calls, forwards searches to the discovery actor, and forwards all other commands to the
 /// registry. Running calls continue even if the discovery actor or the registry stops.
 /// </summary>
 internal sealed class ToolsActor : HandlerActor
 {
-    private int _inFlightCalls;
+    private readonly Dictionary<ToolCall, IActorRef> _calls = [];
+    private readonly InvocationServices _services;
 
     /// <summary>Creates the actor.</summary>
     public ToolsActor(InvocationServices services, IActorRef registry, IActorRef discovery, AgentCardResolver cards)
     {
-        Receive<ToolCommands.Invoke>(invoke =>
-        {
-            if (invoke is { CancelsEarlierCall: true, IdempotencyKey: { } key })
-            {
-                Abort(new ToolCommands.Abort(invoke.SessionId, key));
-            }
-
-            StartCall((id, _) => ToolCall.Create(services, invoke, id), invoke.Timeout);
-        });
-        Receive<InvokeWithProgress>(observed =>
-            StartCall((id, _) => ToolCall.Create(services, observed.Invoke, id), observed.Invoke.Timeout, observed.OnProgress)
+        _services = services;
+        Receive<ToolCommands.Invoke>(invoke => Start(invoke));
+        Receive<InvokeWithProgress>(observed => Start(observed.Invoke, onProgress: observed.OnProgress));
+        Receive<ToolCommands.Stream>(s =>
+            Start(
+                new(s.ToolId, s.Params, s.SessionId, s.Timeout)
+                {
+                    MaxPrice = s.MaxPrice,
+                    Scope = s.Scope,
+                    Traceparent = s.Traceparent,
+                },
+                new(s, Sender)
+            )
         );
-        Receive<ToolCommands.Stream>(stream => StartCall((id, replyTo) => ToolStreamCall.Create(services, stream, id, replyTo), stream.Timeout));
         Receive<ToolCommands.Abort>(Abort);
-        Receive<Terminated>(_ => _inFlightCalls--);
+        Receive<Ended>(OnEnded);
         Receive<ToolCommands.Discover>(discovery.Forward);
         Receive<ToolCommands.LoadProviders>(discovery.Forward);
         Receive<ToolCommands.GetAgentCard>(get => cards.FindAsync(get.ToolId, get.Scope).PipeTo(Sender, success: reply => reply.ToMessage()));
         ReceiveAny(registry.Forward);
     }
 
-    // Never restart a call: it may already have been paid for.
-    protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
-
-    private static void Abort(ToolCommands.Abort abort)
+    protected override void PostStop()
     {
-        foreach (var call in Context.GetChildren())
+        foreach (var (call, caller) in _calls)
         {
-            call.Tell(abort);
+            caller.Tell(new Refusal(ErrorCodes.PeerUnreachable, "This peer is shutting down."), ActorRefs.NoSender);
+            call.Abort();
         }
     }
 
-    private void StartCall(Func<string, IActorRef, (ToolCall? Call, Refusal? Refusal)> createCall, TimeSpan timeout, Action<ToolProgress>? onProgress = null)
+    private void Abort(ToolCommands.Abort abort)
     {
-        if (_inFlightCalls >= ToolLimits.MaxCalls)
+        foreach (
+            var call in _calls.Keys.Where(call =>
+                call.Command is { CancelsEarlierCall: false } c && (c.SessionId, c.IdempotencyKey ?? c.CallId) == (abort.SessionId, abort.Key)
+            )
+        )
         {
-            Sender.Tell(
-                new Refusal(ErrorCodes.RateLimited, $"Too many concurrent calls; the maximum is {ToolLimits.MaxCalls}. Try again when a call has finished.")
-            );
+            call.Abort();
+        }
+    }
+
+    private void Start(ToolCommands.Invoke invoke, TokenReader? reader = null, Action<ToolProgress>? onProgress = null)
+    {
+        if (invoke is { CancelsEarlierCall: true, IdempotencyKey: { } key })
+        {
+            Abort(new ToolCommands.Abort(invoke.SessionId, key));
+        }
+
+        var created =
+            _calls.Count < ToolLimits.MaxCalls
+                ? ToolCall.Create(_services, invoke, reader)
+                : new Refusal(ErrorCodes.RateLimited, $"Too many concurrent calls; the maximum is {ToolLimits.MaxCalls}. Try again when a call has finished.");
+        if (created.Value is not { } call)
+        {
+            Sender.Tell(created.Refusal);
             return;
         }
 
-        var replyTo = Sender;
-        var (call, refusal) = createCall(ToolCall.NewRequestId(), replyTo);
-        if (call is null)
-        {
-            replyTo.Tell(refusal);
-            return;
-        }
-
+        var caller = _calls[call] = Sender;
         call.OnProgress = onProgress;
-        Context.Watch(Context.ActorOf(ActorProps.Create(() => new ToolInvocationActor(call, replyTo, timeout))));
-        _inFlightCalls++;
+        Task.Run(() => call.RunAsync(reply => caller.Tell(reply.ToMessage(), ActorRefs.NoSender)))
+            .PipeTo(Self, caller, success: () => new Ended(call, null), failure: e => new Ended(call, e));
     }
+
+    // A failed call is never restarted, because it may already have been paid for.
+    private void OnEnded(Ended ended)
+    {
+        _calls.Remove(ended.Call);
+        ended.Call.Dispose();
+        if (ended.Failure is { } failure)
+        {
+            Context.GetLogger().Error(failure, "Unhandled exception in a tool call.");
+            Sender.Tell(new Refusal(ErrorCodes.Internal, $"The call failed: {failure.Message}"));
+        }
+    }
+
+    private sealed record Ended(ToolCall Call, Exception? Failure) : INoSerializationVerificationNeeded;
 }

@@ -3,11 +3,13 @@ using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Akka.Hosting;
+using Google.Protobuf;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools.Definitions;
 using Hyperspace.Actors.Tools.Invocation;
 using Hyperspace.Benchmarks.Loop;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -140,9 +142,21 @@ internal sealed class ChannelFigures : IAsyncDisposable
                 Params = $$"""{"query":"answer {{Interlocked.Increment(ref calls)}}"}""",
                 Voucher = voucher,
             };
-        Task<RemoteCallAttempt> AttemptAsync(ToolInvocation request, Action accepted) =>
-            RemoteCallAttempt.SendAsync(rpc, provider, request, Currency.Usdc, AskTimeout, accepted, cancellationToken);
-        var challenge = (await AttemptAsync(Request("challenge", null), () => { })).Challenge
+        async Task<ToolInvocationFrame> AttemptAsync(ToolInvocation request, Action accepted)
+        {
+            var frame = new ToolInvocationFrame();
+            await foreach (var bytes in rpc.CallAsync(provider, RpcMethods.ToolInvoke, request.ToByteArray(), AskTimeout, cancellationToken))
+            {
+                if ((frame = ToolInvocationFrame.Parser.ParseFrom(bytes.Span)).PaymentAccepted is not null)
+                {
+                    accepted();
+                }
+            }
+
+            return frame;
+        }
+
+        var challenge = (await AttemptAsync(Request("challenge", null), () => { })).PaymentRequired
             ?? throw new InvalidOperationException("The benchmark's payee did not return a payment challenge.");
         var (amount, key) = (new Amount(challenge.PriceMicro, Currency.Usdc), new ChannelKey(provider.ToString(), Currency.Usdc));
 
@@ -170,7 +184,7 @@ internal sealed class ChannelFigures : IAsyncDisposable
                 );
                 if (attempt.Outcome is not { Ok: true } || reported is null || (await reported).Outcome != PaymentOutcome.Accepted)
                 {
-                    throw new InvalidOperationException($"A benchmark call failed: {attempt.ToRefusal("no outcome").Message}");
+                    throw new InvalidOperationException($"A benchmark call failed: {attempt}");
                 }
             }
         }

@@ -162,7 +162,7 @@ public sealed record ToolDiscover(
 /// An idempotency key of 1 to 256 characters, unique within the session. A retry with the same key, tool and params returns the same result without running or
 /// paying again, even after this peer restarts. If the result is no longer stored, the retry fails with ALREADY_SERVED.
 /// </param>
-/// <param name="TimeoutMs">The timeout for the call, in milliseconds.</param>
+/// <param name="TimeoutMs">The deadline for the call, in milliseconds. By default, the call fails after 30 s without progress, or after 10 minutes.</param>
 /// <param name="Folder">
 /// The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the
 /// folders that the peer is configured to allow. The path is never sent to other peers.
@@ -181,7 +181,7 @@ public sealed record ToolInvoke(
     [JsonObject, MaxLength(1024 * 1024)] JsonElement? Params = null,
     decimal? MaxPrice = null,
     [MaxLength(256), IdempotencyKey] string? IdempotencyKey = null,
-    [Range(1, 600_000)] int TimeoutMs = 30_000,
+    [Range(1, 600_000)] int? TimeoutMs = null,
     [MaxLength(4096)] string? Folder = null,
     [MaxLength(256)] string? ProgressId = null,
     [MaxLength(1024)] string? Fallback = null

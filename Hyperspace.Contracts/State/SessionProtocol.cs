@@ -92,7 +92,11 @@ public static class SessionCommands
     /// immediately instead of at its next poll. The command is ignored while the refunded call is still running in this process. The sender does not wait for a
     /// reply.
     /// </summary>
-    public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage;
+    public sealed record CheckRefund(SessionId SessionId, string ReservationId) : ISessionMessage
+    {
+        /// <summary>The channel's report of the refund, which makes the query unnecessary, or null.</summary>
+        public Micropayments.PaymentStatus? Payment { get; init; }
+    }
 
     /// <summary>
     /// Requests a refund for a call whose result will not be used. The call is identified by its idempotency key. Replies with

@@ -279,6 +279,9 @@ public static class ToolCommands
         /// </summary>
         public string? IdempotencyKey { get; init; }
 
+        /// <summary>The maximum time without progress, or null if only the timeout applies. Transferred data and the tool's reports are progress.</summary>
+        public TimeSpan? IdleTimeout { get; init; }
+
         /// <summary>The ID by which <see cref="Abort"/> finds a call that has no idempotency key.</summary>
         public string? CallId { get; init; }
 
@@ -307,7 +310,7 @@ public static class ToolCommands
     /// <summary>
     /// Calls a local or remote streaming tool, paying per token from the session's budget. The actor that sent this command receives the tokens in
     /// <see cref="StreamedTokens"/> batches. That actor must reply to each batch with <see cref="TokensAcknowledged"/> before the next batch is sent. The final
-    /// message is an <see cref="InvocationResult"/> without content, or a <see cref="Refusal"/>.
+    /// message is an <see cref="InvocationResult"/> with the start of the output, or a <see cref="Refusal"/>.
     /// </summary>
     /// <param name="ToolId">The tool ID.</param>
     /// <param name="Params">The tool's parameters, as the text of a JSON object.</param>

@@ -18,6 +18,9 @@ internal sealed class Link(TimeProvider time, int seed = 0)
     /// <summary>The minimum one-way delay. Each write takes up to half as long again.</summary>
     public TimeSpan Delay { get; set; }
 
+    /// <summary>The rate of each connection in each direction, or 0 for no limit.</summary>
+    public int BytesPerSecond { get; set; }
+
     /// <summary>Stops all traffic until <see cref="Heal"/> is called.</summary>
     public void Cut() => Interlocked.CompareExchange(ref _healed, new(TaskCreationOptions.RunContinuationsAsynchronously), null);
 
@@ -62,6 +65,7 @@ internal sealed class Link(TimeProvider time, int seed = 0)
         private readonly Channel<(TimeSpan Arrival, byte[] Bytes)> _incoming = Channel.CreateUnbounded<(TimeSpan, byte[])>();
         private readonly CancellationTokenSource _closed = new();
         private ReadOnlyMemory<byte> _unread;
+        private TimeSpan _lastArrival;
 
         public End Other { get; set; } = null!;
 
@@ -85,7 +89,12 @@ internal sealed class Link(TimeProvider time, int seed = 0)
         {
             if (!buffer.IsEmpty && !_closed.IsCancellationRequested)
             {
-                Other._incoming.Writer.TryWrite((link.NextArrival(), buffer.ToArray()));
+                foreach (var segment in link.BytesPerSecond == 0 ? [buffer.ToArray()] : buffer.ToArray().Chunk(16 * 1024))
+                {
+                    var duration = TimeSpan.FromSeconds(link.BytesPerSecond == 0 ? 0 : (double)segment.Length / link.BytesPerSecond);
+                    _lastArrival = TimeSpan.FromTicks(Math.Max(_lastArrival.Ticks, link.NextArrival().Ticks)) + duration;
+                    Other._incoming.Writer.TryWrite((_lastArrival, segment));
+                }
             }
 
             return ValueTask.CompletedTask;

@@ -27,6 +27,7 @@ internal sealed class TestNetwork : IAsyncDisposable
 
     private readonly ConcurrentDictionary<(int, int), Link> _links = new();
     private readonly ConcurrentDictionary<int, (WebApplication App, MemoryHttp Http)> _sites = new();
+    private readonly List<IAsyncDisposable> _relays = [];
     private ImmutableList<TestPeer> _peers = [];
     private int _lastNumber;
 
@@ -72,6 +73,14 @@ internal sealed class TestNetwork : IAsyncDisposable
         var peer = Add(name, configure, configureServices);
         await peer.StartAsync();
         return peer;
+    }
+
+    /// <summary>Starts a public relay that runs no Hyperspace protocol. Peers use it if they list it in <c>Relays</c> and listen nowhere else.</summary>
+    public async Task<TestPeer> StartRelayAsync()
+    {
+        var relay = Add("relay");
+        _relays.Add(await Task.Run(relay.StartRelayAsync));
+        return relay;
     }
 
     /// <summary>Creates a circle on the first peer and adds the others. Returns when every peer knows every member.</summary>
@@ -175,6 +184,7 @@ internal sealed class TestNetwork : IAsyncDisposable
     {
         using var clock = Time as VirtualClock;
         await Task.WhenAll(Peers.Select(peer => peer.StopAsync()));
+        await RunAsync(Task.WhenAll(_relays.Select(relay => relay.DisposeAsync().AsTask())));
         await Task.WhenAll(_sites.Values.Select(site => site.App.DisposeAsync().AsTask()));
         _peers.ForEach(peer => peer.Disk.Dispose());
     }

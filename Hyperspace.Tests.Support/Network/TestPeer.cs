@@ -19,11 +19,15 @@ using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Common.Logging;
 using Hyperspace.Host.Process;
 using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Keys;
 using Hyperspace.Libp2p.Multiformats;
+using Hyperspace.Libp2p.Ping;
+using Hyperspace.Libp2p.Relay;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
 using Hyperspace.Tests.Circles;
 using Hyperspace.Tests.Host;
+using Hyperspace.Tests.Libp2p.Relay;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -137,6 +141,25 @@ internal sealed class TestPeer
         }
 
         (Id, Api) = (_process.PeerId, new ApiClient(http, _process.Api, PeerLocation.Read(DataDirectory)!.Token));
+    }
+
+    /// <summary>Runs only a relay with kubo's limits per circuit on this machine, until the returned switch is disposed.</summary>
+    public async Task<Libp2pSwitch> StartRelayAsync()
+    {
+        var keys = KeyPair.Generate();
+        var relay = new Libp2pSwitch(
+            new SwitchOptions
+            {
+                KeyPair = keys,
+                ListenAddresses = [ListenAddress],
+                TimeProvider = Clock,
+            }
+        );
+        relay.AddTransport(Transport = new PeerTransport(Network, this));
+        _ = (new PingService(relay), new RelayService(relay, keys, RelayPeer.HighLimits, Clock));
+        await relay.StartAsync();
+        Id = relay.LocalPeer.ToString();
+        return relay;
     }
 
     /// <summary>Sets a command-line option for later starts. Unlike <see cref="Options"/>, it also applies to a child process.</summary>

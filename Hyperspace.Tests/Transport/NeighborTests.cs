@@ -16,6 +16,7 @@ using Hyperspace.Libp2p.Multiformats;
 using Hyperspace.Libp2p.PubSub;
 using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Libp2p.Switch;
+using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
 namespace Hyperspace.Tests.Transport;
@@ -63,8 +64,7 @@ public sealed class NeighborTests() : RealTimeTest(usesTcp: true)
         var denial = PayeeClient.Explain((await payee.GetTermsAsync(host.Id, "USDC", 0)).Failure!, "pay");
         Assert.Equal(ErrorCodes.OperationDenied, denial.Code);
         Assert.DoesNotContain("Try again", denial.Message, StringComparison.Ordinal);
-        var attempt = await RemoteCallAttempt.SendAsync(rpc, PeerId.Parse(host.Id), new(), Currency.Usdc, Deadline, () => { }, CancellationToken.None);
-        Assert.Equal((ErrorCodes.OperationDenied, PaymentOutcome.Refused), (attempt.ToRefusal("").Code, attempt.Payment));
+        Assert.Equal(ErrorCodes.OperationDenied, await (await guest.BeginAsync(host)).InvokeAsync().ErrorCodeAsync());
         Assert.Empty(host.Get<ISwitch>().ConnectedPeers);
         Assert.DoesNotContain(guest.Wiretap.Read(), stream => stream.Protocol != RpcService.ProtocolId && stream.Content.Length > 0);
 

@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p;
@@ -12,7 +13,7 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Inference.Backends;
 
 /// <summary>The client of a model server. Microsoft.Extensions.AI is not used here, because it drops running token counts and unknown fields.</summary>
-internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time) : IModelBackend
+internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time, HttpRunner.Connector? connect = null) : IModelBackend
 {
     // A redirect could send the key to another host. Draining a response would keep the server generating for a buyer that has left.
     private readonly HttpClient _http = new(
@@ -20,6 +21,7 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
         {
             AllowAutoRedirect = false,
             UseCookies = false,
+            ConnectCallback = connect is null ? null : new(connect),
             MaxResponseDrainSize = 0,
             ResponseDrainTimeout = TimeSpan.Zero,
             UseProxy = !address.Url.IsLoopback,

@@ -109,8 +109,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
                 yield break;
             }
 
-            var budget = new RequestBudget(tools, tokens, options, seller, job);
-            var call = seller.Record is null ? null : new RemoteModelCall(tools.Services, seller, job, budget);
+            var call = new ModelCall(tools, tokens, options, seller, job);
             var (started, firstOutput) = (time.GetTimestamp(), (TimeSpan?)null);
             if (seller.Record is { } record && seller.Offer.Audience.IsPublic)
             {
@@ -120,16 +119,18 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
             _router.AddLoad(seller, 1);
             try
             {
-                await foreach (var evt in (call?.RunAsync(cancellationToken) ?? RunOwnAsync(seller, job, budget, cancellationToken)).ConfigureAwait(false))
+                await foreach (
+                    var evt in (seller.Record is null ? call.RunOwnAsync(host, cancellationToken) : call.BuyAsync(cancellationToken)).ConfigureAwait(false)
+                )
                 {
                     if (evt is ChatEvent.Failed { Error: var error })
                     {
-                        if (!budget.IsDenied && (error.Status >= 500 || error.Status is 402 or 429))
+                        if (!call.IsDenied && (error.Status >= 500 || error.Status is 402 or 429))
                         {
                             _router.OnFailed(seller);
                         }
 
-                        if (firstOutput is null && !budget.IsDenied && MayFailOver(error))
+                        if (firstOutput is null && !call.IsDenied && MayFailOver(error))
                         {
                             failures.Add((seller, error));
                             break;
@@ -173,37 +174,5 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         var ranked = _router.Rank(sellers, job);
         return ranked.Find(seller => !failures.Exists(failure => failure.Seller.Key == seller.Key))
             ?? ranked.Find(seller => failures.FindAll(failure => failure.Seller.Key == seller.Key) is [var only] && MayRetry(only.Error));
-    }
-
-    private async IAsyncEnumerable<ChatEvent> RunOwnAsync(
-        ModelSeller own,
-        ModelJob job,
-        RequestBudget budget,
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
-    {
-        var (model, free) = (host.Find(own.Offer.Name), Amount.MicroUsdc(0));
-        var error =
-            model is null ? new ModelError(404, "model_not_found", $"This peer no longer sells model '{own.Offer.Name}'.")
-            : await budget.ReserveAsync(free, free, channel: null).ConfigureAwait(false) is { } denied ? ModelError.From(denied)
-            : null;
-        if (error is not null)
-        {
-            yield return new ChatEvent.Failed(error);
-            yield break;
-        }
-
-        try
-        {
-            await foreach (var evt in host.RunAsync(model!, job, buyer: null, cancellationToken).ConfigureAwait(false))
-            {
-                error = (evt as ChatEvent.Failed)?.Error;
-                yield return evt;
-            }
-        }
-        finally
-        {
-            await budget.CompleteAsync(free, error).ConfigureAwait(false);
-        }
     }
 }

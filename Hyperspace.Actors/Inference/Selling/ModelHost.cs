@@ -3,6 +3,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Inference.Backends;
 using Hyperspace.Actors.Inference.Common;
 using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
 using Hyperspace.Libp2p;
@@ -10,7 +11,7 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Inference.Selling;
 
 /// <inheritdoc cref="IModelHost"/>
-internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IModelHost, IDisposable
+internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRunner.Connector? connect = null) : IModelHost, IDisposable
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(BackendAddress Address, int Concurrency), (IModelBackend Backend, FairQueue Slots)> _queues = [];
@@ -98,7 +99,7 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time) : IMode
                 old.Backend.Dispose();
             }
 
-            return _queues[(model.Backend, model.Concurrency)] = (ModelBackends.Create(model.Backend, time), CreateQueue(model.Concurrency));
+            return _queues[(model.Backend, model.Concurrency)] = (new HttpModelBackend(model.Backend, time, connect), CreateQueue(model.Concurrency));
         }
     }
 }

@@ -5,6 +5,7 @@ using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -28,88 +29,41 @@ internal sealed class ManualChannelPayment(
     Func<string, Task<Reply<PaymentStatus>>> pay
 )
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
-    private readonly DateTimeOffset _startedAt = time.GetUtcNow();
-    private readonly SessionId _session = send.SessionId!.Value;
-    private readonly string _operation = StepKinds.Payment + ":" + send.ChannelKey.PayeePeerId;
-    private readonly string _input = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{send.Amount}\n{send.Memo}")));
-
     /// <summary>Runs the payment and returns the reply for <see cref="PayerChannelCommands.Send"/>.</summary>
     public async Task<Reply<PaymentStatus>> RunAsync()
     {
-        // The reservation ID is also the channel's request ID, so each can be looked up from the other.
-        for (var requestId = send.RequestId; ; requestId = Guid.CreateVersion7().ToString("N"))
+        var input = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{send.Amount}\n{send.Memo}")));
+        var operation = $"{StepKinds.Payment}:{send.ChannelKey.PayeePeerId}";
+        var reservation = new Reservation(registry, time, send.SessionId, StepKinds.Payment, operation, input) { IdempotencyKey = send.RequestId };
+
+        // After a conflict, either a rejected attempt has used the ID, or the next lookup waits for a concurrent attempt.
+        for (reservation.Id = send.RequestId; ; reservation.Id = Reservation.NewId())
         {
-            switch (
-                await AskAsync<IdempotencyLookupResult>(new SessionCommands.LookUpIdempotencyKey(_session, send.RequestId, _operation, _input))
-                    .ConfigureAwait(false)
-            )
+            var earlier = await reservation.LookUpAsync().ConfigureAwait(false);
+            if (earlier.Value is not { ReservationId: null })
             {
-                case { Value: { ReservationId: not null } paid }:
-                    return new PaymentStatus(send.RequestId, PaymentOutcome.Accepted, paid.Cost);
-                case { Refusal: { } refusal, IsUnexpected: false }:
-                    return refusal;
+                return earlier.IsRefused ? earlier.Refusal : new PaymentStatus(send.RequestId, PaymentOutcome.Accepted, earlier.Value.Cost);
             }
 
-            var reserve = new SessionCommands.Reserve(_session, requestId, send.Amount, _operation, send.ChannelKey.ToString(), _input)
+            var refusal = await reservation.OpenAsync(send.Amount, send.ChannelKey.ToString()).ConfigureAwait(false);
+            if (!reservation.HasConflict)
             {
-                IdempotencyKey = send.RequestId,
-            };
-            switch ((await AskAsync<Reserved>(reserve).ConfigureAwait(false)).Refusal)
-            {
-                case null:
-                    return await PayAsync(requestId).ConfigureAwait(false);
-                case { Code: ErrorCodes.Conflict }:
-                    // Either a rejected earlier attempt used this ID, or a concurrent attempt is slightly ahead. The next iteration waits for a concurrent
-                    // attempt.
-                    continue;
-                case { Code: ErrorCodes.PaymentPending } timeout:
-                    // The reservation may still succeed, but no payment would follow, so release it.
-                    await ReleaseAsync(requestId, "The request to the session timed out.").ConfigureAwait(false);
-                    return timeout;
-                case var refusal:
-                    return refusal;
+                return refusal ?? await PayAsync(reservation).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task<Reply<PaymentStatus>> PayAsync(string requestId)
+    private async Task<Reply<PaymentStatus>> PayAsync(Reservation reservation)
     {
-        var outcome = await pay(requestId).ConfigureAwait(false);
-        switch (outcome)
+        var outcome = await pay(reservation.Id).ConfigureAwait(false);
+        var ending = outcome switch
         {
-            case { Value: { Outcome: PaymentOutcome.Accepted } paid }:
-                await AskAsync<SessionView>(new SessionCommands.Commit(_session, requestId, paid.Cost, CreateTraceStep(paid.Cost, error: null)))
-                    .ConfigureAwait(false);
-                break;
-            case { Value.Outcome: PaymentOutcome.Refused }:
-                await ReleaseAsync(requestId, "The payee rejected the payment.").ConfigureAwait(false);
-                break;
-            case { Refusal: { Code: not ErrorCodes.PaymentPending } refusal }:
-                await ReleaseAsync(requestId, refusal.ToErrorText()).ConfigureAwait(false);
-                break;
-            default:
-                await AskAsync<SessionView>(new SessionCommands.Resolve(_session, requestId)).ConfigureAwait(false);
-                break;
-        }
-
+            { Value: { Outcome: PaymentOutcome.Accepted } paid } => reservation.CommitAsync(paid.Cost, error: null),
+            { Value.Outcome: PaymentOutcome.Refused } => reservation.ReleaseAsync(new(ErrorCodes.ChannelRefused, "The payee rejected the payment.")),
+            { Refusal: { Code: not ErrorCodes.PaymentPending } refusal } => reservation.ReleaseAsync(refusal),
+            _ => reservation.HandOverAsync(),
+        };
+        await ending.ConfigureAwait(false);
         return outcome.Value is { } status ? status with { RequestId = send.RequestId } : outcome;
     }
-
-    private Task<Reply<SessionView>> ReleaseAsync(string requestId, string reason) =>
-        AskAsync<SessionView>(new SessionCommands.Release(_session, requestId, CreateTraceStep(Amount.Zero(send.Amount.Currency), reason)));
-
-    private Task<Reply<T>> AskAsync<T>(ISessionMessage message)
-        where T : class =>
-        registry.TryGet<ActorKeys.Sessions>(out var sessions)
-            ? sessions.AskEntityAsync<T>(message, Timeout, static (_, _) =>
-                new Refusal(
-                    ErrorCodes.PaymentPending,
-                    "The outcome of the payment is not known yet. Retry with the same request ID. You will not be charged twice."
-                )
-            )
-            : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer."));
-
-    private TraceStep CreateTraceStep(Amount cost, string? error) =>
-        new(0, StepKinds.Payment, _operation, _startedAt, time.GetUtcNow() - _startedAt, cost, error is null, error, null, null);
 }

@@ -285,7 +285,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                         is Authorization { IsOpen: false } known
                 )
                 {
-                    await FetchCall.CommitOrReleaseAsync(_services, known, CreateTraceStep(known, now)).ConfigureAwait(false);
+                    await ChargeSessionAsync(known).ConfigureAwait(false);
                 }
             }
             catch (HttpRequestException e)
@@ -328,24 +328,14 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
             : null;
     }
 
-    private static TraceStep CreateTraceStep(Authorization known, DateTimeOffset now)
+    private Task ChargeSessionAsync(Authorization known)
     {
-        var (signed, isPaid) = (known.Signed, known.Outcome == FetchOutcome.Paid);
-        var startedAt = DateTimeOffset.FromUnixTimeMilliseconds(signed.AtMs);
-        return new TraceStep(
-            0,
-            "fetch",
-            FetchCall.GetOperationName(new Uri(signed.Resource)),
-            startedAt,
-            now - startedAt,
-            isPaid ? known.Amount : Amount.Zero(known.Amount.Currency),
-            false,
-            isPaid
-                ? ErrorText.Format(ErrorCodes.ToolFailed, $"The payment was confirmed by {known.OutcomeSource}, but the server's response was lost.")
-                : ErrorText.Format(ErrorCodes.PaymentRequired, "The payment authorization expired unused."),
-            signed.Resource,
-            null
-        );
+        var (signed, startedAt) = (known.Signed, DateTimeOffset.FromUnixTimeMilliseconds(known.Signed.AtMs));
+        var reservation = _services.GetReservation(signed.SessionId, signed.ReservationId, new Uri(signed.Resource), signed.Resource, null, startedAt);
+        var lost = ErrorText.Format(ErrorCodes.ToolFailed, $"The payment was confirmed by {known.OutcomeSource}, but the server's response was lost.");
+        return known.Outcome == FetchOutcome.Paid
+            ? reservation.CommitAsync(known.Amount, lost)
+            : reservation.ReleaseAsync(new(ErrorCodes.PaymentRequired, "The payment authorization expired unused."));
     }
 
     private sealed record RunningFetch(FetchCall Call, string Fingerprint, List<IActorRef> Callers);

@@ -11,29 +11,18 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <summary>Pays the price that a server charges for an HTTP request.</summary>
 internal sealed partial class FetchCall
 {
-    /// <summary>
-    /// Updates the session's budget once a payment's outcome is known. The reserved amount is charged to the session if the payment was made, and released
-    /// otherwise.
-    /// </summary>
-    public static Task<Reply<SessionView>> CommitOrReleaseAsync(FetchServices services, Authorization known, TraceStep step) =>
-        services.AskSessionAsync<SessionView>(
-            known.Outcome == FetchOutcome.Paid
-                ? new SessionCommands.Commit(known.Signed.SessionId, known.Signed.ReservationId, known.Amount, step)
-                : new SessionCommands.Release(known.Signed.SessionId, known.Signed.ReservationId, step)
-        );
-
     private async Task<Reply<FetchResponse>> PayAsync(int number, PaymentOffer offer, ChainOptions? chain)
     {
         var amount = new Amount(offer.Micro, command.MaxPrice.Currency);
-        var reservationId = CreateReservationId();
-        if (await ReserveAsync(reservationId, amount, FetchCommands.ChannelPrefix + command.IdempotencyKey).ConfigureAwait(false) is { } refused)
+        var reservation = GetReservation();
+        if (await reservation.OpenAsync(amount, FetchCommands.ChannelPrefix + command.IdempotencyKey).ConfigureAwait(false) is { } refused)
         {
             return refused;
         }
 
         if (await services.Spending.TakeAsync(offer.Micro).ConfigureAwait(false) is { } overLimit)
         {
-            return await ReleaseAsync(overLimit).ConfigureAwait(false);
+            return await reservation.ReleaseAsync(overLimit).ConfigureAwait(false);
         }
 
         FetchFaults.Hit(FetchFaults.Reserved);
@@ -49,7 +38,7 @@ internal sealed partial class FetchCall
                     number,
                     ComputeFingerprint(command),
                     command.SessionId,
-                    reservationId,
+                    reservation.Id,
                     call.Url.GetLeftPart(UriPartial.Path),
                     offer.Wire,
                     offer.ChainId,
@@ -74,20 +63,13 @@ internal sealed partial class FetchCall
                 services.Spending.Refund(offer.Micro);
             }
 
-            return await ReleaseAsync(recorded.Refusal).ConfigureAwait(false);
+            return await reservation.ReleaseAsync(recorded.Refusal).ConfigureAwait(false);
         }
 
         FetchFaults.Hit(FetchFaults.Journalled);
         return offer is StripeOffer byCard
             ? await MintAndSendAsync(authorization, byCard).ConfigureAwait(false)
             : await SendPaidAsync(authorization, isResend: false).ConfigureAwait(false);
-
-        async Task<Refusal> ReleaseAsync(Refusal reason)
-        {
-            var step = CreateTraceStep(Amount.Zero(amount.Currency), reason, null);
-            await services.AskSessionAsync<SessionView>(new SessionCommands.Release(command.SessionId, reservationId, step)).ConfigureAwait(false);
-            return reason;
-        }
     }
 
     private (byte[] Nonce, string Header, string Value) Sign(TokenOffer offer, ChainToken token)
@@ -120,9 +102,9 @@ internal sealed partial class FetchCall
         var refusal = recorded is { Refusal: { } refused, IsUnexpected: false }
             ? refused
             : new Refusal(ErrorCodes.PaymentPending, "The payment was canceled before it was sent. Try again.");
-        if (await RecordAsync(new FetchEvents.Unused(signed.Key, signed.Number)).ConfigureAwait(false) is { Value: { IsOpen: false } unused })
+        if (await RecordAsync(new FetchEvents.Unused(signed.Key, signed.Number)).ConfigureAwait(false) is { Value.IsOpen: false })
         {
-            await CommitOrReleaseAsync(services, unused, CreateTraceStep(Amount.Zero(unused.Amount.Currency), refusal, null)).ConfigureAwait(false);
+            await GetReservation(signed).ReleaseAsync(refusal).ConfigureAwait(false);
         }
 
         return refusal;
@@ -156,7 +138,7 @@ internal sealed partial class FetchCall
         if (!known.IsOpen)
         {
             var cost = known.Outcome == FetchOutcome.Paid ? known.Amount : Amount.Zero(known.Amount.Currency);
-            await CommitOrReleaseAsync(services, known, CreateTraceStep(cost, null, response)).ConfigureAwait(false);
+            await CommitAsync(GetReservation(signed), cost, response).ConfigureAwait(false);
         }
 
         return (known.Outcome, response) switch

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Akka.Actor;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -19,8 +20,6 @@ namespace Hyperspace.Actors.Micropayments.Fetch;
 /// <param name="call">The validated HTTP request.</param>
 internal sealed partial class FetchCall(FetchServices services, IActorRef journal, FetchCommands.Fetch command, HttpCall call)
 {
-    private const int MaxTraceLength = 16 * 1024;
-
     // Some servers issue the same challenge to two calls. A retry gets a new challenge.
     private const int MaxChallenges = 5;
     private static readonly TimeSpan JournalTimeout = TimeSpan.FromSeconds(30);
@@ -32,12 +31,6 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
     /// <summary>Whether the server has requested payment.</summary>
     public bool IsPaymentRequested { get; private set; }
-
-    /// <summary>
-    /// Returns the operation name for fetches from a server: <c>fetch:</c> followed by the URL authority. The name is used in a session's access rules and in
-    /// traces.
-    /// </summary>
-    public static string GetOperationName(Uri url) => "fetch:" + url.Authority;
 
     /// <summary>Computes a hash of the request's method, URL, headers and body.</summary>
     public static string ComputeFingerprint(FetchCommands.Fetch command) =>
@@ -58,10 +51,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     /// <summary>Sends the request and pays if the server requires it. At most one payment authorization is created, with the given sequence number.</summary>
     public async Task<Reply<FetchResponse>> RunAsync(int number)
     {
-        var free = Amount.Zero(command.MaxPrice.Currency);
-        switch (
-            await services.AskSessionAsync<GuardVerdict>(new SessionCommands.Check(command.SessionId, GetOperationName(call.Url), free)).ConfigureAwait(false)
-        )
+        switch (await GetReservation().CheckAsync(Amount.Zero(command.MaxPrice.Currency)).ConfigureAwait(false))
         {
             case { Refusal: { } refusal, IsUnexpected: false }:
                 return refusal;
@@ -116,35 +106,28 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
 
     private async Task<Reply<FetchResponse>> CompleteWithoutPaymentAsync(BufferedHttpResponse? response, string? failure)
     {
-        var free = Amount.Zero(command.MaxPrice.Currency);
-        var reservationId = CreateReservationId();
-        var unreachable = response is null
-            ? new Refusal(ErrorCodes.PeerUnreachable, $"{call.Url.Authority} did not respond. Nothing was paid. Reason: {failure}")
-            : null;
-        if (await ReserveAsync(reservationId, free, channelKey: null).ConfigureAwait(false) is { } refused)
+        var reservation = GetReservation();
+        if (response is null)
         {
-            return unreachable ?? refused;
+            var message = $"{call.Url.Authority} did not respond. Nothing was paid. Reason: {failure}";
+            return await reservation.RejectAsync(new(ErrorCodes.PeerUnreachable, message)).ConfigureAwait(false);
         }
 
-        var step = CreateTraceStep(free, unreachable, response);
-        await services
-            .AskSessionAsync<SessionView>(
-                response is null
-                    ? new SessionCommands.Release(command.SessionId, reservationId, step)
-                    : new SessionCommands.Commit(command.SessionId, reservationId, free, step)
-            )
-            .ConfigureAwait(false);
-        return unreachable is null ? CreateResponse(response!, FetchPayment.None, null) : unreachable;
+        if (await reservation.OpenAsync().ConfigureAwait(false) is { } refused)
+        {
+            return refused;
+        }
+
+        await CommitAsync(reservation, Amount.Zero(command.MaxPrice.Currency), response).ConfigureAwait(false);
+        return CreateResponse(response, FetchPayment.None, null);
     }
 
-    private async Task<Refusal?> ReserveAsync(string reservationId, Amount amount, string? channelKey) =>
-        (
-            await services
-                .AskSessionAsync<Reserved>(
-                    new SessionCommands.Reserve(command.SessionId, reservationId, amount, GetOperationName(call.Url), channelKey, ComputeFingerprint(command))
-                )
-                .ConfigureAwait(false)
-        ).Refusal;
+    /// <summary>Returns the reservation of an authorization, or a new one.</summary>
+    private Reservation GetReservation(FetchEvents.Authorized? signed = null)
+    {
+        var (id, input) = (signed?.ReservationId ?? $"fetch-{Reservation.NewId()}", $"{call.Method} {call.Url.GetLeftPart(UriPartial.Path)}");
+        return services.GetReservation(signed?.SessionId ?? command.SessionId, id, call.Url, input, ComputeFingerprint(command), _startedAt);
+    }
 
     private async Task<Reply<Authorization>> RecordAsync(IFetchEvent evt)
     {
@@ -192,35 +175,15 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         );
     }
 
-    private TraceStep CreateTraceStep(Amount cost, Refusal? refusal, BufferedHttpResponse? response)
-    {
-        var ok = refusal is null && response is { IsSuccess: true };
-        var error =
-            refusal is not null ? refusal.ToErrorText()
-            : ok ? null
-            : ErrorText.Format(ErrorCodes.ToolFailed, $"The server returned HTTP {response?.Status}.");
-        return new TraceStep(
-            0,
-            "fetch",
-            GetOperationName(call.Url),
-            _startedAt,
-            services.Time.GetElapsedTime(_started),
+    private static Task<SessionView?> CommitAsync(Reservation reservation, Amount cost, BufferedHttpResponse? response) =>
+        reservation.CommitAsync(
             cost,
-            ok,
-            error,
-            Truncate($"{call.Method} {call.Url.GetLeftPart(UriPartial.Path)}"),
-            response is null
-                ? null
-                : Truncate(response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]")
+            response is { IsSuccess: true } ? null : ErrorText.Format(ErrorCodes.ToolFailed, $"The server returned HTTP {response?.Status}."),
+            response is null ? null : response.DecodeText() ?? $"[{response.Headers.GetValueOrDefault("content-type", "a file")}, {response.Body.Length} bytes]"
         );
-    }
 
     private static string FormatCause(BufferedHttpResponse? response, string? failure) =>
         response is null ? $" ({failure!.TrimEnd('.')})" : $" (the server returned HTTP {response.Status})";
-
-    private static string CreateReservationId() => $"fetch-{Guid.CreateVersion7():N}";
-
-    private static string Truncate(string text) => Truncation.ToLength(text, MaxTraceLength);
 }
 
 /// <summary>A command that persists a fetch event. The reply is the updated <see cref="Authorization"/> or a <see cref="Refusal"/>.</summary>

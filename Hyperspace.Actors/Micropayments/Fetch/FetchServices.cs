@@ -32,17 +32,15 @@ internal sealed record FetchServices(
     DailyQuota Spending
 )
 {
-    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>The log that lists outbound requests, or null for none.</summary>
     public IHttpTrafficLog? Traffic { get; init; }
 
-    /// <summary>Sends a message to a session and returns its reply, or a refusal on timeout.</summary>
-    public Task<Reply<T>> AskSessionAsync<T>(ISessionMessage message)
-        where T : class =>
-        Registry.TryGet<ActorKeys.Sessions>(out var sessions)
-            ? sessions.AskEntityAsync<T>(message, SessionTimeout, static (request, timeout) =>
-                new Refusal(ErrorCodes.Timeout, $"The session did not respond to {request.GetType().Name} within {timeout.TotalSeconds} seconds.")
-            )
-            : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.Internal, "Sessions are not available on this peer."));
+    /// <summary>Returns the reservation of a fetch from a URL. Access rules and traces name it <c>fetch:</c> followed by the URL's authority.</summary>
+    public Reservation GetReservation(SessionId session, string id, Uri url, string input, string? fingerprint, DateTimeOffset startedAt) =>
+        new(Registry, Time, session, "fetch", "fetch:" + url.Authority, fingerprint)
+        {
+            Id = id,
+            Input = input,
+            StartedAt = startedAt,
+        };
 }

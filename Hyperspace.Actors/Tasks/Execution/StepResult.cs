@@ -34,11 +34,11 @@ internal sealed record StepResult(StepOutcome? End, string? Output, Refusal? Err
     public static StepResult From(Reply<InvocationResult> reply, string? schema, Amount zero) =>
         reply.Value switch
         {
-            null => From(reply.Refusal!, zero) with { IsUndeliverable = reply.Refusal!.Code is ErrorCodes.AlreadyServed or ErrorCodes.TooLarge },
+            null => From(reply.Refusal!, zero) with { IsUndeliverable = reply.Refusal!.Code is ErrorCodes.AlreadyServed },
             { Ok: true } result => FromSuccess(result, schema, NormalizeCost(zero, result.Cost)),
 
             // Another worker would spend its time on an equally large output.
-            { Error: { } error } result when ErrorText.HasCode(error, ErrorCodes.TooLarge) && !result.IsLost => new StepResult(
+            { Error: { } error } result when ErrorText.HasCode(error, ErrorCodes.TooLarge) => new StepResult(
                 StepOutcome.Fatal,
                 null,
                 ErrorText.Parse(error),

@@ -34,12 +34,12 @@ internal sealed class InvocationServices(
     PeerCluster? cluster
 )
 {
-    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
-
     // A payment may queue behind earlier vouchers. Even after the call times out, the caller must learn whether a voucher was signed.
     private static readonly TimeSpan PaymentTimeout = TimeSpan.FromSeconds(60);
 
     public PeerServices Peer => peer;
+
+    public IReadOnlyActorRegistry Registry => registry;
 
     public ToolCatalog Catalog => catalog;
 
@@ -60,7 +60,7 @@ internal sealed class InvocationServices(
     /// <param name="price">The tool's current price.</param>
     /// <param name="maxPrice">The maximum price that the call allows, or null to use the last quote.</param>
     public Refusal? ValidatePrice(PeerId provider, string tool, ToolPrice price, ToolPrice? maxPrice) =>
-        PriceLimits.Validate(price, maxPrice, maxPrice is null ? prices.Find(ToolDefinitionValidation.CreateId(provider, tool)) : null);
+        PriceLimits.Validate(price, maxPrice, maxPrice is null && !price.Amount.IsZero ? prices.Find(ToolDefinitionValidation.CreateId(provider, tool)) : null);
 
     /// <summary>Returns a refusal if a call would send a recognized secret to a stranger, or null if the parameters may be sent.</summary>
     public Refusal? ValidateDisclosure(PeerId provider, string parameters, ProjectScope scope) =>
@@ -85,33 +85,12 @@ internal sealed class InvocationServices(
     /// <summary>The cache of recent tool results. It covers both the calls that this peer served and the calls that its agents made.</summary>
     public ToolResultCache Results => results;
 
-    /// <summary>Sends a message to a session and returns the reply. A timeout is returned as a refusal.</summary>
-    public Task<Reply<T>> AskSessionAsync<T>(ISessionMessage message)
-        where T : class => AskAsync<ActorKeys.Sessions, T>(message, SessionTimeout, "Sessions are not available on this peer.");
-
     /// <summary>Sends a message that has no reply to a session.</summary>
     public void TellSession(ISessionMessage message) => registry.Get<ActorKeys.Sessions>().Tell(message, ActorRefs.NoSender);
 
-    /// <summary>Looks up an earlier call by its idempotency key. If that call is still running, waits until the session records its outcome.</summary>
-    public async Task<Reply<IdempotencyLookupResult>> RecallAsync(SessionCommands.LookUpIdempotencyKey recall, TimeSpan timeout) =>
-        await AskAsync<ActorKeys.Sessions, IdempotencyLookupResult>(
-                recall,
-                timeout > TimeSpan.Zero ? timeout : SessionTimeout,
-                "Sessions are not available on this peer."
-            )
-            .ConfigureAwait(false) switch
-        {
-            { Refusal.Code: ErrorCodes.PaymentPending } => new Refusal(
-                ErrorCodes.Timeout,
-                $"The call with idempotencyKey '{recall.IdempotencyKey}' is still in progress. Retry with the same key to get the result. "
-                    + $"You will not be charged again."
-            ),
-            var response => response,
-        };
-
     /// <summary>Sends a message to the actor of an outgoing payment channel and returns the reply. A timeout is returned as a refusal.</summary>
     public Task<Reply<T>> AskChannelAsync<T>(IPayerChannelMessage message)
-        where T : class => AskAsync<ActorKeys.PayerChannels, T>(message, PaymentTimeout, "This peer has no payment channels, so it can only call free tools.");
+        where T : class => registry.Get<ActorKeys.PayerChannels>().AskEntityAsync<T>(message, PaymentTimeout, TimedOut);
 
     /// <summary>Sends a message that has no reply to the actor of an outgoing payment channel.</summary>
     public void TellChannel(IPayerChannelMessage message) => registry.Get<ActorKeys.PayerChannels>().Tell(message, ActorRefs.NoSender);
@@ -162,16 +141,6 @@ internal sealed class InvocationServices(
         }
     }
 
-    private Task<Reply<T>> AskAsync<TKey, T>(object message, TimeSpan timeout, string missingActorMessage)
-        where T : class =>
-        registry.TryGet<TKey>(out var actor)
-            ? actor.AskEntityAsync<T>(message, timeout, TimedOut)
-            : Task.FromResult<Reply<T>>(new Refusal(ErrorCodes.Internal, missingActorMessage));
-
     private static Refusal TimedOut(object message, TimeSpan timeout) =>
-        new(
-            ErrorCodes.PaymentPending,
-            $"The {message.GetType().Name} request timed out after {timeout.TotalSeconds} seconds. "
-                + $"Before you try again, check whether the session was charged."
-        );
+        new(ErrorCodes.PaymentPending, $"The payment channel did not respond within {timeout.TotalSeconds} s. Try again later.");
 }

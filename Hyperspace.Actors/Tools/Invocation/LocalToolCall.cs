@@ -11,58 +11,85 @@ using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Tools.Invocation;
 
-/// <summary>A call to one of this peer's own tools. Involves no payment and no RPC.</summary>
-internal sealed class LocalToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, string name)
-    : ToolCall(services, command, requestId)
+/// <summary>A call to one of this peer's own tools, which is a stream if it has a reader. Involves no payment and no RPC.</summary>
+internal sealed class LocalToolCall(InvocationServices services, ToolCommands.Invoke command, string name, TokenReader? reader)
+    : ToolCall(services, command, name)
 {
-    private bool _isPrivate;
-
-    protected override string StepKind => _isPrivate ? StepKinds.Private : StepKinds.Tool;
-
-    protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
+    protected override async Task<Reply<InvocationResult>> ExecuteAsync()
     {
+        var (catalog, kind) = (Services.Catalog, reader is null ? "non-streaming" : "streaming");
+        var tool = catalog.FindForLocalCall(Name);
+        var invalid =
+            tool is null || tool.Definition.Streams != (reader is not null)
+                ? new Refusal(ErrorCodes.ToolNotFound, $"This peer has no {kind} tool '{Name}'. Search for the available tools.")
+                : catalog.Schemas.Validate(tool.Definition.InputSchema, Command.Params);
+        if (invalid is not null)
+        {
+            var block = await catalog.FindBlockAsync(catalog.FindRegistered(Name), caller: null, CancellationToken.None).ConfigureAwait(false);
+            return await Reservation.RejectAsync(block ?? invalid).ConfigureAwait(false);
+        }
+
+        if (await Reservation.OpenAsync().ConfigureAwait(false) is { } refused)
+        {
+            return refused;
+        }
+
         // With an idempotency key, the tool runs past the deadline so that a retry can get the result.
-        using var runTimeout = new TimedCancellation(
-            Services.Catalog.FindForLocalCall(name) is { } tool ? Services.Catalog.Runners.GetRunner(tool.Provider).MaxRunDuration : ToolLimits.MaxRunDuration,
-            Services.Peer.Time,
-            Command.IdempotencyKey is null ? deadline : stopping
-        );
-        var run = RunAsync(runTimeout.Token);
+        var runner = catalog.Runners.GetRunner(tool!.Provider);
+        using var limit = new TimedCancellation(runner.MaxRunDuration, Services.Peer.Time, Command.IdempotencyKey is null ? Deadline : default);
+        var run = RunAsync(tool, runner, limit.Token);
         if (await Task.WhenAny(run, Aborted).ConfigureAwait(false) != run)
         {
-            await runTimeout.CancelAsync().ConfigureAwait(false);
+            await limit.CancelAsync().ConfigureAwait(false);
         }
 
-        respond(await run.ConfigureAwait(false));
+        return await run.ConfigureAwait(false);
     }
 
-    private async Task<Reply<InvocationResult>> RunAsync(CancellationToken deadline)
+    private async Task<Reply<InvocationResult>> RunAsync(RegisteredTool tool, IToolRunner runner, CancellationToken limit)
     {
+        var (free, parameters) = (Amount.Zero(tool.Definition.Price.Currency), Command.Params.Length == 0 ? "{}" : Command.Params);
+        var call = new PricedCall(LocalKey, new ToolPrice(free)) { OnProgress = Command.IdleTimeout is null ? OnProgress : ReportProgress };
         try
         {
-            var (tool, refusal) = await PrepareLocalToolAsync(name, streams: false, deadline).ConfigureAwait(false);
-            if (tool is null)
+            var unready = await runner.PrepareAsync(tool.Definition, tool.Provider.Configuration, caller: null, limit).ConfigureAwait(false);
+            if (unready is not null || GetConfiguration(tool) is not { } configuration)
             {
-                return refusal!;
+                return await Reservation
+                    .ReleaseAsync(unready ?? ProjectScope.Outside(ErrorCodes.OperationDenied, "A folder that this tool would read"))
+                    .ConfigureAwait(false);
             }
 
-            var (runner, free) = (Services.Catalog.Runners.GetRunner(tool.Provider), Amount.Zero(tool.Definition.Price.Currency));
-            if (GetConfiguration(tool) is not { } configuration)
+            if (reader is null)
             {
-                return await ReleaseAsync(ProjectScope.Outside(ErrorCodes.OperationDenied, "A folder that this tool would read")).ConfigureAwait(false);
+                var run = await runner
+                    .RunAsync(tool.Definition, configuration, runner.WithCaller(parameters, Services.Catalog.Self), call, limit)
+                    .ConfigureAwait(false);
+                return await CommitAsync(run, free).ConfigureAwait(false);
             }
 
-            var parameters = runner.WithCaller(Command.Params.Length == 0 ? "{}" : Command.Params, Services.Catalog.Self);
-            var call = new PricedCall(new CallKey(Services.Catalog.Self.ToString(), RequestId), new ToolPrice(free)) { OnProgress = OnProgress };
-            var run = await runner.RunAsync(tool.Definition, configuration, parameters, call, deadline).ConfigureAwait(false);
-            return await CommitAsync(run, free, receipt: null).ConfigureAwait(false);
+            await foreach (var token in runner.StreamAsync(tool.Definition, configuration, parameters, call, limit).ConfigureAwait(false))
+            {
+                if (token.Error is not null || !await reader.DeliverAsync([token.Text], free).ConfigureAwait(false))
+                {
+                    return await CommitAsync(reader.End(token.Error ?? TokenReader.Gone.ToErrorText()), free).ConfigureAwait(false);
+                }
+            }
+
+            return await CommitAsync(reader.End(null), free).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
         {
             return Aborted.IsCompleted
-                ? await CommitAsync(ToolRunResult.Canceled, Amount.Zero(Currency.Usdc), receipt: null).ConfigureAwait(false)
-                : await ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
+                ? await CommitAsync(ToolRunResult.Canceled, free).ConfigureAwait(false)
+                : await Reservation.ReleaseAsync(TimedOut(), mayHaveRun: true).ConfigureAwait(false);
         }
+    }
+
+    private void ReportProgress(ToolProgress progress)
+    {
+        Extend(Patience);
+        OnProgress?.Invoke(progress);
     }
 
     /// <summary>
@@ -78,10 +105,11 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
         }
 
         var settings = StrictJson.ParseNode(configuration)!.AsObject();
-        _isPrivate = settings[ToolFolders.PrivateSetting]?.GetValue<bool>() ?? false;
+        var isPrivate = settings[ToolFolders.PrivateSetting]?.GetValue<bool>() ?? false;
+        Reservation.Kind = isPrivate ? StepKinds.Private : StepKinds.Tool;
         var granted = Command.Folder is { } named ? [named] : Services.Peer.Options.LocalTools?.Folders ?? [];
         var allowed = granted
-            .Where(path => !_isPrivate || !Services.Peer.Directory.Projects.HasOtherProject(path, Command.Scope, Command.Folder is not null))
+            .Where(path => !isPrivate || !Services.Peer.Directory.Projects.HasOtherProject(path, Command.Scope, Command.Folder is not null))
             .ToList();
         if (allowed.Count == 0 && granted.Count > 0)
         {

@@ -1,10 +1,13 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Runners;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Contracts.Reputation;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p;
@@ -12,403 +15,288 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>
-/// A call to another peer's tool. For a priced tool, the price is reserved in the session's budget and a voucher is sent with the call. If the price is not
-/// known in advance, it is taken from the provider's payment-required response. The payment channel is always notified of the voucher's outcome: accepted,
-/// refused or unknown.
+/// A call to another peer's tool. The price comes from the provider's record, or else from its challenge. A paid call whose response breaks is resumed with the
+/// same request ID and voucher. If the result stays lost, the call is refunded, unless the caller can still fetch the result with an idempotency key.
 /// </summary>
-internal sealed partial class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, string requestId, PeerId provider, string name)
-    : ToolCall(services, command, requestId)
+internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke command, PeerId provider, string name) : ToolCall(services, command, name)
 {
-    private const string NoResultMessage = "The provider returned no result.";
-    private Task<Reply<PaymentStatus>>? _paymentReport;
-    private bool _hasRefreshedTerms;
+    private const int MaxResumptions = 4;
+    private static readonly TimeSpan ResumeBackoff = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(3);
 
-    protected override void OnResponse(object value) => Services.Log.RecordOutbound(Command.ToolId, value, Elapsed);
+    // With these codes, the voucher was not examined or was invalid. After any other refusal, only the payee's channel knows the outcome.
+    private static readonly string[] UnpaidCodes =
+    [
+        ErrorCodes.PaymentBadSignature,
+        ErrorCodes.PaymentInsufficient,
+        ErrorCodes.PaymentOverDeposit,
+        ErrorCodes.StrangerQuotaExceeded,
+        ErrorCodes.PaymentRequired,
+        ErrorCodes.ChannelNotFound,
+        ErrorCodes.ToolNotFound,
+        ErrorCodes.InvalidParams,
+        ErrorCodes.PriceChanged,
+        ErrorCodes.PeerUnreachable,
+    ];
 
-    private ChannelKey GetChannelKey(Currency currency) => new(provider.ToString(), currency);
+    private Offer? _challenge;
+    private PaymentAccepted? _receipt;
+    private Task<PaymentStatus?>? _settlement;
 
-    protected override async Task ExecuteAsync(Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
+    /// <summary>The provider's last refusal of a request that it did not run.</summary>
+    protected Refusal? Declined { get; private set; }
+
+    protected sealed override async Task<Reply<InvocationResult>> ExecuteAsync()
     {
         if (Services.ValidateDisclosure(provider, Command.Params, Command.Scope) is { } denied)
         {
-            respond(await TraceAndRefuseAsync(denied).ConfigureAwait(false));
-            return;
+            return await Reservation.RejectAsync(denied).ConfigureAwait(false);
         }
 
-        var record = await Services.GetCapabilityRecordAsync(provider, name, Command.Scope, deadline).ConfigureAwait(false);
-        var definition = record?.Find(name);
-        if (definition is not null && Services.Catalog.Schemas.Validate(definition.InputSchema, Command.Params) is { } invalid)
+        var (causes, lastPrice) = (new List<string>(), (ToolPrice?)null);
+        for (; ; Reservation.Id = Reservation.NewId())
         {
-            respond(await TraceAndRefuseAsync(invalid).ConfigureAwait(false));
-            return;
-        }
-
-        if (definition is { Streams: true })
-        {
-            respond(
-                await TraceAndRefuseAsync(new Refusal(ErrorCodes.InvalidParams, $"'{name}' is a streaming tool. Call it with tool.stream."))
-                    .ConfigureAwait(false)
-            );
-            return;
-        }
-
-        if (definition is { Price.IsZero: false } && record is { Payment: { } terms, Binding: { } binding })
-        {
-            await PayAndCallAsync(definition.Price, terms, binding, respond, deadline, stopping).ConfigureAwait(false);
-            return;
-        }
-
-        await CallUnpaidAsync(definition?.Price.Currency ?? Currency.Usdc, respond, deadline, stopping).ConfigureAwait(false);
-    }
-
-    private async Task CallUnpaidAsync(Currency currency, Action<Reply<InvocationResult>> respond, CancellationToken deadline, CancellationToken stopping)
-    {
-        var free = Amount.Zero(currency);
-        if (await ReserveAsync(free, channelKey: null).ConfigureAwait(false) is { } refused)
-        {
-            respond(refused);
-            return;
-        }
-
-        var attempt = await AttemptAsync(null, free, deadline).ConfigureAwait(false);
-        if (attempt.Challenge is not { } challenge)
-        {
-            ReportOutcome(attempt, paid: null);
-            respond(
-                attempt.Outcome is { } outcome
-                    ? await CommitAsync(ToolRunResult.FromOutcome(outcome), free, receipt: null).ConfigureAwait(false)
-                    : await ReleaseFailedAttemptAsync(attempt).ConfigureAwait(false)
-            );
-            return;
-        }
-
-        // The cached record is stale: it did not lead this peer to expect a challenge.
-        Services.Store.Remove(provider);
-        if (ParsePrice(challenge) is not { } price)
-        {
-            var invalidChallenge = new Refusal(
-                ErrorCodes.PaymentRequired,
-                "The provider requires payment, but its terms are invalid. Choose another provider."
-            );
-            respond(await ReleaseAsync(invalidChallenge).ConfigureAwait(false));
-            return;
-        }
-
-        await ReleaseAsync(CreatePaymentRequired(price)).ConfigureAwait(false);
-        RenewRequestId();
-        await PayAndCallAsync(price, challenge.Terms, challenge.Binding, respond, deadline, stopping).ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// Releases the budget that was reserved for a call, after the call ended with no payment and no result. Unless the call was refused or never sent, the
-    /// session records that the tool may have run.
-    /// </summary>
-    private Task<Refusal> ReleaseFailedAttemptAsync(RemoteCallAttempt attempt)
-    {
-        var (cause, mayHaveRun) = (ToUnpaidRefusal(attempt, NoResultMessage), attempt is { Refused: null, IsUnsent: false });
-        return ReleaseAsync(mayHaveRun && Command.IdempotencyKey is not null ? cause with { Message = $"{cause.Message} {RetryAdvice}" } : cause, mayHaveRun);
-    }
-
-    private async Task PayAndCallAsync(
-        Amount price,
-        PaymentTerms terms,
-        IdentityBinding binding,
-        Action<Reply<InvocationResult>> respond,
-        CancellationToken deadline,
-        CancellationToken stopping
-    )
-    {
-        if (Services.ValidatePrice(provider, name, new ToolPrice(price), Command.MaxPrice) is { } priceRefusal)
-        {
-            respond(await TraceAndRefuseAsync(priceRefusal).ConfigureAwait(false));
-            return;
-        }
-
-        var key = GetChannelKey(price.Currency);
-        if (await ReserveAsync(price, key.ToString()).ConfigureAwait(false) is { } refused)
-        {
-            respond(refused);
-            return;
-        }
-
-        var pay = new PayerChannelCommands.Pay(key, RequestId, price, terms, binding, Command.SessionId, name) { CanCarryOpening = true };
-        await SignAndCallAsync(pay, respond, deadline, stopping).ConfigureAwait(false);
-    }
-
-    private async Task SignAndCallAsync(
-        PayerChannelCommands.Pay pay,
-        Action<Reply<InvocationResult>> respond,
-        CancellationToken deadline,
-        CancellationToken stopping
-    )
-    {
-        var (key, price) = (pay.ChannelKey, pay.Price);
-        var signed = await Services.AskChannelAsync<VoucherSigned>(pay).ConfigureAwait(false);
-        if (signed.Value is not { Voucher: { } voucher })
-        {
-            if (signed.Refusal is { Code: ErrorCodes.PaymentPending } pending)
+            var record = _challenge is null ? await Services.GetCapabilityRecordAsync(provider, Name, Command.Scope, Deadline).ConfigureAwait(false) : null;
+            var tool = record?.Find(Name);
+            var offer =
+                tool is not null && record is { Payment: { } terms, Binding: { } binding } ? new Offer(ToolPrice.From(tool), terms, binding) : _challenge;
+            var price = offer?.Price ?? new ToolPrice(Amount.Zero(tool?.Price.Currency ?? Currency.Usdc));
+            if (price == lastPrice && Declined is { Code: ErrorCodes.PriceChanged or ErrorCodes.PaymentInsufficient })
             {
-                // A voucher may have been signed, but it was never sent.
-                respond(pending);
-                await ReportPaymentAsync(key, PaymentOutcome.Refused).ConfigureAwait(false);
-                await ReleaseAsync(pending).ConfigureAwait(false);
-                return;
+                return Declined;
             }
 
-            var unsigned = signed.Refusal ?? new Refusal(ErrorCodes.Internal, "The payment channel returned no voucher.");
-            respond(await ReleaseAsync(unsigned with { IsUnsent = true }).ConfigureAwait(false));
-            return;
-        }
+            (lastPrice, Declined, _challenge, _settlement) = (price, null, null, null);
+            var invalid = Validate(tool) ?? (tool is null ? null : Services.Catalog.Schemas.Validate(tool.InputSchema, Command.Params));
+            if ((invalid ?? Services.ValidatePrice(provider, Name, price, Command.MaxPrice)) is { } rejected)
+            {
+                return await Reservation.RejectAsync(rejected).ConfigureAwait(false);
+            }
 
-        if (deadline.IsCancellationRequested)
-        {
-            await ReportPaymentAsync(key, PaymentOutcome.Refused).ConfigureAwait(false);
-            respond(await ReleaseAsync(TimedOut("The payment channel")).ConfigureAwait(false));
-            return;
-        }
+            var purchase = new Purchase(Services, provider, price.Amount.Currency, Reservation, isStream: tool is { Streams: true });
+            var opening = price.Amount.IsZero ? Reservation.OpenAsync() : Reservation.OpenAsync(GetMaxCost(price), purchase.Channel.ToString());
+            var reply = await opening.ConfigureAwait(false) ?? await BuyAsync(purchase, price.Amount.IsZero ? null : offer, tool).ConfigureAwait(false);
+            if (reply.Value is { Cost.IsZero: false } or { Refunded.IsZero: false })
+            {
+                Services.RecordPaidPrice(provider, Name, price);
+            }
 
-        var attempt = await AttemptAsync(voucher, price, deadline, opening: signed.Value.Opening).ConfigureAwait(false);
-        if (signed.Value.Opening is not null && pay.CanCarryOpening && attempt is { Receipt: null, Refused.Code: ErrorCodes.ChannelNotFound })
-        {
-            // The payee grants less credit, knows of an earlier channel, or ignored the opening. The channel actor now queries it before signing.
-            await ReportPaymentAsync(key, PaymentOutcome.Refused).ConfigureAwait(false);
-            await SignAndCallAsync(pay with { CanCarryOpening = false }, respond, deadline, stopping).ConfigureAwait(false);
-            return;
-        }
+            // A call that was declined for an outdated price or channel is repeated once for each cause.
+            var isOutdated =
+                Declined?.Code is ErrorCodes.PriceChanged or ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher
+                && offer is { Price.Amount.IsZero: false };
+            var isUnopened = Declined?.Code == ErrorCodes.ChannelNotFound && purchase.First?.Opening is not null;
+            if (!(isOutdated || isUnopened || _challenge is not null) || reply.Refusal != Declined || causes.Contains(Declined!.Code))
+            {
+                return reply;
+            }
 
-        if (attempt.Refused is not null)
-        {
-            // A refusal may mean that the price changed after the record was cached.
-            Services.Store.Remove(provider);
+            causes.Add(Declined.Code);
         }
-
-        var reported = await (_paymentReport ?? ReportPaymentAsync(key, attempt.Payment)).ConfigureAwait(false);
-        await FinishPaidAsync(attempt, reported.Value, key, price, voucher, respond, deadline, stopping).ConfigureAwait(false);
     }
 
-    private async Task FinishPaidAsync(
-        RemoteCallAttempt attempt,
-        PaymentStatus? payment,
-        ChannelKey key,
-        Amount price,
-        Voucher voucher,
-        Action<Reply<InvocationResult>> respond,
-        CancellationToken deadline,
-        CancellationToken stopping
-    )
+    /// <summary>Returns a refusal if the tool does not support this kind of call. The tool is null if its record is unavailable.</summary>
+    protected virtual Refusal? Validate(ToolDefinition? tool) =>
+        tool is { Streams: true } ? new(ErrorCodes.InvalidParams, $"'{Name}' is a streaming tool. Call it with tool.stream.") : null;
+
+    protected virtual Amount GetMaxCost(ToolPrice price) => price.Amount;
+
+    /// <summary>Pays, calls the tool and ends the reservation. The offer is null for a free call.</summary>
+    protected virtual async Task<Reply<InvocationResult>> BuyAsync(Purchase purchase, Offer? offer, ToolDefinition? tool)
     {
-        if (payment is { Outcome: PaymentOutcome.Refused })
+        var isFirst = purchase.First is null;
+        if (offer is not null && await purchase.PayAsync(offer.Price.Amount, offer.Terms, offer.Binding, Name).ConfigureAwait(false) is { } unpaid)
         {
-            ReportOutcome(attempt, paid: null);
-            if (
-                attempt.Refused is { Code: ErrorCodes.PriceChanged or ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher } refused
-                && await RefreshTermsAsync(price, refused.Code == ErrorCodes.PaymentStaleVoucher, deadline).ConfigureAwait(false) is { } newTerms
+            return await Reservation.ReleaseAsync(unpaid).ConfigureAwait(false);
+        }
+
+        var answer = await SendAsync(purchase).ConfigureAwait(false);
+        if (offer is null && answer?.PaymentRequired is { } challenge)
+        {
+            return await Reservation.ReleaseAsync(Decline(challenge)).ConfigureAwait(false);
+        }
+
+        var isUnsent = answer is null && purchase.Failure.IsUnsent;
+        _settlement ??= purchase.SettleAsync(isUnsent || UnpaidCodes.Contains(answer?.Refused?.Code) ? PaymentOutcome.Refused : PaymentOutcome.Unknown);
+        var payment = await _settlement.ConfigureAwait(false);
+        if (isFirst && purchase.First?.Opening is not null && _receipt is null && answer?.Refused?.Code == ErrorCodes.ChannelNotFound)
+        {
+            // The payee grants less credit, or knows of an earlier channel. The channel now queries the payee before it signs.
+            _settlement = null;
+            return await BuyAsync(purchase, offer, tool).ConfigureAwait(false);
+        }
+
+        // A provider stores the result of a free call only if the call has a key, and only until the provider restarts.
+        var (isPaid, hasKey) = (payment?.Outcome == PaymentOutcome.Accepted, Command.IdempotencyKey is not null);
+        var mayHaveRun = !isUnsent && answer?.Refused is null && offer is null;
+        answer ??= await ResumeAsync(
+                purchase,
+                isPaid ? MaxResumptions
+                    : mayHaveRun && hasKey && !purchase.IsSellerLost ? 1
+                    : 0
             )
-            {
-                await ReleaseAsync(newTerms.Price == price ? attempt.ToRefusal("") : CreatePaymentRequired(newTerms.Price)).ConfigureAwait(false);
-                RenewRequestId();
-                await PayAndCallAsync(newTerms.Price, newTerms.Terms, newTerms.Binding, respond, deadline, stopping).ConfigureAwait(false);
-                return;
-            }
-
-            // The provider may serve the call without accepting the payment, for example if the tool is now free.
-            respond(
-                attempt.Outcome is { } freeOutcome
-                    ? await CommitAsync(ToolRunResult.FromOutcome(freeOutcome), Amount.Zero(price.Currency), receipt: null).ConfigureAwait(false)
-                    : await ReleaseAsync(ToUnpaidRefusal(attempt, "The provider did not accept the payment.")).ConfigureAwait(false)
-            );
-            return;
-        }
-
-        if (payment is null or { Outcome: PaymentOutcome.Unknown })
+            .ConfigureAwait(false);
+        var error = answer?.Refused is { } refused ? Decline(refused) : Explain(purchase.Failure) with { IsUnsent = isUnsent };
+        IsCanceling = isPaid && answer is null && !hasKey;
+        var outcome = (IsCanceling ? await SendAsync(purchase).ConfigureAwait(false) : answer)?.Outcome;
+        var hasFailed = !Aborted.IsCompleted && (isPaid || outcome is not null || (Declined is null && Purchase.IsSellersFault(error)));
+        purchase.Rate(outcome is { Ok: true } || hasFailed ? outcome is { Ok: true } : null, payment);
+        if (!hasKey && (payment is null || (isPaid && outcome is null)))
         {
-            ReportOutcome(attempt, paid: null);
-            respond(
-                new Refusal(
-                    ErrorCodes.PaymentPending,
-                    $"The call was interrupted, and it is unknown whether the provider accepted the payment of {price}. "
-                        + $"The amount stays reserved until the provider can be reached. {attempt.ToRefusal("").Message}"
-                )
-            );
-            var resolved = await PollPaymentOutcomeAsync(key, stopping).ConfigureAwait(false);
-            if (resolved.Outcome == PaymentOutcome.Accepted)
-            {
-                attempt = await CancelIfLostAsync(attempt with { Outcome = null }, key, voucher, price, stopping).ConfigureAwait(false);
-                await CommitPaidAsync(attempt, await ApplyRefundAsync(key, attempt.Outcome).ConfigureAwait(false) ?? resolved).ConfigureAwait(false);
-            }
-            else
-            {
-                await ReleaseAsync(attempt.ToRefusal("The provider did not accept the payment.")).ConfigureAwait(false);
-            }
-
-            return;
+            await purchase.ClaimRefundAsync().ConfigureAwait(false);
         }
 
-        // The call was paid but the outcome was lost. Retrying with the same request id and voucher is not charged again.
+        var advice = hasKey ? RetryAdvice : "A refund was requested.";
+        if (payment is null)
+        {
+            return Append(await purchase.HandOverAsync(error.Message).ConfigureAwait(false), advice);
+        }
+
+        if (!isPaid && outcome is null)
+        {
+            return await Reservation
+                .ReleaseAsync(Declined ?? Append(error, mayHaveRun && hasKey ? advice : "Nothing was paid."), mayHaveRun)
+                .ConfigureAwait(false);
+        }
+
+        payment = await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false) ?? payment;
+        var run = outcome is null
+            ? ToolRunResult.Failure(error.Code, $"The provider accepted the payment, but the result was lost. {error.Message} {advice}")
+            : ToolRunResult.FromOutcome(outcome);
+        run = payment.Refunded.IsZero || run.Ok ? run : run with { Error = $"{run.Error} {payment.Refunded} was refunded." };
+        var result = await CommitAsync(run, payment.Cost, _receipt, isPaid && !run.Ok && payment.Refunded.IsZero, isLost: outcome is null)
+            .ConfigureAwait(false);
+        return result with { Refunded = payment.Refunded };
+    }
+
+    protected sealed override async Task<Reply<InvocationResult>> FetchAsync(IdempotencyLookupResult earlier)
+    {
+        // No payment would stop the provider from running a finished free call again.
+        var purchase = new Purchase(Services, provider, earlier.Amount.Currency, Reservation, isStream: false);
+        if (earlier.ChannelKey is null ? earlier.Result is not null : !await purchase.RecallAsync().ConfigureAwait(false))
+        {
+            return await base.FetchAsync(earlier).ConfigureAwait(false);
+        }
+
+        // The earlier call has settled the payment.
+        _settlement = Task.FromResult<PaymentStatus?>(null);
+        switch (await SendAsync(purchase).ConfigureAwait(false))
+        {
+            case { Outcome: { } outcome }:
+                var (run, refund) = (ToolRunResult.FromOutcome(outcome), await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false));
+                var result = CreateResult(run, refund?.Cost ?? earlier.Cost, _receipt) with { Refunded = refund?.Refunded ?? default };
+                if (refund is { Refunded.IsZero: false })
+                {
+                    // The session handles the refund before the next request, so the caller's next call can spend it.
+                    Services.TellSession(new SessionCommands.CheckRefund(Command.SessionId, Reservation.Id) { Payment = refund });
+                }
+
+                await Reservation.RestoreAsync(result.Cost, run.Error, run.Content, Store(run.ToOutcome(result.Duration), _receipt)).ConfigureAwait(false);
+                return result;
+            case null:
+                return Append(Explain(purchase.Failure) with { IsUnsent = false }, RetryAdvice);
+            case { Refused.Code: ErrorCodes.RateLimited or ErrorCodes.PeerUnreachable }:
+                return new Refusal(ErrorCodes.Timeout, $"The provider is busy or shutting down. {RetryAdvice}");
+            case not null when earlier is { Result: null, Cost.IsZero: false }:
+                Services.TellSession(new SessionCommands.Abandon(Command.SessionId, Command.IdempotencyKey!));
+                return new Refusal(ErrorCodes.AlreadyServed, $"The provider no longer has this call's result. A refund of {earlier.Cost} was requested.");
+            default:
+                return await base.FetchAsync(earlier).ConfigureAwait(false);
+        }
+    }
+
+    protected Refusal Explain(Refusal failure) => failure.Code == ErrorCodes.Timeout ? TimedOut() : failure;
+
+    /// <summary>Records a provider's refusal, which may mean that its cached record is outdated.</summary>
+    protected Refusal Decline(ToolRefused refused)
+    {
+        Services.Store.Remove(provider);
+        return Declined = new(refused.Code.Length is > 0 and <= 64 ? refused.Code : ErrorCodes.ToolFailed, Truncation.ToLength(refused.Message, 2000));
+    }
+
+    private Refusal Decline(PaymentRequired challenge)
+    {
+        var message = "The provider requires payment, but its terms are invalid. Choose another provider.";
         if (
-            attempt is { Outcome: null, Refused: null, Failure: not { Code: ErrorCodes.TooLarge } }
-            && RemainingTime > TimeSpan.Zero
-            && !deadline.IsCancellationRequested
+            challenge is { PriceMicro: > 0 and <= Amount.MaxMicroUnits, Terms: not null, Binding: not null }
+            && Currency.TryParse(challenge.Currency, out var currency)
         )
         {
-            var secondAttempt = await AttemptAsync(voucher, price, deadline, retry: true).ConfigureAwait(false);
-            attempt = secondAttempt with
-            {
-                Receipt = attempt.Receipt ?? secondAttempt.Receipt,
-                SignedReceipt = attempt.SignedReceipt ?? secondAttempt.SignedReceipt,
-                Failure = secondAttempt.Failure ?? attempt.Failure,
-            };
+            _challenge = new Offer(new(new Amount(challenge.PriceMicro, currency.Value)), challenge.Terms, challenge.Binding);
+            message = $"The provider requires a payment of {_challenge.Price}. The next entry in the session's trace shows whether the payment was made.";
         }
 
-        attempt = await CancelIfLostAsync(attempt, key, voucher, price, stopping).ConfigureAwait(false);
-        Services.RecordPaidPrice(provider, name, new ToolPrice(price));
-        ReportOutcome(attempt, payment.Cost);
-        respond(await CommitPaidAsync(attempt, await ApplyRefundAsync(key, attempt.Outcome).ConfigureAwait(false) ?? payment).ConfigureAwait(false));
+        return Decline(new ToolRefused { Code = ErrorCodes.PaymentRequired, Message = message });
     }
 
-    /// <summary>
-    /// Applies the refund that a provider issued for a failed call to the payment channel's records. Returns null if there is no valid refund.
-    /// </summary>
-    private async Task<PaymentStatus?> ApplyRefundAsync(ChannelKey key, ToolOutcome? outcome)
+    private async ValueTask<ToolInvocationFrame?> ResumeAsync(Purchase purchase, int attempts)
     {
-        if (outcome is not { Ok: false, Refund: { IsEmpty: false } refund })
+        ToolInvocationFrame? answer = null;
+        for (var attempt = 0; answer is null && attempt < attempts && purchase.IsInterrupted; attempt++)
         {
-            return null;
+            await Task.Delay(ResumeBackoff * attempt, Services.Peer.Time, Deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            answer = await SendAsync(purchase).ConfigureAwait(false);
         }
 
-        var applyRefund = new PayerChannelCommands.ApplyRefund(key, RequestId, refund.ToByteArray(), Command.SessionId);
-        return await Services.AskChannelAsync<PaymentStatus>(applyRefund).ConfigureAwait(false) is { Value: { Outcome: PaymentOutcome.Accepted } refunded }
-            ? refunded
-            : null;
+        return answer;
     }
 
-    /// <summary>
-    /// Records the cost and result of a paid call in the session. If the call failed and no refund arrived, the refund may have been lost in transit. In that
-    /// case, the session later asks the payee about the refund.
-    /// </summary>
-    private async Task<InvocationResult> CommitPaidAsync(RemoteCallAttempt attempt, PaymentStatus payment)
+    /// <summary>Sends the request once. Returns the first challenge, outcome or refusal, or null if none arrived.</summary>
+    private async Task<ToolInvocationFrame?> SendAsync(Purchase purchase)
     {
-        var (run, refundedAmount) = (attempt.Outcome is { } outcome ? ToolRunResult.FromOutcome(outcome) : CreateLostResult(attempt), payment.Refunded);
-        run = refundedAmount.IsZero ? run : run with { Error = $"{run.Error} {refundedAmount} was refunded." };
-        var committed = await CommitAsync(run, payment.Cost, attempt.Receipt, mayBeRefunded: !run.Ok && refundedAmount.IsZero, isLost: attempt.Outcome is null)
-            .ConfigureAwait(false);
-        return committed with { Refunded = refundedAmount };
-    }
-
-    /// <summary>
-    /// Fetches the provider's current price and payment terms so that the payment can be retried. The terms are fetched at most once per tool call. Returns
-    /// null if a retry would not help.
-    /// </summary>
-    /// <param name="price">The price used in the failed attempt.</param>
-    /// <param name="allowSamePrice">
-    /// Whether a retry at the same price can succeed. True when the channel has learned of payments missing from its journal, for example after a restore from
-    /// backup.
-    /// </param>
-    /// <param name="deadline">Canceled at the call's deadline.</param>
-    private async Task<(Amount Price, PaymentTerms Terms, IdentityBinding Binding)?> RefreshTermsAsync(
-        Amount price,
-        bool allowSamePrice,
-        CancellationToken deadline
-    )
-    {
-        if (_hasRefreshedTerms)
+        var request = new ToolInvocation
         {
-            return null;
-        }
-
-        _hasRefreshedTerms = true;
-        var record = await Services.GetCapabilityRecordAsync(provider, name, Command.Scope, deadline).ConfigureAwait(false);
-        return
-            record?.Find(name) is { Streams: false, Price: { IsZero: false } currentPrice }
-            && (allowSamePrice || currentPrice != price)
-            && record is { Payment: { } terms, Binding: { } binding }
-            ? (currentPrice, terms, binding)
-            : null;
-    }
-
-    private Task<RemoteCallAttempt> AttemptAsync(Voucher? voucher, Amount price, CancellationToken deadline, bool retry = false, OpenChannel? opening = null) =>
-        RemoteCallAttempt.SendAsync(
-            Services.Peer.Rpc,
-            provider,
-            CreateRequest(voucher, price, opening, Command.CancelsEarlierCall),
-            price.Currency,
-            RemainingTime,
-            // Report immediately, so that the channel's next voucher does not wait for this tool to finish.
-            () => _paymentReport ??= retry ? null : ReportPaymentAsync(GetChannelKey(price.Currency), PaymentOutcome.Accepted),
-            deadline,
-            OnProgress
-        );
-
-    private ToolInvocation CreateRequest(Voucher? voucher, Amount price, OpenChannel? opening, bool cancel) =>
-        new()
-        {
-            RequestId = RequestId,
-            Tool = name,
+            RequestId = Reservation.Id,
+            Tool = Name,
             Params = Command.Params,
-            Voucher = voucher,
-            Opening = opening,
-            Agreed = voucher is null ? null : ToolDescriptors.ToWire(new ToolPrice(price)),
+            Voucher = purchase.First?.Voucher,
+            Opening = _settlement is null ? purchase.First?.Opening : null,
+            Agreed = purchase.First is { } paid ? ToolDescriptors.ToWire(new ToolPrice(paid.Price)) : null,
             ToEnd = Command.IdempotencyKey is not null,
-            Cancel = cancel,
+            Cancel = IsCanceling || Command.CancelsEarlierCall,
             KeepIfCharged = Command.KeepsChargedRun,
             CompleteOnly = Command.RequiresCompleteResult,
-            WantsProgress = OnProgress is not null && !cancel,
+            WantsProgress = OnProgress is not null || Command.IdleTimeout is not null,
         };
 
-    private void ReportOutcome(RemoteCallAttempt attempt, Amount? paid)
-    {
-        if (Aborted.IsCompleted && attempt.Outcome is not { Ok: true })
+        // From here on, the transport measures the progress.
+        Extend(RemainingTime);
+        var (timeout, token) = IsCanceling ? (CancelTimeout, CancellationToken.None) : (RemainingTime, Deadline);
+        ToolInvocationFrame? answer = null;
+        await foreach (
+            var frame in purchase.CallAsync<ToolInvocationFrame>(RpcMethods.ToolInvoke, request, timeout, Command.IdleTimeout, token).ConfigureAwait(false)
+        )
         {
-            // The caller ended the call, so the failure is not the provider's fault.
-            return;
-        }
-
-        // A provider that accepts the payment and then refuses the call counts as failed.
-        if ((attempt.ProviderSucceeded ?? (paid is null ? (bool?)null : false)) is { } ok)
-        {
-            Services.ReportToReputation(
-                new ReputationCommands.CallCompleted(
-                    provider.ToString(),
-                    ok,
-                    paid is { } cost ? new PaidCall(cost, StartedAt, attempt.SignedReceipt) : null,
-                    Command.SessionId
-                )
-            );
-        }
-    }
-
-    private Task<Reply<PaymentStatus>> ReportPaymentAsync(ChannelKey key, PaymentOutcome outcome) =>
-        Services.AskChannelAsync<PaymentStatus>(new PayerChannelCommands.ReportOutcome(key, RequestId, outcome));
-
-    private ToolRunResult CreateLostResult(RemoteCallAttempt attempt)
-    {
-        var cause = attempt.ToRefusal(NoResultMessage);
-        var advice = Command.IdempotencyKey is null ? "A refund was requested. Check the session's trace for the outcome." : RetryAdvice;
-        return ToolRunResult.Failure(cause.Code, $"The provider accepted the payment, but the result was lost. {cause.Message} {advice}");
-    }
-
-    /// <summary>
-    /// Returns the refusal for an attempt that cost nothing. Adds "Nothing was paid" to a transport error, which would otherwise leave that unclear.
-    /// </summary>
-    private static Refusal ToUnpaidRefusal(RemoteCallAttempt attempt, string fallbackMessage) =>
-        attempt.Failure is { } failure && (attempt.IsUnsent || failure.Code == ErrorCodes.PeerUnreachable)
-            ? failure with
+            if (frame.Progress is { } report && ProgressReports.FromWire(report) is { } progress)
             {
-                Message = $"{failure.Message} Nothing was paid.",
-                IsUnsent = attempt.IsUnsent,
+                OnProgress?.Invoke(progress);
             }
-            : attempt.ToRefusal(fallbackMessage);
+            else if (answer is null && frame.PaymentAccepted is { } receipt && request.Voucher is { } voucher)
+            {
+                if (!Matches(receipt, voucher))
+                {
+                    break;
+                }
 
-    private static Refusal CreatePaymentRequired(Amount price) =>
-        new(
-            ErrorCodes.PaymentRequired,
-            $"The provider requires a payment of {price}. The next entry in the session's trace shows whether the payment was made."
-        );
+                // The channel's next voucher must not wait for this tool.
+                _settlement ??= purchase.SettleAsync(PaymentOutcome.Accepted);
+                purchase.Receipt ??= receipt.ServiceReceipt;
+                _receipt ??= new PaymentAccepted(receipt) { ServiceReceipt = ByteString.Empty };
+            }
+            else if (frame is not { PaymentRequired: null, Outcome: null, Refused: null })
+            {
+                answer ??= frame;
+            }
+        }
 
-    /// <summary>Returns the price in a payment challenge, or null if the challenge is invalid.</summary>
-    private static Amount? ParsePrice(PaymentRequired challenge) =>
-        challenge is { PriceMicro: > 0 and <= Amount.MaxMicroUnits, Terms: not null, Binding: not null }
-        && Currency.TryParse(challenge.Currency, out var currency)
-            ? new Amount(challenge.PriceMicro, currency.Value)
-            : null;
+        return answer;
+    }
+
+    // The receipt of a resumed call may show a higher total than its voucher.
+    private bool Matches(PaymentAccepted receipt, Voucher sent) =>
+        (receipt.ChannelId, receipt.RequestId) == (sent.ChannelId, Reservation.Id)
+        && receipt.AcceptedMicro >= Math.Max(sent.CumulativeMicro, receipt.SpentMicro)
+        && receipt.AcceptedMicro <= Amount.MaxMicroUnits;
+
+    protected sealed record Offer(ToolPrice Price, PaymentTerms Terms, IdentityBinding Binding);
 }

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Tools;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
@@ -15,9 +16,7 @@ namespace Hyperspace.Host.Api.Methods;
 /// </summary>
 internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHostApplicationLifetime lifetime)
 {
-    private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan MaxSuspension = TimeSpan.FromDays(7);
 
     private readonly Lock _gate = new();
     private readonly List<Call> _interrupted = [];
@@ -69,7 +68,8 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         return await result;
     }
 
-    private static bool IsUnresolved(JsonRpcException error) => error.StableCode is ErrorCodes.Timeout or ErrorCodes.PaymentPending;
+    private static bool IsUnresolved(JsonRpcException error) =>
+        error.StableCode is ErrorCodes.Timeout or ErrorCodes.PaymentPending or ErrorCodes.PeerUnreachable;
 
     // The session stores the result of a call with a key, so only the cancellation is left to this class.
     private async Task<InvocationResult> InvokeWithKeyAsync(
@@ -102,23 +102,13 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         }
     }
 
-    private async Task<InvocationResult> AskAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken cancellationToken)
-    {
-        using var ask = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        object command = onProgress is null ? invoke : new InvokeWithProgress(invoke, onProgress);
-        var result = actors.AskAsync<ActorKeys.Tools, InvocationResult>(command, MaxSuspension, ask.Token);
-
-        // The margin has its own timer, so that a process that was suspended at the deadline has time to fetch the result.
-        await ((Task)result).WaitAsync(invoke.Timeout, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await ((Task)result).WaitAsync(TimeoutMargin, time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (result.IsCompleted)
-        {
-            return await result;
-        }
-
-        await ask.CancelAsync();
-        throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.Timeout, "The call timed out. Check the session's trace for the outcome."));
-    }
+    // The call enforces its own timeouts.
+    private Task<InvocationResult> AskAsync(ToolCommands.Invoke invoke, Action<ToolProgress>? onProgress, CancellationToken ct) =>
+        actors.AskAsync<ActorKeys.Tools, InvocationResult>(
+            onProgress is null ? invoke : new InvokeWithProgress(invoke, onProgress),
+            Timeout.InfiniteTimeSpan,
+            ct
+        );
 
     /// <summary>Waits until a call has ended. If the client cancels or disconnects first, retains the call for a retry and throws.</summary>
     private async Task WaitAsync(Call call, CancellationToken cancellationToken)
@@ -182,19 +172,13 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
     /// <summary>Cancels an interrupted call that is not retried in time. Discards the call's result when the retention period ends.</summary>
     private async Task ExpireAsync(Call call)
     {
-        var (since, removed) = (time.GetTimestamp(), call.Removed.Task);
-        for (var wait = ToolCommands.RetryWindow; time.GetElapsedTime(since) < ApiLimits.InterruptedCallRetention; wait *= 2)
+        var removed = call.Removed.Task;
+        await removed.WaitAsync(ToolCommands.RetryWindow, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!Stopping.IsCancellationRequested && !removed.IsCompleted)
         {
-            await removed.WaitAsync(wait, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (Stopping.IsCancellationRequested || removed.IsCompleted || await TryCancelAsync(call))
-            {
-                break;
-            }
-        }
-
-        if (call.Result is not null && ApiLimits.InterruptedCallRetention - time.GetElapsedTime(since) is { Ticks: > 0 } rest)
-        {
-            await removed.WaitAsync(rest, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await CancelAsync(call.Command, removed);
+            var retention = call.Result is null ? TimeSpan.Zero : ApiLimits.InterruptedCallRetention;
+            await removed.WaitAsync(retention, time, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         lock (_gate)
@@ -203,30 +187,22 @@ internal sealed class InterruptedCalls(PeerActors actors, TimeProvider time, IHo
         }
     }
 
-    /// <summary>Cancels a call. Returns false if the cancellation must be retried, because the provider did not respond.</summary>
-    private async Task<bool> TryCancelAsync(Call call)
+    /// <summary>Cancels a call. If the provider returns neither the result nor the refund, claims the refund, which survives a restart.</summary>
+    private async Task CancelAsync(ToolCommands.Invoke call, Task repeated)
     {
-        try
+        if (call.IdempotencyKey is not { } key)
         {
-            if (call.Command.CallId is { } id)
-            {
-                (await actors.GetAsync<ActorKeys.Tools>(Stopping)).Tell(new ToolCommands.Abort(call.Command.SessionId, id), ActorRefs.NoSender);
-            }
-            else if (AddWaiting((call.Command.SessionId.Value, call.Command.IdempotencyKey!), 0) == 0)
-            {
-                // A repeat that arrived just before the call was retained did not find it, but is counted as waiting.
-                await AskAsync(call.Command with { CancelsEarlierCall = true, KeepsChargedRun = true, Timeout = CancelTimeout }, onProgress: null, Stopping);
-            }
-
-            return true;
+            (await actors.GetAsync<ActorKeys.Tools>(Stopping)).Tell(new ToolCommands.Abort(call.SessionId, call.CallId!), ActorRefs.NoSender);
         }
-        catch (JsonRpcException e)
+        else if (AddWaiting((call.SessionId.Value, key), 0) == 0)
         {
-            return !IsUnresolved(e) && e.StableCode is not (ErrorCodes.PeerUnreachable or ErrorCodes.RateLimited);
-        }
-        catch (OperationCanceledException) when (Stopping.IsCancellationRequested)
-        {
-            return true;
+            // A repeat that arrived just before the call was retained did not find it, but is counted as waiting.
+            Task cancel = AskAsync(call with { CancelsEarlierCall = true, KeepsChargedRun = true, Timeout = CancelTimeout }, onProgress: null, Stopping);
+            await cancel.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (cancel.Exception?.InnerException is JsonRpcException e && IsUnresolved(e) && !repeated.IsCompleted)
+            {
+                (await actors.GetAsync<ActorKeys.Sessions>(Stopping)).Tell(new SessionCommands.Abandon(call.SessionId, key), ActorRefs.Nobody);
+            }
         }
     }
 

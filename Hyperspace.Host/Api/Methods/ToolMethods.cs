@@ -113,9 +113,11 @@ internal static class ToolMethods
             ApiMethod.Create(
                 async (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) =>
                 {
-                    var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs);
+                    var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs ?? 600_000);
                     var invoke = new ToolCommands.Invoke(new ToolId(request.ToolId), request.Params.ToText() ?? "{}", new SessionId(request.SessionId), timeout)
                     {
+                        IdleTimeout = request.TimeoutMs is null ? ApiLimits.CallIdleTimeout : null,
+                        Scope = actors.Scope,
                         IdempotencyKey = request.IdempotencyKey,
                         Traceparent = TraceContext.Current,
                         // Naming a folder grants access to its files, which only the owner may do.

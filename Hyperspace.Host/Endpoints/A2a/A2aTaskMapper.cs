@@ -127,7 +127,7 @@ internal static class A2aTaskMapper
         {
             { Status: WorkStatus.InputRequired, Questions: [var question, ..] } => (question.Text, question.Data),
             { Status: WorkStatus.Working } => (task.Steps.Select(s => s.Progress).FirstOrDefault(p => p is not null), null),
-            _ => (task.Error, (string?)null),
+            _ => (task.Error is null ? null : ErrorText.WithoutApiAdvice(task.Error), (string?)null),
         };
         JsonArray parts = string.IsNullOrEmpty(text) ? [] : [new JsonObject { ["text"] = text }];
         if (task is { Status: WorkStatus.InputRequired, Questions: [var asked, ..] } && task.Steps.FirstOrDefault(s => s.Id == asked.StepId) is { } step)

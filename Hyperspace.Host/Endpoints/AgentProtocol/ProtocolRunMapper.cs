@@ -115,7 +115,7 @@ internal static class ProtocolRunMapper
     private static JsonObject? GetOwnContext(TaskView task) => (StrictJson.ParseNode(task.Request.Context ?? "null") as JsonObject)?[ContextName] as JsonObject;
 
     private static (string Code, string Message) GetError(TaskView task) =>
-        ErrorText.Parse(task.Error ?? "") is { Code.Length: > 0 } error ? (error.Code, error.Message)
+        ErrorText.Parse(task.Error ?? "") is { Code.Length: > 0 } error ? (error.Code, ErrorText.WithoutApiAdvice(error.Message))
         : task.Status == WorkStatus.Canceled ? ("CANCELED", task.Error ?? "The run was canceled.")
         : (ErrorCodes.ToolFailed, task.Error ?? "The run failed.");
 }

@@ -96,7 +96,7 @@ internal abstract class AgentTool : McpServerTool
         }
         catch (HyperspaceException e)
         {
-            result = ErrorResult(ErrorText.Format(e.Code ?? "", e.Message));
+            result = ErrorResult(ErrorText.Format(e.Code ?? "", ErrorText.WithoutApiAdvice(e.Message)));
         }
         catch (JsonRpcException e)
         {

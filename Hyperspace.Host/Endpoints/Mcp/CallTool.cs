@@ -112,7 +112,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         }
         catch (HyperspaceException e) when (e.Code is not (ErrorCodes.PriceChanged or ErrorCodes.PaymentRequired or ErrorCodes.PaymentPending))
         {
-            result = ErrorResult(ErrorText.Format(e.Code ?? "", e.Message));
+            result = ErrorResult(ErrorText.Format(e.Code ?? "", ErrorText.WithoutApiAdvice(e.Message)));
         }
 
         // The result may have been paid for, so neither a cancellation nor a failed lookup may discard it.
@@ -257,7 +257,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
     // The error of an HTTP tool has only the status. The reason, which lessons quote, is in the response body, so both share the first block.
     private static IReadOnlyList<JsonElement> PrependError(string errorText, IReadOnlyList<JsonElement> blocks)
     {
-        var error = ErrorText.Parse(errorText);
+        var error = ErrorText.Parse(ErrorText.WithoutApiAdvice(errorText));
         var heading = ErrorText.Format(error.Code, ReadableJson.Unescape(error.Message));
         var rest = blocks.Where(block => GetPlainText(block) is not { } text || !error.Message.Contains(text, StringComparison.Ordinal)).ToList();
         return rest.Count > 0 && GetPlainText(rest[0]) is { } body

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Hyperspace.Actors.Common;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 using ModelContextProtocol.Protocol;
 using Tool = ModelContextProtocol.Protocol.Tool;
 
@@ -48,7 +49,7 @@ internal sealed class RunStatus(AgentCaller caller) : AgentTool(Definition, call
     }
 
     private string DescribeFailure(TraceStep step) =>
-        step.Error is null || Caller.Directory.IsStrangerCall(step) ? "failed" : Truncation.ToLength(step.Error, 200);
+        step.Error is null || Caller.Directory.IsStrangerCall(step) ? "failed" : Truncation.ToLength(ErrorText.WithoutApiAdvice(step.Error), 200);
 
     private sealed record Arguments([property: JsonPropertyName("task_id")] string? TaskId = null, int Part = 1);
 }

@@ -28,7 +28,8 @@ internal static class TaskReport
         var output = GetOutput(task);
         IReadOnlyList<JsonElement> blocks =
             question is not null ? new ResultContent(question.Text, question.Data, []).ToBlocks()
-            : task.Status != "completed" ? [ResultContent.CreateText($"The task did not complete: {task.Error ?? "it was canceled."}"), .. output]
+            : task.Status != "completed"
+                ? [ResultContent.CreateText($"The task did not complete: {ErrorText.WithoutApiAdvice(task.Error ?? "it was canceled.")}"), .. output]
             : output.Count > 0 ? output
             : [ResultContent.CreateText("The task completed without output.")];
         var result = new ResultParts(blocks, HasStranger(task, directory), isError: question is null && task.Status != "completed").Get(part, next =>

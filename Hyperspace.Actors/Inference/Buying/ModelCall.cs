@@ -1,0 +1,295 @@
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Inference.Selling;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Tokens;
+using Hyperspace.Actors.Tools;
+using Hyperspace.Actors.Tools.Invocation;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Reputation;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Inference.Buying;
+
+/// <summary>
+/// One attempt of a request, within the limits of its session and its scoped token. Vouchers stay at most one batch ahead of the output, and never exceed the
+/// cost of the job's hard bounds. The seller's last frame states the cost. Without that frame, the seller's channel is queried in the background.
+/// </summary>
+internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, InferenceOptions options, ModelSeller seller, ModelJob job)
+{
+    // Leaves room for the voucher and the channel opening.
+    private const int MaxInputBytes = RpcLimits.MaxRequestBytes - 4096;
+
+    // Longer than a seller waits for its queue and then for its backend.
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(18);
+
+    private readonly Reservation _reservation = CreateReservation(tools.Services, options, seller, job);
+    private readonly Amount _hardBound = seller.Offer.Price.GetCost(job.GetMaxUsage(seller.Offer));
+    private Amount _maxCost;
+    private TokenUsage _usage;
+    private int _toolCalls;
+    private int _vectors;
+    private ulong? _costMicro;
+    private bool _isSellerAtFault;
+
+    /// <summary>Whether the buyer's own limits stopped the attempt, so that no other seller should be tried.</summary>
+    public bool IsDenied { get; private set; }
+
+    private ModelPrice Price => seller.Offer.Price;
+
+    /// <summary>Runs the job on this peer's own model. Streams output events and one final event.</summary>
+    public async IAsyncEnumerable<ChatEvent> RunOwnAsync(ModelHost host, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (model, free) = (host.Find(seller.Offer.Name), Amount.MicroUsdc(0));
+        ChatEvent? last = model is null
+            ? new ChatEvent.Failed(new(404, "model_not_found", $"This peer no longer sells model '{seller.Offer.Name}'."))
+            : await ReserveAsync(free, channel: null).ConfigureAwait(false);
+        if (last is not null)
+        {
+            yield return last;
+            yield break;
+        }
+
+        try
+        {
+            await foreach (var evt in host.RunAsync(model!, job, buyer: null, cancellationToken).ConfigureAwait(false))
+            {
+                yield return last = evt;
+            }
+        }
+        finally
+        {
+            await CommitAsync(free, last).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Buys the job from another peer. Streams output events and one final event.</summary>
+    public async IAsyncEnumerable<ChatEvent> BuyAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var purchase = new Purchase(tools.Services, seller.Record!.Peer, Currency.Usdc, _reservation, isStream: true) { Approve = ApproveAsync };
+        var (request, bytes) = (job.ToWire(seller.Offer), 0L);
+        ChatEvent? last = await BeginAsync(purchase, request).ConfigureAwait(false);
+        if (last is not null)
+        {
+            yield return last;
+            yield break;
+        }
+
+        Task settled;
+        try
+        {
+            var frames = purchase.CallAsync<ModelFrame>(RpcMethods.ModelRequest, request, RpcLimits.MaxLongRunningDeadline, IdleTimeout, cancellationToken);
+            await foreach (var frame in frames.ConfigureAwait(false))
+            {
+                var evt = frame switch
+                {
+                    _ when (bytes += frame.CalculateSize()) > ModelRequestLimits.MaxOutputBytes => Blame(
+                        $"The response exceeds {ModelRequestLimits.MaxOutputBytes} bytes."
+                    ),
+                    { Output: { } output } => await OnOutputAsync(purchase, output).ConfigureAwait(false),
+                    { VoucherNeeded: { } needed } => await OnVoucherNeededAsync(purchase, needed.LimitMicro).ConfigureAwait(false),
+                    { Ended: { } ended } => OnEnded(purchase, ended),
+                    _ => null,
+                };
+                if (evt is ChatEvent.Output)
+                {
+                    yield return evt;
+                }
+                else if ((last = evt) is not null)
+                {
+                    break;
+                }
+            }
+
+            if (last is null && purchase.Failure is var failure)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                (_isSellerAtFault, _costMicro) = (Purchase.IsSellersFault(failure), failure.IsUnsent ? 0 : null);
+                last = Fail(failure.IsUnsent ? failure with { Message = $"{failure.Message} Nothing was charged. Retry later." } : failure);
+            }
+        }
+        finally
+        {
+            settled = SettleAsync(purchase, last);
+        }
+
+        // A query of an unreachable seller must delay neither the error nor the failover.
+        await (_costMicro is null ? Task.CompletedTask : settled).ConfigureAwait(false);
+        yield return last!;
+    }
+
+    private static Reservation CreateReservation(InvocationServices services, InferenceOptions options, ModelSeller seller, ModelJob job)
+    {
+        var input = options.SessionId is null ? null : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(job.GetText())));
+        return new(services.Registry, services.Peer.Time, SessionId.FromNullable(options.SessionId), StepKinds.Inference, "inference.request", input)
+        {
+            Name = $"{seller.Id}/{seller.Offer.LedgerName}",
+            Scope = options.Scope,
+            Cluster = services.Cluster,
+        };
+    }
+
+    private async Task<ChatEvent.Failed?> BeginAsync(Purchase purchase, ModelRequest request)
+    {
+        if (request.CalculateSize() is > MaxInputBytes and var size)
+        {
+            return Fail(new(ErrorCodes.TooLarge, $"The request has {size} bytes, and another peer accepts {MaxInputBytes}. Send fewer or smaller images."));
+        }
+
+        var (first, record) = (GetCostAhead(ModelRequestLimits.BatchTokens), seller.Record!);
+        var failed = await ReserveAsync(first, Price.IsZero ? null : purchase.Channel.ToString()).ConfigureAwait(false);
+        if (
+            failed is null
+            && !Price.IsZero
+            && await purchase.PayAsync(first, record.Payment!, record.Binding!, seller.Offer.LedgerName).ConfigureAwait(false) is { } unpaid
+        )
+        {
+            await CommitAsync(Amount.MicroUsdc(0), failed = Fail(unpaid)).ConfigureAwait(false);
+        }
+
+        (request.RequestId, request.Agreed, request.LimitMicro) = (_reservation.Id, Price.ToWire(), first.MicroUnits);
+        (request.Voucher, request.Opening) = (purchase.First?.Voucher, purchase.First?.Opening);
+        return failed;
+    }
+
+    private async Task<ChatEvent.Failed?> ReserveAsync(Amount first, string? channel)
+    {
+        // Few requests come near their hard bound, so a request may use what the session has left.
+        var verdict = (await _reservation.CheckAsync(first).ConfigureAwait(false)).Value;
+        _maxCost =
+            first.IsZero || verdict is { Allowed: false } ? first
+            : verdict is not null && verdict.Remaining < _hardBound ? verdict.Remaining
+            : _hardBound;
+        if ((await ApproveAsync(first).ConfigureAwait(false) ?? await _reservation.OpenAsync(_maxCost, channel).ConfigureAwait(false)) is not { } refusal)
+        {
+            return null;
+        }
+
+        IsDenied = true;
+        ChargeToken(Amount.MicroUsdc(0));
+        return Fail(refusal);
+    }
+
+    private Task<Refusal?> ApproveAsync(Amount total) =>
+        options.TokenId is { } token ? tokens.ReserveAsync(token, _reservation.Id, total) : Task.FromResult<Refusal?>(null);
+
+    /// <summary>Returns the cost of the usage so far and of some more output. It is at least one micro-unit, unless the model is free.</summary>
+    private Amount GetCostAhead(int tokens)
+    {
+        var cost = Price.GetCost(job.Clamp(job.Estimate(_usage) with { Output = _usage.Output + tokens }, seller.Offer));
+        return cost.IsZero && !Price.IsZero ? Amount.MicroUsdc(1) : cost;
+    }
+
+    private async ValueTask<ChatEvent> OnOutputAsync(Purchase purchase, ModelOutput wire)
+    {
+        if (ModelFrames.FromWire(wire, _toolCalls) is not { } output || (output is EmbeddingVector) != (job is EmbeddingJob))
+        {
+            return Blame("The seller sent a malformed response.");
+        }
+
+        _toolCalls += output is ChatEvent.ToolCall { Id: not null } ? 1 : 0;
+        _vectors += output is EmbeddingVector ? 1 : 0;
+        _usage = job.Clamp(ModelFrames.FromWire(wire.Usage), seller.Offer);
+        var next = GetCostAhead(ModelRequestLimits.BatchTokens / 2) > purchase.Authorized ? GetCostAhead(ModelRequestLimits.BatchTokens) : purchase.Authorized;
+        await purchase.RaiseAsync(next < _maxCost ? next : _maxCost).ConfigureAwait(false);
+        return output with { UsageSoFar = _usage };
+    }
+
+    private async Task<ChatEvent?> OnVoucherNeededAsync(Purchase purchase, ulong limitMicro)
+    {
+        if (Price.IsZero || limitMicro > _maxCost.MicroUnits)
+        {
+            return Price.IsZero || limitMicro > _hardBound.MicroUnits
+                ? Blame("The seller asked for more than the request can cost.")
+                : Fail(new(ErrorCodes.BudgetExceeded, $"The response used up the {_maxCost} that the session had left. Begin a session with a larger budget."));
+        }
+
+        await purchase.RaiseAsync(Amount.MicroUsdc(limitMicro)).ConfigureAwait(false);
+        return await purchase.WaitForVouchersAsync().ConfigureAwait(false) is { } failure ? Fail(failure) : null;
+    }
+
+    private ChatEvent OnEnded(Purchase purchase, ModelEnded ended)
+    {
+        purchase.Receipt = ended.ServiceReceipt;
+        var isComplete =
+            ended is { Failure: null, FinishReason: "stop" or "length" or "tool_calls" or "content_filter" }
+            && _vectors == ((job as EmbeddingJob)?.Request.Inputs.Count ?? 0);
+        var usage =
+            isComplete ? job.Clamp(ModelFrames.FromWire(ended.Usage), seller.Offer)
+            : _usage == default ? default
+            : job.Estimate(_usage);
+
+        // A seller that claims more than the price of the usage is paid that price, and loses reputation.
+        var dueMicro = Math.Min(Price.GetCost(usage).MicroUnits, purchase.Authorized.MicroUnits);
+        (_costMicro, _isSellerAtFault) = (Math.Min(ended.CostMicro, dueMicro), ended.CostMicro > dueMicro);
+        if (isComplete)
+        {
+            return new ChatEvent.Finished(ended.FinishReason, usage) { CostMicro = _costMicro.Value };
+        }
+
+        if (ended.Failure is null)
+        {
+            return Blame("The seller sent an incomplete response.");
+        }
+
+        var error = ModelFrames.FromWire(ended.Failure);
+        _isSellerAtFault |= error is { Status: >= 500, Code: not "channel_not_found" };
+        return new ChatEvent.Failed(error);
+    }
+
+    private ChatEvent.Failed Blame(string message)
+    {
+        _isSellerAtFault = true;
+        return Fail(new(ErrorCodes.ToolFailed, message));
+    }
+
+    private ChatEvent.Failed Fail(Refusal refusal)
+    {
+        IsDenied |= refusal.Code is ErrorCodes.BudgetExceeded or ErrorCodes.DailyLimitExceeded;
+        return new(ModelError.From(refusal));
+    }
+
+    // The final event is null if the client canceled.
+    private async Task SettleAsync(Purchase purchase, ChatEvent? last)
+    {
+        var payment = await purchase.SettleStreamAsync(_costMicro).ConfigureAwait(false);
+        purchase.Rate(_isSellerAtFault || last is ChatEvent.Finished ? !_isSellerAtFault : null, payment);
+        if (payment is null)
+        {
+            ChargeToken(purchase.Authorized);
+        }
+
+        await (payment is null ? _reservation.HandOverAsync() : CommitAsync(payment.Cost, last)).ConfigureAwait(false);
+    }
+
+    private Task<SessionView?> CommitAsync(Amount cost, ChatEvent? last)
+    {
+        ChargeToken(cost);
+        if (options.SessionId is null && !cost.IsZero)
+        {
+            tools.System.Report(new MoneySpent(cost));
+        }
+
+        var error = last is ChatEvent.Failed { Error: var e }
+            ? ErrorText.Format(e.Code.ToUpperInvariant(), $"The request failed with status {e.Status}.")
+            : null;
+        return _reservation.CommitAsync(cost, error);
+    }
+
+    private void ChargeToken(Amount cost)
+    {
+        if (options.TokenId is { } token)
+        {
+            tokens.Commit(token, _reservation.Id, cost);
+        }
+    }
+}

@@ -1,0 +1,247 @@
+using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Reputation;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Reputation;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>
+/// Buys one call, stream or model response from another peer: signs the vouchers, reads the response, determines the cost and rates the seller. A free purchase
+/// signs nothing. The caller opens the reservation first, and settles every purchase that it has paid. This type is not thread-safe.
+/// </summary>
+internal sealed class Purchase(InvocationServices services, PeerId seller, Currency currency, Reservation reservation, bool isStream)
+{
+    private const int MaxVouchersInFlight = 32;
+    private static readonly TimeSpan VoucherTimeout = TimeSpan.FromSeconds(20);
+    private readonly Queue<(ulong TotalMicro, Task<Reply<ByteString>> Receipt)> _vouchers = new();
+    private Refusal? _voucherFailure;
+    private ByteString? _voucherReceipt;
+    private bool _isConfirmed;
+
+    public ChannelKey Channel { get; } = new(seller.ToString(), currency);
+
+    /// <summary>A callback that returns a refusal, or null if a stream's vouchers may be raised to a total.</summary>
+    public Func<Amount, Task<Refusal?>>? Approve { get; init; }
+
+    /// <summary>The voucher and the channel opening to send with the request, or null if the purchase is free.</summary>
+    public VoucherSigned? First { get; private set; }
+
+    /// <summary>The total of all vouchers, including those in flight.</summary>
+    public Amount Authorized { get; private set; } = Amount.Zero(currency);
+
+    /// <summary>The seller's signed receipt from the response. The reputation actor verifies it.</summary>
+    public ByteString? Receipt { get; set; }
+
+    /// <summary>The error to report if the last response had no final frame.</summary>
+    public Refusal Failure { get; private set; } = new(ErrorCodes.PeerUnreachable, "The seller ended the response without a valid result.");
+
+    /// <summary>Whether the connection failed during the last request.</summary>
+    public bool IsInterrupted { get; private set; }
+
+    /// <summary>Whether the transport has found the seller unresponsive, so that another request would only wait again.</summary>
+    public bool IsSellerLost => IsInterrupted && services.Peer.Switch.IsUnresponsive(seller);
+
+    /// <summary>Signs the first voucher. Returns a refusal if there is no voucher to send, in which case nothing must be settled.</summary>
+    public async Task<Refusal?> PayAsync(Amount amount, PaymentTerms terms, IdentityBinding binding, string memo)
+    {
+        // A second payment follows a rejected opening, so the channel must be opened separately.
+        var pay = new PayerChannelCommands.Pay(Channel, reservation.Id, amount, terms, binding, reservation.SessionId, memo, isStream);
+        var signed = await services.AskChannelAsync<VoucherSigned>(pay with { CanCarryOpening = First is null }).ConfigureAwait(false);
+        if (signed.Refusal?.Code == ErrorCodes.PaymentPending)
+        {
+            // A voucher may have been signed, but it was never sent.
+            await AskAsync(new PayerChannelCommands.ReportOutcome(Channel, reservation.Id, PaymentOutcome.Refused)).ConfigureAwait(false);
+        }
+
+        (First, Authorized) = (signed.Value, amount);
+        return signed.IsRefused ? signed.Refusal with { IsUnsent = true } : null;
+    }
+
+    /// <summary>Takes over the voucher of an earlier call with the reservation's ID. Returns false if the channel no longer has it.</summary>
+    public async Task<bool> RecallAsync()
+    {
+        First = (await services.AskChannelAsync<VoucherSigned>(new PayerChannelCommands.GetVoucher(Channel, reservation.Id)).ConfigureAwait(false)).Value;
+        return First is not null;
+    }
+
+    /// <summary>Sends a request and yields the response's frames. An error or a cancellation ends the sequence and sets <see cref="Failure"/>.</summary>
+    public async IAsyncEnumerable<T> CallAsync<T>(
+        string method,
+        IMessage request,
+        TimeSpan deadline,
+        TimeSpan? idle,
+        [EnumeratorCancellation] CancellationToken ct
+    )
+        where T : IMessage, new()
+    {
+        var (isCanceled, hasFrames) = (ct.IsCancellationRequested, false);
+        var frames = services.Peer.Rpc.CallAsync(seller, method, request.ToByteArray(), deadline, idle ?? deadline, ct).GetAsyncEnumerator(ct);
+        await using var disposal = frames.ConfigureAwait(false);
+        for (IsInterrupted = false; ; hasFrames = true)
+        {
+            var frame = new T();
+            try
+            {
+                if (!await frames.MoveNextAsync().ConfigureAwait(false))
+                {
+                    yield break;
+                }
+
+                frame.MergeFrom(frames.Current.Span);
+            }
+            catch (Exception e) when (e is RpcException or InvalidProtocolBufferException or OperationCanceledException)
+            {
+                var isUnread = e is RpcException { IsUnsent: true } or RpcException { Status: RpcStatus.PermissionDenied or RpcStatus.Unimplemented };
+                (Failure, IsInterrupted) = (
+                    ToRefusal(e) with
+                    {
+                        IsUnsent = isCanceled || (isUnread && !hasFrames),
+                    },
+                    e is RpcException { Status: RpcStatus.Unavailable }
+                );
+                yield break;
+            }
+
+            yield return frame;
+        }
+    }
+
+    /// <summary>Raises a running stream's vouchers to a total, in the background. A failure is reported only by <see cref="WaitForVouchersAsync"/>.</summary>
+    public async ValueTask RaiseAsync(Amount total)
+    {
+        if (First?.Opening is not null && !_isConfirmed)
+        {
+            // The stream runs, so the seller has accepted the opening. The channel's other payments must not wait for the end of the stream.
+            _isConfirmed = true;
+            services.TellChannel(new PayerChannelCommands.ConfirmOpening(Channel, reservation.Id));
+        }
+
+        while (_vouchers.TryPeek(out var oldest) && (oldest.Receipt.IsCompleted || _vouchers.Count == MaxVouchersInFlight))
+        {
+            await WaitForVouchersAsync(oldest.TotalMicro).ConfigureAwait(false);
+        }
+
+        if (total > Authorized && _voucherFailure is null)
+        {
+            _vouchers.Enqueue((total.MicroUnits, SendVoucherAsync(total - Authorized, total)));
+            Authorized = total;
+        }
+    }
+
+    /// <summary>Waits for the vouchers that cover a total, or for all if it is 0. Returns the first failure of any voucher, or null.</summary>
+    public async ValueTask<Refusal?> WaitForVouchersAsync(ulong totalMicro = 0)
+    {
+        for (var isCovered = false; !isCovered && _vouchers.TryDequeue(out var voucher); isCovered = totalMicro > 0 && voucher.TotalMicro >= totalMicro)
+        {
+            var reply = await voucher.Receipt.ConfigureAwait(false);
+            (_voucherFailure, _voucherReceipt) = (_voucherFailure ?? reply.Refusal, reply.Value is { IsEmpty: false } receipt ? receipt : _voucherReceipt);
+        }
+
+        return _voucherFailure;
+    }
+
+    /// <summary>Records whether the seller accepted the payment. If that is unknown, queries the seller. Returns null if the outcome stays unknown.</summary>
+    public Task<PaymentStatus?> SettleAsync(PaymentOutcome outcome) =>
+        First is null ? Task.FromResult<PaymentStatus?>(new(reservation.Id, PaymentOutcome.Refused, Amount.Zero(currency)))
+        : outcome == PaymentOutcome.Unknown && IsSellerLost && reservation.SessionId is not null ? Task.FromResult<PaymentStatus?>(null)
+        : AskAsync(new PayerChannelCommands.ReportOutcome(Channel, reservation.Id, outcome));
+
+    /// <summary>Records the cost of a stream, or queries the seller if the cost is null. Returns null if the cost stays unknown.</summary>
+    public async Task<PaymentStatus?> SettleStreamAsync(ulong? costMicro)
+    {
+        await WaitForVouchersAsync().ConfigureAwait(false);
+        return First is not null && costMicro is { } micro
+            ? await AskAsync(new MeteringCommands.EndStream(Channel, reservation.Id, new(Math.Min(micro, Authorized.MicroUnits), currency)))
+                .ConfigureAwait(false)
+            : await SettleAsync(Failure.IsUnsent ? PaymentOutcome.Refused : PaymentOutcome.Unknown).ConfigureAwait(false);
+    }
+
+    /// <summary>Applies the refund that came with a failed call. Returns the payment after the refund, or null if there is none.</summary>
+    public async ValueTask<PaymentStatus?> ApplyRefundAsync(ToolOutcome? outcome) =>
+        First is not null && outcome is { Ok: false, Refund: { IsEmpty: false } refund }
+            ? await AskAsync(new PayerChannelCommands.ApplyRefund(Channel, reservation.Id, refund.ToByteArray(), reservation.SessionId)).ConfigureAwait(false)
+            : null;
+
+    /// <summary>Gives up a call's result. The channel persists the claim, and requests the refund when the seller is reachable.</summary>
+    public Task ClaimRefundAsync() =>
+        services.AskChannelAsync<PayerChannelView>(new PayerChannelCommands.Abandon(Channel, reservation.Id, reservation.SessionId!.Value));
+
+    /// <summary>Leaves an unknown cost to the session, and returns the error for the caller.</summary>
+    public async Task<Refusal> HandOverAsync(string cause)
+    {
+        await reservation.HandOverAsync().ConfigureAwait(false);
+        return new Refusal(ErrorCodes.PaymentPending, $"{cause} The cost is at most {Authorized}, and stays reserved until the seller can be reached.");
+    }
+
+    /// <summary>Reports a success or failure of the seller. Null means that the purchase reveals nothing about the seller.</summary>
+    public void Rate(bool? hasSucceeded, PaymentStatus? payment)
+    {
+        if (hasSucceeded is { } ok)
+        {
+            var receipt = (Receipt is { IsEmpty: false } ? Receipt : _voucherReceipt) is { Length: <= Ratings.MaxBytes } bytes ? bytes.ToByteArray() : null;
+            var paid = payment is { Cost.IsZero: false } ? new PaidCall(payment.Cost, reservation.StartedAt, receipt, isStream) : null;
+            services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId));
+        }
+    }
+
+    /// <summary>Returns whether an error counts against the seller's reputation.</summary>
+    public static bool IsSellersFault(Refusal? error) => error?.Code is ErrorCodes.Timeout or ErrorCodes.PeerUnreachable or ErrorCodes.ToolFailed;
+
+    private static Refusal ToRefusal(Exception e) =>
+        (e is OperationCanceledException ? RpcStatus.Cancelled : (e as RpcException)?.Status) switch
+        {
+            RpcStatus.DeadlineExceeded or RpcStatus.Cancelled => new(ErrorCodes.Timeout, "The seller did not respond in time."),
+            RpcStatus.PermissionDenied => new(ErrorCodes.OperationDenied, $"The seller denied the request: {e.Message}"),
+            RpcStatus.ResourceExhausted => new(ErrorCodes.RateLimited, e.Message),
+            RpcStatus.Unimplemented => new(ErrorCodes.ToolNotFound, e.Message),
+            RpcStatus.InvalidArgument => new(ErrorCodes.InvalidParams, e.Message),
+            RpcStatus.Internal => new(ErrorCodes.ToolFailed, e.Message),
+            null => new(ErrorCodes.PeerUnreachable, $"The seller sent a malformed response: {e.Message}"),
+            _ => new(ErrorCodes.PeerUnreachable, $"The connection to the seller failed: {e.Message}"),
+        };
+
+    private async Task<PaymentStatus?> AskAsync(IPayerChannelMessage message) =>
+        (await services.AskChannelAsync<PaymentStatus>(message).ConfigureAwait(false)).Value is { Outcome: not PaymentOutcome.Unknown } known ? known : null;
+
+    private async Task<Reply<ByteString>> SendVoucherAsync(Amount increment, Amount total)
+    {
+        var signed =
+            Approve is not null && await Approve(total).ConfigureAwait(false) is { } denied
+                ? denied
+                : await services.AskChannelAsync<VoucherSigned>(new MeteringCommands.Raise(Channel, reservation.Id, increment)).ConfigureAwait(false);
+        if (signed.IsRefused)
+        {
+            return signed.Refusal;
+        }
+
+        try
+        {
+            var payment = new ToolStreamPayment
+            {
+                RequestId = reservation.Id,
+                Voucher = signed.Value.Voucher,
+                LimitMicro = signed.Value.Price.MicroUnits,
+            };
+            var response = await services
+                .Peer.Rpc.CallUnaryAsync(seller, RpcMethods.ToolStreamPay, payment.ToByteArray(), VoucherTimeout)
+                .ConfigureAwait(false);
+
+            // CONFLICT means that the stream ended while the voucher was in flight.
+            return VoucherPaymentReply.Parser.ParseFrom(response.Span) is var reply && reply is { Accepted: null, RefusedCode: not ErrorCodes.Conflict }
+                ? new Refusal(ErrorCodes.ChannelRefused, $"The seller rejected a voucher for this stream: {Truncation.ToLength(reply.RefusedMessage, 500)}")
+                : reply.Accepted?.ServiceReceipt ?? ByteString.Empty;
+        }
+        catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
+        {
+            return ToRefusal(e);
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using System.Text;
+using Akka.Actor;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Actors.Tools.Runners;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Tools;
+
+namespace Hyperspace.Actors.Tools.Invocation;
+
+/// <summary>The caller of a streaming tool, which acknowledges each batch of tokens.</summary>
+internal sealed class TokenReader(ToolCommands.Stream terms, IActorRef caller)
+{
+    /// <summary>The error of a stream whose caller no longer acknowledges tokens.</summary>
+    public static readonly Refusal Gone = new(ErrorCodes.Timeout, "The client stopped reading the stream.");
+
+    private static readonly TimeSpan AcknowledgmentTimeout = TimeSpan.FromSeconds(30);
+    private readonly StringBuilder _prefix = new();
+
+    public ToolCommands.Stream Terms => terms;
+
+    /// <summary>The number of tokens delivered.</summary>
+    public long Count { get; private set; }
+
+    /// <summary>Sends tokens to the caller, with the stream's cost so far. Returns false if the caller has stopped reading.</summary>
+    public async Task<bool> DeliverAsync(IReadOnlyList<string> texts, Amount cost)
+    {
+        _prefix.AppendJoin("", texts.TakeWhile(_ => _prefix.Length < Reservation.MaxTraceLength));
+        var tokens = new StreamedTokens(texts, Count += texts.Count, cost);
+        return !(await caller.AskEntityAsync<TokensAcknowledged>(tokens, AcknowledgmentTimeout, (_, _) => Gone).ConfigureAwait(false)).IsRefused;
+    }
+
+    /// <summary>Returns the stream's result, whose content is only the start of the output.</summary>
+    public ToolRunResult End(string? error) => new(error is null, _prefix.ToString(), null, error);
+}

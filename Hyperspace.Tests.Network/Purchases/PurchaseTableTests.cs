@@ -1,0 +1,167 @@
+using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Tests.Loop;
+using Hyperspace.Tests.Network;
+
+namespace Hyperspace.Tests.Purchases;
+
+/// <summary>The purchase table: product × payment × path × failure point. Each row buys every product concurrently, free and with vouchers.</summary>
+public sealed class PurchaseTableTests : VirtualTimeTest
+{
+    private const int TokensAhead = 64;
+
+    public enum Failure
+    {
+        None,
+        ResetDuringRequest,
+        SellerCrashDuringWork,
+        ResetDuringResponse,
+        OutageDuringResponse,
+    }
+
+    public static IEnumerable<object[]> Rows =>
+        Enum.GetValues<Failure>()
+            .SelectMany(failure =>
+                (object[][])
+                    [
+                        [false, failure],
+                        [true, failure],
+                    ]
+            );
+
+    [Theory]
+    [MemberData(nameof(Rows))]
+    public async Task Buyer_ends_with_the_whole_result_or_the_money(bool isRelayed, Failure failure)
+    {
+        var market = await StartAsync(isRelayed);
+        var buying = Enum.GetValues<Product>().SelectMany(product => new[] { market.BuyAsync(product), market.BuyAsync(product, isPaid: false) }).ToList();
+        await InjectAsync(market, failure, buying);
+        var orders = await Task.WhenAll(buying);
+
+        foreach (var order in orders)
+        {
+            var isResumable = order.Product is Product.KeyedTool or Product.TaskStep || order is { Product: Product.Tool, IsPaid: true };
+            Assert.True(order.Error is null || !(failure == Failure.None || (failure == Failure.ResetDuringResponse && isResumable)), $"{order}");
+        }
+
+        await AssertSettledAsync(market, orders);
+        Assert.True(failure != Failure.ResetDuringResponse || market.Started == orders.Length, "Resumed work ran twice.");
+        Assert.Null((await market.BuyAsync(Product.Tool)).Error);
+    }
+
+    [Theory]
+    [InlineData(false, null, true)]
+    [InlineData(true, null, true)]
+    [InlineData(false, 20_000, false)]
+    public async Task Slow_result_is_delivered_unless_a_deadline_passes(bool isRelayed, int? timeoutMs, bool isDelivered)
+    {
+        var market = await StartAsync(isRelayed);
+        (market.Result, market.Link.BytesPerSecond) = (new('r', 3_000_000), 50_000);
+        market.Release();
+
+        var order = await market.BuyAsync(Product.Tool, timeoutMs: timeoutMs);
+
+        Assert.True(isDelivered == order.Error is null, $"{order}");
+        await AssertSettledAsync(market, order);
+    }
+
+    [Fact]
+    public async Task Call_without_progress_times_out_and_is_refunded()
+    {
+        var market = await StartAsync(isRelayed: false);
+        var started = Network.Time.GetTimestamp();
+
+        var orders = await Task.WhenAll(market.BuyAsync(Product.Tool), market.BuyAsync(Product.KeyedTool));
+
+        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 30, 33);
+        Assert.All(orders, order => Assert.StartsWith("TIMEOUT", order.Error, StringComparison.Ordinal));
+        Assert.All(orders, order => Assert.DoesNotMatch("[a-z][A-Z]", Contracts.ErrorText.WithoutApiAdvice(order.Error!)));
+        await AssertSettledAsync(market, orders);
+        market.Release();
+    }
+
+    [Fact]
+    public async Task Call_to_a_lost_seller_fails_within_14_round_trips()
+    {
+        var market = await StartAsync(isRelayed: false);
+        (market.Result, market.Link.Delay) = ("r", TimeSpan.FromMilliseconds(120));
+        market.Release();
+        var first = await market.BuyAsync(Product.Tool);
+        market.Link.Cut();
+        var started = Network.Time.GetTimestamp();
+
+        var orders = await Task.WhenAll(Enum.GetValues<Product>().Except([Product.TaskStep]).Select(product => market.BuyAsync(product)));
+
+        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 0, 14 * 0.3);
+        market.Link.Reset();
+        market.Link.Heal();
+        await AssertSettledAsync(market, [first, .. orders]);
+    }
+
+    private async Task<Market> StartAsync(bool isRelayed)
+    {
+        var market = new Market(Network);
+        await market.StartAsync(isRelayed);
+        return market;
+    }
+
+    private async Task InjectAsync(Market market, Failure failure, List<Task<Order>> buying)
+    {
+        if (failure is not (Failure.None or Failure.ResetDuringRequest))
+        {
+            await Network.UntilAsync(() => market.Started + buying.Count(order => order.IsCompleted) >= buying.Count);
+        }
+
+        if (failure == Failure.SellerCrashDuringWork)
+        {
+            await market.Seller.KillAsync();
+            await market.Seller.StartAsync();
+        }
+
+        market.Release();
+        await Network.PassAsync(TimeSpan.FromMilliseconds(300));
+        if (failure == Failure.OutageDuringResponse)
+        {
+            market.Link.Cut();
+            await Network.PassAsync(TimeSpan.FromMinutes(3));
+        }
+
+        if (failure is not (Failure.None or Failure.SellerCrashDuringWork))
+        {
+            market.Link.Reset();
+            market.Link.Heal();
+        }
+    }
+
+    /// <summary>Waits until each order costs what was delivered, and both ledgers agree. A broken stream may also cost the prepaid tokens in transit.</summary>
+    private async Task AssertSettledAsync(Market market, params Order[] orders)
+    {
+        var total = 0m;
+        foreach (var order in orders)
+        {
+            var isMetered = order.Product is Product.Stream or Product.Model;
+            Assert.True(order.Error is not null || order.Output == (isMetered ? new string('t', Market.Tokens) : market.Result), $"{order}");
+            var inTransit =
+                order.Error is null ? 0
+                : order.Product == Product.Model ? ModelRequestLimits.BatchTokens
+                : TokensAhead;
+            var due =
+                !order.IsPaid ? 0
+                : isMetered ? (order.Output.Length + inTransit) * Market.TokenPrice
+                : order.Error is null ? Trading.Price
+                : 0;
+            var (spent, _) = await Network.PollAsync(
+                order.Session.GetBudgetAsync,
+                budget => budget.Reserved == 0 && (order.Error is null ? budget.Spent == due : budget.Spent <= due),
+                TimeSpan.FromMinutes(4),
+                $"{order} costs {due}"
+            );
+            total += spent;
+        }
+
+        await Network.PollAsync(
+            async () => (await market.Seller.GetBalanceAsync("peer:"), await market.Buyer.GetBalanceAsync("peer:")),
+            debt => debt == (total, -total)
+        );
+        await Task.WhenAll(market.Buyer.AuditAsync(), market.Seller.AuditAsync());
+    }
+}
