@@ -31,14 +31,15 @@ public static class ActorClock
     )
     {
         var settings = ((IInternalActorRef)(actor is ActorSelection selection ? selection.Anchor : actor)).Provider.Settings;
-        using var limit = new TimedCancellation(timeout, GetClock(settings), cancellationToken);
+        using var limit = new CancellationTokenSource(timeout, GetClock(settings));
+        using var link = cancellationToken.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), limit);
         try
         {
 #pragma warning disable RS0030 // Without a timeout, Akka starts no timer.
             return await actor.Ask<T>(create, Timeout.InfiniteTimeSpan, limit.Token).ConfigureAwait(false);
 #pragma warning restore RS0030
         }
-        catch (OperationCanceledException) when (limit.TimedOut && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new AskTimeoutException($"No reply arrived within {timeout.TotalSeconds:0.###} s.");
         }

@@ -117,12 +117,19 @@ internal static class LoopScenario
         var figures = new List<Figure>(await MeasureInvokeAsync(caller, "tool.invoke, local, free", local, cancellationToken));
         var free = await RegisterAsync(provider, "free-search", documents, 0, cancellationToken);
         await Task.WhenAll(DiscoverAsync(caller, free, cancellationToken), Task.Delay(DiscoveryPause, cancellationToken));
-        figures.AddRange(await MeasureInvokeAsync(caller, "tool.invoke, remote, free", free, cancellationToken));
+        figures.AddRange(await MeasureRemoteAsync("tool.invoke, remote, free", free));
         var priced = await RegisterAsync(provider, "priced-search", documents, 0.0001m, cancellationToken);
         await Task.WhenAll(DiscoverAsync(caller, priced, cancellationToken), Task.Delay(DiscoveryPause, cancellationToken));
-        figures.AddRange(await MeasureInvokeAsync(caller, "tool.invoke, remote, paid by voucher", priced, cancellationToken));
+        figures.AddRange(await MeasureRemoteAsync("tool.invoke, remote, paid by voucher", priced));
         figures.Add(await MeasurePaidThroughputAsync(caller, priced, PaidCallsPerCaller, cancellationToken));
         return figures;
+
+        async Task<IReadOnlyList<Figure>> MeasureRemoteAsync(string name, string tool)
+        {
+            var before = GetCpuMs(caller) + GetCpuMs(provider);
+            var latencies = await MeasureInvokeAsync(caller, name, tool, cancellationToken);
+            return [.. latencies, new Figure(name + ", CPU time of both peers", (GetCpuMs(caller) + GetCpuMs(provider) - before) / (Warmup + Calls), "ms")];
+        }
     }
 
     public static double GetWorkingSetMiB(ChildPeer peer)

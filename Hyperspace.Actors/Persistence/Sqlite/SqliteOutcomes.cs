@@ -53,7 +53,7 @@ internal static class SqliteOutcomes
             VALUES ($0, $1 + coalesce((SELECT total FROM {table} ORDER BY number DESC LIMIT 1), 0), $2, $3, $4)
             """,
             $"""
-            DELETE FROM {table} WHERE number IN (SELECT number FROM {table} ORDER BY number LIMIT $0)
+            DELETE FROM {table} WHERE number < (SELECT min(number) FROM {table}) + $0
             AND (created < $1 OR total <= (SELECT total FROM {table} ORDER BY number DESC LIMIT 1) - $2)
             """
         );

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Event;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Persistence.SharedTables;
@@ -48,6 +49,9 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
     private readonly int _capacity;
     private readonly IPeerDirectory? _peers;
 
+    // Every paid call reads its quote. A write replaces the whole cache, so that a concurrent read cannot leave an outdated price in it.
+    private volatile ConcurrentDictionary<ToolId, ToolPrice> _cache = new();
+
     /// <summary>Opens or creates the quote file in a data directory.</summary>
     public PriceQuotes(string directory, ILoggingAdapter log, int capacity = Capacity, Func<StoreOutboxWriter>? share = null, IPeerDirectory? peers = null)
     {
@@ -65,7 +69,11 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
     {
         try
         {
-            return _database.Read(file => file.Query("SELECT micro, currency, per_tokens FROM shown WHERE tool = $0", ToPrice, toolId.Value)).FirstOrDefault();
+            const string Select = "SELECT micro, currency, per_tokens FROM shown WHERE tool = $0";
+            var cache = _cache;
+            return cache.TryGetValue(toolId, out var cached) ? cached
+                : _database.Read(file => file.Query(Select, ToPrice, toolId.Value)) is [{ } stored] ? cache[toolId] = stored
+                : null;
         }
         catch (SqliteException e)
         {
@@ -79,6 +87,7 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
         try
         {
             _database.Write(file => Insert(file, prices));
+            _cache = new();
         }
         catch (SqliteException e)
         {

@@ -1,4 +1,4 @@
-using System.Globalization;
+using Hyperspace.Actors.Persistence.Sqlite;
 using System.Text;
 using Hyperspace.Actors.Common;
 using Microsoft.Data.Sqlite;
@@ -34,7 +34,7 @@ internal sealed class DocumentIndex : IDisposable
     private readonly BeginWork? _beginWork;
     private readonly SemaphoreSlim _gate = new(1, 1);
     private readonly CancellationTokenSource _closing = new();
-    private readonly SqliteConnection _database;
+    private readonly SqliteStatements _database = new(SqliteFile.Open(SqliteFile.InMemory));
     private readonly Dictionary<string, Entry> _files = new(StringComparer.Ordinal);
     private long _nextRow = 1;
 
@@ -44,9 +44,7 @@ internal sealed class DocumentIndex : IDisposable
     public DocumentIndex(string folder, BeginWork? beginWork = null)
     {
         (_folder, _beginWork) = (Path.GetFullPath(folder), beginWork);
-        _database = new SqliteConnection("Data Source=:memory:;Pooling=False");
-        _database.Open();
-        Execute("CREATE VIRTUAL TABLE passages USING fts5(title, heading, body, file UNINDEXED, line UNINDEXED, tokenize='porter unicode61')");
+        _database.Execute("CREATE VIRTUAL TABLE passages USING fts5(title, heading, body, file UNINDEXED, line UNINDEXED, tokenize='porter unicode61')");
     }
 
     private sealed record Entry(DateTime LastWriteTime, long Length, long FirstRow, long Rows);
@@ -63,27 +61,11 @@ internal sealed class DocumentIndex : IDisposable
         try
         {
             Refresh(cancellationToken);
-            using var command = _database.CreateCommand();
-            command.CommandText = """
-                SELECT title, heading, body, file, line, -bm25(passages, 4.0, 3.0, 1.0) AS score FROM passages WHERE passages MATCH $query
-                ORDER BY score DESC, file, rowid LIMIT $limit
+            const string Select = """
+                SELECT title, heading, body, file, line, -bm25(passages, 4.0, 3.0, 1.0) AS score
+                FROM passages WHERE passages MATCH $0 ORDER BY score DESC, file, rowid LIMIT $1
                 """;
-            command.Parameters.AddWithValue("$query", string.Join(requireAll ? " AND " : " OR ", words.Select(w => $"\"{w}\"")));
-            command.Parameters.AddWithValue("$limit", limit);
-            using var rows = command.ExecuteReader();
-            var found = new List<FoundPassage>();
-            while (rows.Read())
-            {
-                found.Add(
-                    new FoundPassage(
-                        rows.GetString(3),
-                        new Passage(rows.GetString(0), rows.GetString(1), int.Parse(rows.GetString(4), CultureInfo.InvariantCulture), rows.GetString(2)),
-                        rows.GetDouble(5)
-                    )
-                );
-            }
-
-            return found;
+            return _database.Query(Select, ToPassage, string.Join(requireAll ? " AND " : " OR ", words.Select(w => $"\"{w}\"")), limit);
         }
         finally
         {
@@ -194,18 +176,10 @@ internal sealed class DocumentIndex : IDisposable
     private void Add(string name, FileInfo file)
     {
         var first = _nextRow;
-        using var command = _database.CreateCommand();
-        command.CommandText = "INSERT INTO passages(rowid, title, heading, body, file, line) VALUES ($row, $title, $heading, $body, $file, $line)";
+        const string Insert = "INSERT INTO passages(rowid, title, heading, body, file, line) VALUES ($0, $1, $2, $3, $4, $5)";
         foreach (var passage in DocumentText.Split(Path.GetFileName(name), ReadText(file.FullName)))
         {
-            command.Parameters.Clear();
-            command.Parameters.AddWithValue("$row", _nextRow++);
-            command.Parameters.AddWithValue("$title", passage.Title);
-            command.Parameters.AddWithValue("$heading", passage.Heading);
-            command.Parameters.AddWithValue("$body", passage.Text);
-            command.Parameters.AddWithValue("$file", name);
-            command.Parameters.AddWithValue("$line", passage.Line.ToString(CultureInfo.InvariantCulture));
-            command.ExecuteNonQuery();
+            _database.Execute(Insert, _nextRow++, passage.Title, passage.Heading, passage.Text, name, passage.Line);
         }
 
         _files[name] = new Entry(file.LastWriteTimeUtc, file.Length, first, _nextRow - first);
@@ -215,18 +189,12 @@ internal sealed class DocumentIndex : IDisposable
     {
         if (_files.Remove(name, out var entry))
         {
-            Execute(
-                string.Create(CultureInfo.InvariantCulture, $"DELETE FROM passages WHERE rowid >= {entry.FirstRow} AND rowid < {entry.FirstRow + entry.Rows}")
-            );
+            _database.Execute("DELETE FROM passages WHERE rowid >= $0 AND rowid < $1", entry.FirstRow, entry.FirstRow + entry.Rows);
         }
     }
 
-    private void Execute(string sql)
-    {
-        using var command = _database.CreateCommand();
-        command.CommandText = sql;
-        command.ExecuteNonQuery();
-    }
+    private static FoundPassage ToPassage(SqliteDataReader row) =>
+        new(row.GetString(3), new Passage(row.GetString(0), row.GetString(1), row.GetInt32(4), row.GetString(2)), row.GetDouble(5));
 
     // Limit the read as well, because a file can grow after it was enumerated.
     private static string ReadText(string path)
