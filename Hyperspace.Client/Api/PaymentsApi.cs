@@ -92,7 +92,7 @@ public sealed record MicropaymentsChannelTransferred([MaxLength(66)] string Chan
 /// The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the same key. The retry resends the same payment
 /// and never signs a new one.
 /// </param>
-/// <param name="TimeoutMs">The timeout for each HTTP request, in milliseconds.</param>
+/// <param name="TimeoutMs">The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.</param>
 [Method("micropayments.fetch")]
 public sealed record MicropaymentsFetch(
     [MaxLength(4096)] string Url,
@@ -103,7 +103,7 @@ public sealed record MicropaymentsFetch(
     [MaxLength(128)] IReadOnlyDictionary<string, string>? Headers = null,
     [MaxLength(1024 * 1024)] JsonElement? Body = null,
     [MaxLength(64), IdempotencyKey] string? IdempotencyKey = null,
-    [Range(1, 600_000)] int TimeoutMs = 30_000
+    [Range(1, 600_000)] int? TimeoutMs = null
 ) : IRequest<Fetched>;
 
 /// <summary>
@@ -117,7 +117,7 @@ public sealed record MicropaymentsFetch(
 /// <param name="Url">
 /// A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine.
 /// </param>
-/// <param name="TimeoutMs">The timeout for each HTTP request, in milliseconds.</param>
+/// <param name="TimeoutMs">The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.</param>
 /// <param name="IdempotencyKey">The idempotency key. A retry with the same key returns the same response and does not pay again.</param>
 [Method("bridge.settleMPP")]
 public sealed record BridgeSettleMpp(
@@ -125,7 +125,7 @@ public sealed record BridgeSettleMpp(
     decimal Amount,
     [CurrencyCode] string Currency = "USD",
     [MaxLength(4096)] string? Url = null,
-    [Range(1, 600_000)] int TimeoutMs = 30_000,
+    [Range(1, 600_000)] int? TimeoutMs = null,
     [MaxLength(64), IdempotencyKey] string? IdempotencyKey = null
 ) : IRequest<SessionSettlement>;
 

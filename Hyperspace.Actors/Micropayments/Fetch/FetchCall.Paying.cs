@@ -87,7 +87,7 @@ internal sealed partial class FetchCall
     private async Task<Reply<FetchResponse>> MintAndSendAsync(Authorization authorization, StripeOffer offer)
     {
         var signed = authorization.Signed;
-        var (token, failure) = await SendAsync(t => services.Stripe!.MintAsync(offer, signed.ReservationId, t)).ConfigureAwait(false);
+        var (token, failure) = await SendAsync((_, t) => services.Stripe!.MintAsync(offer, signed.ReservationId, t)).ConfigureAwait(false);
         var recorded = token is null
             ? new Refusal(
                 ErrorCodes.PaymentRequired,
@@ -114,7 +114,7 @@ internal sealed partial class FetchCall
     {
         var signed = authorization.Signed;
         services.Traffic?.RecordRequest(call.Method, call.Url, call.Body, hasPayment: true);
-        var (response, failure) = await SendAsync(token => FetchClient.PayAsync(call, signed.Key, (signed.Header, signed.Credential), token))
+        var (response, failure) = await SendAsync((http, token) => FetchClient.PayAsync(http, signed.Key, (signed.Header, signed.Credential), token))
             .ConfigureAwait(false);
         FetchFaults.Hit(FetchFaults.Answered);
         var verdict = response is null ? null : PaymentVerdict.FromResponse(response);
@@ -131,7 +131,7 @@ internal sealed partial class FetchCall
         if (known is { IsOpen: true, IsStripe: true } && response is not null && services.Stripe is { } stripe)
         {
             // Stripe reports the outcome immediately, whereas a chain is conclusive only at expiry. If this query fails, a later check retries it.
-            var (outcomeEvent, _) = await SendAsync(token => stripe.GetOutcomeAsync(known, hasExpired: false, token)).ConfigureAwait(false);
+            var (outcomeEvent, _) = await SendAsync((_, token) => stripe.GetOutcomeAsync(known, hasExpired: false, token)).ConfigureAwait(false);
             known = outcomeEvent is null ? known : (await RecordAsync(outcomeEvent).ConfigureAwait(false)).Value ?? known;
         }
 

@@ -7,6 +7,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
+using Hyperspace.Libp2p;
 
 namespace Hyperspace.Actors.Micropayments.Fetch;
 
@@ -62,7 +63,7 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         for (var attempt = 1; ; attempt++)
         {
             services.Traffic?.RecordRequest(call.Method, call.Url, call.Body, hasPayment: false);
-            var (response, failure) = await SendAsync(token => services.Client.SendAsync(call, token)).ConfigureAwait(false);
+            var (response, failure) = await SendAsync(services.Client.SendAsync).ConfigureAwait(false);
             if (response is not { Status: 402 })
             {
                 return await CompleteWithoutPaymentAsync(response, failure).ConfigureAwait(false);
@@ -141,15 +142,16 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
         }
     }
 
-    private async Task<(T? Answer, string? Failure)> SendAsync<T>(Func<CancellationToken, Task<T>> send)
+    private async Task<(T? Answer, string? Failure)> SendAsync<T>(Func<HttpCall, CancellationToken, Task<T>> send)
         where T : class?
     {
-        using var deadline = new CancellationTokenSource(command.Timeout, services.Time);
+        using var deadline = new TimedCancellation(command.Timeout, services.Time);
+        var watched = command.IsIdleTimeout ? call with { OnProgress = () => deadline.Restart(command.Timeout) } : call;
         try
         {
-            return (await send(deadline.Token).ConfigureAwait(false), null);
+            return (await send(watched, deadline.Token).ConfigureAwait(false), null);
         }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        catch (OperationCanceledException) when (deadline.TimedOut)
         {
             return (null, $"The request timed out after {command.Timeout.TotalMilliseconds:0} ms.");
         }

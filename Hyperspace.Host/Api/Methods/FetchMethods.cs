@@ -15,6 +15,7 @@ internal static class FetchMethods
     // A fetch sends its request up to six times and calls Stripe twice, with session and journal operations in between.
     private const int MaxRequests = 8;
     private static readonly TimeSpan TimeoutMargin = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     public static IEnumerable<ApiMethod> All(PeerActors actors, TimeProvider time) =>
@@ -30,7 +31,8 @@ internal static class FetchMethods
                         request.Body.ToText(),
                         request.MaxPrice.ToAmount(request.Currency),
                         request.IdempotencyKey ?? CreateIdempotencyKey(),
-                        TimeSpan.FromMilliseconds(request.TimeoutMs)
+                        ToTimeout(request.TimeoutMs),
+                        request.TimeoutMs is null
                     );
                     return await FetchAsync(actors, fetch, ct);
                 }
@@ -38,11 +40,13 @@ internal static class FetchMethods
             ApiMethod.Create((Dto.BridgeSettleMpp request, CancellationToken ct) => SettleAsync(actors, time, request, ct)),
         ];
 
+    private static TimeSpan ToTimeout(int? milliseconds) => milliseconds is { } ms ? TimeSpan.FromMilliseconds(ms) : ApiLimits.CallIdleTimeout;
+
     private static async Task<Dto.SessionSettlement> SettleAsync(PeerActors actors, TimeProvider time, Dto.BridgeSettleMpp request, CancellationToken ct)
     {
         // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
         var max = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
-        var (session, timeout) = (await actors.GetSessionAsync(request.SessionId, ct), TimeSpan.FromMilliseconds(request.TimeoutMs));
+        var (session, timeout) = (await actors.GetSessionAsync(request.SessionId, ct), ToTimeout(request.TimeoutMs));
         var key = request.IdempotencyKey ?? CreateIdempotencyKey();
         var debts = new SessionDebts(actors, session, key, ct);
         await (request.Url is null ? debts.PayAsync(max) : Task.CompletedTask);
@@ -75,12 +79,18 @@ internal static class FetchMethods
             return failure is null ? new("none", 0, [], null, []) : throw JsonRpcException.FromRefusal(failure);
         }
 
-        var response = await FetchAsync(actors, fetch with { MaxPrice = max, Timeout = timeout }, ct);
+        var response = await FetchAsync(actors, fetch with { MaxPrice = max, Timeout = timeout, IsIdleTimeout = request.TimeoutMs is null }, ct);
         return new(response.Payment, response.Payment == "paid" ? response.Receipt!.Amount : 0, [], response, problems);
     }
 
     private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FetchCommands.Fetch fetch, CancellationToken cancellationToken) =>
-        ToApi(await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(fetch, (fetch.Timeout * MaxRequests) + TimeoutMargin, cancellationToken));
+        ToApi(
+            await actors.AskAsync<ActorKeys.Fetches, FetchResponse>(
+                fetch,
+                (fetch.IsIdleTimeout ? MaxDuration : fetch.Timeout * MaxRequests) + TimeoutMargin,
+                cancellationToken
+            )
+        );
 
     private static string CreateIdempotencyKey() => Guid.CreateVersion7().ToString("N");
 
