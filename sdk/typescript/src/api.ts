@@ -600,7 +600,7 @@ export interface BridgeSettleMPPParams {
   currency?: string | null | undefined
   /** A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine. */
   url?: string | null | undefined
-  /** The timeout for each HTTP request, in milliseconds. Default: 30000. */
+  /** The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress. */
   timeoutMs?: number | null | undefined
   /** The idempotency key. A retry with the same key returns the same response and does not pay again. */
   idempotencyKey?: string | null | undefined
@@ -1274,7 +1274,7 @@ export interface MicropaymentsFetchParams {
   body?: unknown
   /** The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the same key. The retry resends the same payment and never signs a new one. */
   idempotencyKey?: string | null | undefined
-  /** The timeout for each HTTP request, in milliseconds. Default: 30000. */
+  /** The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress. */
   timeoutMs?: number | null | undefined
 }
 
@@ -1738,7 +1738,7 @@ export interface ToolInvokeParams {
   maxPrice?: number | string | null | undefined
   /** An idempotency key of 1 to 256 characters, unique within the session. A retry with the same key, tool and params returns the same result without running or paying again, even after this peer restarts. If the result is no longer stored, the retry fails with ALREADY_SERVED. */
   idempotencyKey?: string | null | undefined
-  /** The timeout for the call, in milliseconds. Default: 30000. */
+  /** The deadline for the call, in milliseconds. By default, the call fails after 30 s without progress, or after 10 minutes. */
   timeoutMs?: number | null | undefined
   /** The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved against this folder. Defaults to the folders that the peer is configured to allow. The path is never sent to other peers. */
   folder?: string | null | undefined

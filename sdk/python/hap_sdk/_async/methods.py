@@ -162,7 +162,7 @@ class BridgeMethods(Methods):
         amount: The maximum amount to pay in total. A debt or price that exceeds it is not paid.
         currency: The currency of the amount. USD and USDC are treated as equal. Default: USD.
         url: A URL to request with GET and pay for instead: an https:// URL, or an http:// URL on this machine.
-        timeout_ms: The timeout for each HTTP request, in milliseconds. Default: 30000.
+        timeout_ms: The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.
         idempotency_key: The idempotency key. A retry with the same key returns the same response and does not pay again.
         """
         params = {
@@ -1152,7 +1152,7 @@ class MicropaymentsMethods(PayingClientMixin, Methods):
         body: The request body. A string is sent unchanged, and any other value is sent as JSON.
         idempotency_key: The idempotency key. If omitted, a key is generated and returned. After a PAYMENT_PENDING error, retry with the
             same key. The retry resends the same payment and never signs a new one.
-        timeout_ms: The timeout for each HTTP request, in milliseconds. Default: 30000.
+        timeout_ms: The deadline for each HTTP request, in milliseconds. By default, a request fails after 30 s without progress.
         """
         params = {
             "url": url,
@@ -2054,7 +2054,8 @@ class ToolMethods(ToolMixin, Methods):
         idempotency_key: An idempotency key of 1 to 256 characters, unique within the session. A retry with the same key, tool and
             params returns the same result without running or paying again, even after this peer restarts. If the result is no longer
             stored, the retry fails with ALREADY_SERVED.
-        timeout_ms: The timeout for the call, in milliseconds. Default: 30000.
+        timeout_ms: The deadline for the call, in milliseconds. By default, the call fails after 30 s without progress, or after 10
+            minutes.
         folder: The absolute path of the folder that this peer's local tools may read during the call. Relative paths are resolved
             against this folder. Defaults to the folders that the peer is configured to allow. The path is never sent to other peers.
         progress_id: A caller-chosen ID. If set, the tool's progress is sent as tool.progress notifications with this ID. Requires the
