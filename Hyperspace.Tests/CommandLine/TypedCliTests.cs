@@ -12,8 +12,8 @@ namespace Hyperspace.Tests.CommandLine;
 /// <summary>Verifies that commands use the API only through its records.</summary>
 public class TypedCliTests
 {
-    // These read other formats than the API's: other programs' files and protocols, chains.json and exported keys.
-    private static readonly string[] OtherFormats = ["Mcp.", "Net.", "Transcripts.", "Backups.", "Practice.PracticeTask", "Commands.ChainSetup"];
+    // These read other formats than the API's: other programs' files and protocols, practice tasks and chains.json.
+    private static readonly string[] OtherFormats = ["Mcp.", "Practice.PracticeTask", "Commands.ChainSetup"];
 
     private static readonly Type[] Requests = [.. typeof(NodeInfo).Assembly.GetTypes().Where(type => type.IsDefined(typeof(MethodAttribute)))];
 

@@ -59,7 +59,7 @@ public sealed class NoteRecoveryTests : RealTimeTest
         Assert.All(imported, note => Assert.Equal("private", (string?)note!["audience"]));
 
         string[] retry = ["notes", "import", file, "--keep-audience", "--data", target.DataDirectory];
-        Assert.Matches($"private on this peer: {id}\\s+.*memory forget ID", (await Cli.RunAsync(null, retry)).Errors);
+        Assert.Matches($"private on this peer: {id}\\s+.*notes delete ID", (await Cli.RunAsync(null, retry)).Errors);
         await target.CallAsync("memory.forget", new { id });
         Assert.Equal("", (await Cli.RunAsync(null, retry)).Errors);
         Assert.Equal(["public", "private"], (await target.CallAsync("memory.list")).AsArray().Select(note => (string?)note!["audience"]));
