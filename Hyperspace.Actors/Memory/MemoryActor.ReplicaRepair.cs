@@ -21,6 +21,7 @@ internal sealed partial class MemoryActor
     private IDisposable? _observation;
     private ReplicaPlacement? _placement;
     private PlacementRing? _repairedRing;
+    private bool _isMaintenanceIdle;
     private bool _hasUnpublishedChanges;
     private DateTimeOffset _nextPublication;
     private DateTimeOffset _nextPurge;
@@ -28,7 +29,18 @@ internal sealed partial class MemoryActor
     private void StartMaintenance()
     {
         _observation = _services.Network.Observe(new NeighborObserver(_self));
-        ScheduleMaintenance();
+        _services.Directory.Changed += OnTrustChanged;
+        ScheduleMaintenance(isIdle: false);
+    }
+
+    private void OnTrustChanged() => _self.Tell(new TrustChanged(), ActorRefs.NoSender);
+
+    private void ResumeMaintenance()
+    {
+        if (_isMaintenanceIdle)
+        {
+            ScheduleMaintenance(isIdle: false);
+        }
     }
 
     private void RegisterRepairHandlers()
@@ -40,8 +52,11 @@ internal sealed partial class MemoryActor
                 _repairs.Request();
             }
         });
+        Receive<TrustChanged>(_ => ResumeMaintenance());
         Receive<NeighborChanged>(neighbor =>
         {
+            ResumeMaintenance();
+
             // A replica that reconnects may have missed or lost records.
             var placement = _services.Ring.Refresh();
             if (neighbor.IsNewConnection && placement.Ring.Members.Concat(placement.Trusted.Members).Contains(neighbor.Peer))
@@ -52,7 +67,7 @@ internal sealed partial class MemoryActor
         });
         Receive<MaintenanceDue>(_ =>
         {
-            ScheduleMaintenance();
+            ScheduleMaintenance(isIdle: !_notes.HasPlacedRecords && !_hasUnpublishedChanges);
             var now = _services.Time.GetUtcNow();
             if (now.HasReached(_nextPurge, _services.Options.CheckInterval))
             {
@@ -166,8 +181,12 @@ internal sealed partial class MemoryActor
             .PipeTo(_self, failure: e => new MaintenanceFailed(e));
     }
 
-    private void ScheduleMaintenance() =>
-        Timers.StartSingleTimer(nameof(MaintenanceDue), MaintenanceDue.Instance, _services.Options.RepairInterval * (0.5 + _services.Random.NextDouble()));
+    private void ScheduleMaintenance(bool isIdle)
+    {
+        _isMaintenanceIdle = isIdle;
+        var delay = isIdle ? _services.Options.CheckInterval : _services.Options.RepairInterval * (0.5 + _services.Random.NextDouble());
+        Timers.StartSingleTimer(nameof(MaintenanceDue), new MaintenanceDue(), delay);
+    }
 
     private sealed record Replicated(bool IsComplete);
 
@@ -179,10 +198,9 @@ internal sealed partial class MemoryActor
 
     private sealed record MaintenanceFailed(Exception Cause);
 
-    private sealed record MaintenanceDue
-    {
-        public static MaintenanceDue Instance { get; } = new();
-    }
+    private sealed record MaintenanceDue;
+
+    private sealed record TrustChanged;
 
     private sealed class NeighborObserver(IActorRef actor) : ISwitchObserver
     {

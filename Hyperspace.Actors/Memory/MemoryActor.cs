@@ -81,6 +81,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     {
         _feed?.Dispose();
         _observation?.Dispose();
+        _services.Directory.Changed -= OnTrustChanged;
         _stopping.Cancel();
         _stopping.Dispose();
     }
@@ -152,6 +153,7 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
         }
 
         _notes.Apply(changes);
+        ResumeMaintenance();
         foreach (var own in changes.Added.Where(record => record.Author == _services.LocalPeerId))
         {
             _services.Clock.Observe(own.Time);

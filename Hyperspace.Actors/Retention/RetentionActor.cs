@@ -9,8 +9,8 @@ namespace Hyperspace.Actors.Retention;
 
 /// <summary>
 /// Runs one <see cref="RetentionSweep"/> at a time. The state is stored in the default journal, so that it stays consistent with the journal positions
-/// after a restore or failover. Each sweep first persists an event. This ensures that the sweep never deletes the journal's newest row, whose position
-/// SQLite would reuse.
+/// after a restore or failover. A sweep first persists an event, unless its last event is still the newest. The sweep therefore never deletes the
+/// journal's newest row, whose position SQLite would reuse.
 /// </summary>
 internal sealed class RetentionActor : JournaledActor
 {
@@ -28,6 +28,7 @@ internal sealed class RetentionActor : JournaledActor
     private RetentionState? _state;
     private IActorRef? _sweepCaller;
     private long? _sweptAt;
+    private RetentionMark? _persisted;
     private long _ticks;
     private string? _error;
 
@@ -94,14 +95,29 @@ internal sealed class RetentionActor : JournaledActor
         var (options, now) = (_storage.Options.Retention, _time.GetTimestamp());
         var next = measured.State.Advance(_time.GetElapsedTime(_sweptAt ?? now, now), _time.GetUtcNow(), measured.Positions, measured.UsedBytes, options);
         _sweptAt = now;
+
+        // An idle peer saves its age only daily. After a restart, the unsaved time counts as downtime.
+        var isIdle =
+            _persisted is { } last && measured.Positions == last.Positions with { Default = last.Positions.Default + 1 } && (next.Age - last.Age).Days == 0;
+        if (isIdle)
+        {
+            Run(next);
+            return;
+        }
+
         PersistFor(_sweepCaller!, next, written =>
         {
-            _state = written;
+            _persisted = new(written.Age, measured.Positions);
             DeleteMessages(LastSequenceNr - 1);
-            var stopping = _stopping.Token;
-            Task.Run(() => _sweep.RunAsync(written.GetCutoffs(options), stopping), stopping)
-                .PipeTo(Self, success: error => new Swept(error), failure: e => new Swept(e.Message));
+            Run(written);
         });
+
+        void Run(RetentionState state)
+        {
+            (_state, var stopping) = (state, _stopping.Token);
+            Task.Run(() => _sweep.RunAsync(state.GetCutoffs(options), stopping), stopping)
+                .PipeTo(Self, success: error => new Swept(error), failure: e => new Swept(e.Message));
+        }
     }
 
     private void End(Swept swept)

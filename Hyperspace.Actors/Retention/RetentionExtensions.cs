@@ -34,7 +34,13 @@ public static class RetentionExtensions
                 (system, registry, resolver) =>
                 {
                     var (interval, storage) = (RetentionActor.TickInterval, resolver.GetService<PeerStorage>());
-                    system.Scheduler.ScheduleTellRepeatedly(interval, interval, registry.Get<RetentionActor>(), new RetentionActor.Tick(), ActorRefs.NoSender);
+                    system.Scheduler.ScheduleTellRepeatedly(
+                        interval / 2,
+                        interval,
+                        registry.Get<RetentionActor>(),
+                        new RetentionActor.Tick(),
+                        ActorRefs.NoSender
+                    );
                     PeerTelemetry.Disk.Add(system, () => storage.Measure().Select(store => (store.Name, store.Bytes)));
                 }
             );

@@ -26,6 +26,10 @@ internal static class RouteSummaries
             _ => Summary.FromContent(SharedKinds.Fetch, $"{route.Name}, {Unlisted}"),
         };
 
+    /// <summary>Returns whether even an idle peer sends such messages.</summary>
+    public static bool IsRoutine(Route route) =>
+        route.Medium is Medium.Request or Medium.Response && (route.Name == RpcMethods.IndexGet || Describe(route).Kind == SharedKinds.Sync);
+
     private static Summary DescribeRequest(string method) =>
         method switch
         {

@@ -124,7 +124,10 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             }
 
             var isUrgent = maxListed > 0 || batch.Counters.Count > SharingLimits.MaxPendingCounters / 2;
-            var delay = isUrgent ? SharingLimits.ContentWriteDelay : SharingLimits.CounterWriteDelay;
+            var delay =
+                isUrgent ? SharingLimits.ContentWriteDelay
+                : counter.Unlisted == 1 && !RouteSummaries.IsRoutine(route) ? SharingLimits.CounterWriteDelay
+                : SharingLimits.RoutineWriteDelay;
             if (delay < batch.WriteDelay)
             {
                 batch.WriteDelay = delay;

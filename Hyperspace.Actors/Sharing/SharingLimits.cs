@@ -24,6 +24,9 @@ internal static class SharingLimits
     /// <summary>The maximum time until a message with content is written to disk.</summary>
     public static readonly TimeSpan ContentWriteDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>The maximum time until a counter is written to disk. The delay is long, so that an idle peer rarely writes.</summary>
+    /// <summary>The maximum time until a counter is written to disk.</summary>
     public static readonly TimeSpan CounterWriteDelay = TimeSpan.FromMinutes(5);
+
+    /// <summary>The maximum time until a counter of synchronization messages is written. Any other write includes it, so an idle disk stays idle.</summary>
+    public static readonly TimeSpan RoutineWriteDelay = TimeSpan.FromDays(1);
 }

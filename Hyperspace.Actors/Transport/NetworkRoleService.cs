@@ -11,7 +11,11 @@ internal sealed class NetworkRoleService(Libp2pSwitch network, NetworkProtocols 
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
 
+    // The role settles soon after the start. From then on, it is checked at this interval and when the reachability changes.
+    private static readonly TimeSpan SettledInterval = TimeSpan.FromSeconds(30);
+
     private readonly Lock _gate = new();
+    private readonly long _startedAt = time.GetTimestamp();
     private ITimer? _checks;
 
     public Task StartAsync(CancellationToken cancellationToken)
@@ -20,6 +24,7 @@ internal sealed class NetworkRoleService(Libp2pSwitch network, NetworkProtocols 
         if (options.JoinsNetwork || options.MaxTraffic is not null)
         {
             _checks = time.CreateTimer(_ => Apply(), null, CheckInterval, CheckInterval);
+            protocols.Reachability.AutoNat.Changed += _ => _checks.Change(TimeSpan.Zero, CheckInterval);
         }
 
         return Task.CompletedTask;
@@ -33,6 +38,7 @@ internal sealed class NetworkRoleService(Libp2pSwitch network, NetworkProtocols 
     {
         lock (_gate)
         {
+            _checks?.Change(time.GetElapsedTime(_startedAt) < SettledInterval * 2 ? CheckInterval : SettledInterval, SettledInterval);
             var autoNat = protocols.Reachability.AutoNat;
             var isCutOff =
                 network.Connectivity.Find(ConnectivityStep.Bootstrap) is { Succeeded: false }

@@ -4,7 +4,7 @@ using Hyperspace.Libp2p.Kademlia;
 
 namespace Hyperspace.Actors.Transport;
 
-/// <summary>Stores a DHT routing table in the data directory or in the given database. Each save replaces the whole file.</summary>
+/// <summary>Stores a DHT routing table in the data directory or in the given database. Only a changed table is written.</summary>
 internal sealed class RoutingTableFile(string dataDirectory, string fileName = RoutingTableFile.FileName, DatabaseOptions? database = null) : IRoutingTableStore
 {
     /// <summary>The name of the routing table file.</summary>
@@ -20,6 +20,7 @@ internal sealed class RoutingTableFile(string dataDirectory, string fileName = R
     public const string PublicDhtFileName = "ipfs-servers";
 
     private readonly SmallFiles _files = new(dataDirectory, database);
+    private ReadOnlyMemory<byte> _saved;
 
     /// <inheritdoc/>
     public ValueTask<ReadOnlyMemory<byte>?> LoadAsync(CancellationToken cancellationToken)
@@ -38,7 +39,12 @@ internal sealed class RoutingTableFile(string dataDirectory, string fileName = R
     /// <inheritdoc/>
     public ValueTask SaveAsync(ReadOnlyMemory<byte> snapshot, CancellationToken cancellationToken)
     {
-        _files.Write(fileName, snapshot.ToArray());
+        if (!snapshot.Span.SequenceEqual(_saved.Span))
+        {
+            _files.Write(fileName, snapshot.ToArray());
+            _saved = snapshot;
+        }
+
         return ValueTask.CompletedTask;
     }
 }

@@ -10,19 +10,19 @@ internal sealed class IdleGarbageCollector : IDisposable
     public static readonly TimeSpan InitialDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>The interval between checks of how much memory was allocated.</summary>
-    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// The number of consecutive check intervals for which the peer must be idle before a garbage collection runs. This is long enough for idle session actors
-    /// to be passivated, so their memory is freed too.
+    /// to be passivated and the embedding model to be released, so their memory is freed too.
     /// </summary>
-    public const int IdleIntervals = 5;
+    public const int IdleIntervals = 3;
 
-    /// <summary>The allocation threshold, in bytes per check interval, below which the peer counts as idle. The value corresponds to about 50 calls.</summary>
-    public const long IdleBytes = 4 << 20;
+    /// <summary>The allocation threshold, in bytes per check interval, below which the peer counts as idle. The value corresponds to about 100 calls.</summary>
+    public const long IdleBytes = 8 << 20;
 
     /// <summary>The number of bytes that must be allocated after a garbage collection before another collection is run.</summary>
-    public const long WorkBytes = 64 << 20;
+    public const long WorkBytes = 16 << 20;
 
     /// <summary>
     /// The largest heap, in bytes, for which a blocking garbage collection is run. Larger heaps are collected only in the background, because

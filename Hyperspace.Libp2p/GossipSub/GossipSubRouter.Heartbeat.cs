@@ -4,6 +4,17 @@ internal sealed partial class GossipSubRouter
 {
     private const int BackoffSweepTicks = 15;
 
+    /// <summary>Whether no cached message, promise, backoff or direct peer is waiting for a heartbeat.</summary>
+    public bool IsIdle => _cache.Count == 0 && _promises.Count == 0 && _parameters.DirectPeers.Count == 0 && _joined.TrueForAll(t => t.Backoffs is null);
+
+    /// <summary>Ages the scores and the seen messages. Call this for each heartbeat that was skipped while the router was idle.</summary>
+    public void Age(long now)
+    {
+        _score.Decay(now);
+        _seen.Advance(now);
+        _rejected.Advance(now);
+    }
+
     /// <summary>
     /// Maintains the meshes, emits IHAVE gossip, and ages the caches and scores. Call this once per <see cref="GossipSubParameters.HeartbeatInterval"/>.
     /// </summary>
@@ -21,9 +32,7 @@ internal sealed partial class GossipSubRouter
         _pxConnects = 0;
 
         _promises.CollectBroken(now, _score.AddPenalty);
-        _score.Decay(now);
-        _seen.Advance(now);
-        _rejected.Advance(now);
+        Age(now);
         if (_ticks % BackoffSweepTicks == 0)
         {
             SweepBackoffs(now);

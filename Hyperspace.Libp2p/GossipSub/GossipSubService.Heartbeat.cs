@@ -7,11 +7,50 @@ public sealed partial class GossipSubService
     private const int AddressRefreshTicks = 60;
     private const string MeshTag = "gossipsub-mesh";
     private const int MeshTagValue = 20;
+
+    // After this many heartbeats without an event, an idle router runs only one heartbeat in IdleTicks.
+    private const int MaxQuietTicks = 5;
+    private const int IdleTicks = 60;
+
+    private int _quietTicks;
+    private long? _idleSince;
     private long _heartbeats;
     private IReadOnlySet<PeerId> _taggedPeers = new HashSet<PeerId>();
 
     /// <summary>Whether forwarding is paused because the background traffic cap had been reached at the last heartbeat.</summary>
     internal bool IsForwardingPaused => _router.IsForwardingPaused;
+
+    /// <summary>Resumes the full heartbeat rate and returns the router's time. Call this under the lock, before the router receives an event.</summary>
+    private long Wake()
+    {
+        var now = _idleSince is null ? Now() : CatchUp();
+        _quietTicks = 0;
+        SetIdleSince(null);
+        return now;
+    }
+
+    private long CatchUp()
+    {
+        var (now, interval) = (Now(), (long)_options.Parameters.HeartbeatInterval.TotalMilliseconds);
+        for (var skipped = Math.Min(IdleTicks, (now - _idleSince) / interval ?? 0); skipped > 0; skipped--)
+        {
+            _router.Age(now - ((skipped - 1) * interval));
+        }
+
+        _router.IsForwardingPaused = _network.Traffic?.Budget.State.IsServingPaused == true;
+        return now;
+    }
+
+    private void SetIdleSince(long? since)
+    {
+        if (since.HasValue != _idleSince.HasValue)
+        {
+            var period = _options.Parameters.HeartbeatInterval * (since is null ? 1 : IdleTicks);
+            _heartbeat.Change(period, period);
+        }
+
+        _idleSince = since;
+    }
 
     private void OnHeartbeat()
     {
@@ -25,10 +64,12 @@ public sealed partial class GossipSubService
             AddDeferredPeers();
             lock (_gate)
             {
-                _router.IsForwardingPaused = _network.Traffic?.Budget.State.IsServingPaused == true;
-                _router.Heartbeat(Now(), _effects);
+                var now = CatchUp();
+                _router.Heartbeat(now, _effects);
                 Dispatch(null);
                 TagMeshPeers();
+                var isIdle = ++_quietTicks > MaxQuietTicks && _deferred.Count == 0 && _router.IsIdle;
+                SetIdleSince(isIdle ? now : null);
             }
         }
         catch (Exception e)

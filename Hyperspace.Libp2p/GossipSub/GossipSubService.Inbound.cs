@@ -85,7 +85,7 @@ public sealed partial class GossipSubService
         lock (_gate)
         {
             _links.TryGetValue(peer, out var link);
-            var now = Now();
+            var now = Wake();
             foreach (var rpc in batch.Rpcs)
             {
                 if (rpc.IDontWant is { } ids)
@@ -156,7 +156,7 @@ public sealed partial class GossipSubService
         Libp2pTelemetry.GossipMessages.Add(1, new KeyValuePair<string, object?>("hyperspace.gossip.verdict", ToTagValue(verdict)));
         lock (_gate)
         {
-            _router.OnValidated(from, message, verdict, Now(), _effects);
+            _router.OnValidated(from, message, verdict, Wake(), _effects);
             var isWanted = _effects.RemoveAll(static effect => effect.Kind == GossipEffectKind.Deliver) > 0;
             Dispatch(null);
             return isWanted;

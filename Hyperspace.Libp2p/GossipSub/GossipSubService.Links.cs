@@ -48,6 +48,7 @@ public sealed partial class GossipSubService
         {
             var defers = isTransient && _links.Count >= GossipSubLimits.MaxEagerPeers && !_links.ContainsKey(peer);
             _ = defers ? _deferred.Add(peer) : _deferred.Remove(peer);
+            Wake();
             return defers;
         }
     }
@@ -99,7 +100,7 @@ public sealed partial class GossipSubService
 
             _links.Remove(peer);
             Interlocked.Add(ref _dropped, link.Queue.Dropped);
-            _router.RemovePeer(peer, Now());
+            _router.RemovePeer(peer, Wake());
         }
 
         _ = link.StopAsync();

@@ -138,7 +138,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         lock (_gate)
         {
             _handlers = _handlers.SetItem(topic, _handlers.GetValueOrDefault(topic, []).Add(subscription));
-            _router.Subscribe(topic, Now(), _effects);
+            _router.Subscribe(topic, Wake(), _effects);
             Dispatch(null);
         }
 
@@ -173,7 +173,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
         Task? backpressure;
         lock (_gate)
         {
-            _router.Publish(message, Now(), _effects);
+            _router.Publish(message, Wake(), _effects);
             backpressure = GetBackpressureTask();
             Dispatch(null);
         }
@@ -313,7 +313,7 @@ public sealed partial class GossipSubService : IPubSub, ISwitchObserver, IAsyncD
             }
 
             _handlers = _handlers.Remove(handler.Topic);
-            _router.Unsubscribe(handler.Topic, Now(), _effects);
+            _router.Unsubscribe(handler.Topic, Wake(), _effects);
             Dispatch(null);
         }
     }

@@ -18,7 +18,7 @@ internal sealed partial class OnnxEmbedder(OnnxModel model, TimeProvider time) :
     public const int MaxTokens = 128;
 
     /// <summary>The time without a request after which the model is released.</summary>
-    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(3);
 
     private readonly SemaphoreSlim _turn = new(1);
     private (BertTokenizer Tokenizer, InferenceSession Session, ITimer Idle)? _loaded;
