@@ -255,6 +255,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            StandardErrorEncoding = System.Text.Encoding.UTF8,
         };
         Process? process;
         try

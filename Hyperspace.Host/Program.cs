@@ -5,6 +5,12 @@ using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
 WalletPassword.TakeFromEnvironment();
+Platform.UseUnicode();
+if (Platform.ValidateLibraries() is { } unusable)
+{
+    Console.Error.WriteLine($"Error: {unusable}");
+    return 1;
+}
 
 var root = CommandRegistration.CreateRoot().Load(args.FirstOrDefault());
 

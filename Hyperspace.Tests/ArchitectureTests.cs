@@ -103,6 +103,7 @@ public partial class ArchitectureTests
         "Actors/Chain/EvmRpc.cs",
         "Actors/Cluster",
         "Actors/Common/ActorClock.cs",
+        "Actors/Common/PrivateFiles.cs",
         "Actors/Engine/RuntimeScheduler.cs",
         "Actors/Micropayments/Channels/AcceptedPaymentTerms.cs",
         "Actors/Micropayments/Channels/ChainCheck.cs",

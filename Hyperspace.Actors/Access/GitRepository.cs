@@ -3,6 +3,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts.Circles;
 
 namespace Hyperspace.Actors.Access;
@@ -106,15 +107,14 @@ public sealed partial class GitRepository
         try
         {
             // A file system monitor, or the fetch of a partial clone, could run a command from the repository's configuration.
-            using var git = Process.Start(
+            using var git = Programs.Start(
                 new ProcessStartInfo("git", ["-c", "core.fsmonitor=", .. arguments])
                 {
                     RedirectStandardOutput = true,
                     RedirectStandardError = true,
-                    StandardOutputEncoding = Encoding.UTF8,
                     Environment = { ["GIT_ALLOW_PROTOCOL"] = "" },
                 }
-            )!;
+            );
             var output = git.StandardOutput.ReadToEndAsync();
             if (!git.WaitForExit(GitTimeout))
             {

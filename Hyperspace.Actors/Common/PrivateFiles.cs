@@ -1,9 +1,12 @@
+using Hyperspace.Libp2p;
+
 namespace Hyperspace.Actors.Common;
 
 /// <summary>Creates directories and files that only their owner can access. On Windows, they inherit the permissions of the parent directory instead.</summary>
 public static class PrivateFiles
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const int MaxReplaceAttempts = 20;
 
     /// <summary>Creates a directory that only its owner can access, if it does not exist.</summary>
     public static void CreateDirectory(string path)
@@ -41,7 +44,10 @@ public static class PrivateFiles
     }
 
     /// <summary>Writes a file atomically, so that readers see either the old or the new content. If writers run concurrently, the last one wins.</summary>
-    public static void Write(string path, ReadOnlySpan<byte> bytes)
+    public static void Write(string path, ReadOnlySpan<byte> bytes) => Write(path, bytes, temporaryPath => Replace(temporaryPath, path));
+
+    /// <summary>Flushes content to a temporary file beside the target. <paramref name="commit"/> receives that file and moves it into place.</summary>
+    public static void Write(string path, ReadOnlySpan<byte> bytes, Action<string> commit)
     {
         // Some files are written without the data directory's lock, so each writer needs its own temporary file.
         var temporaryPath = $"{path}.{Guid.NewGuid():N}.tmp";
@@ -56,7 +62,7 @@ public static class PrivateFiles
                 file.Flush(flushToDisk: true);
             }
 
-            File.Move(temporaryPath, path, overwrite: true);
+            commit(temporaryPath);
         }
         finally
         {
@@ -64,9 +70,33 @@ public static class PrivateFiles
         }
     }
 
-    private static FileStream Open(string path, FileMode mode)
+    /// <summary>Moves a file over another. Windows refuses this while a reader or a virus scanner has either open, so it is retried for two seconds.</summary>
+    public static void Replace(string source, string target)
     {
-        var options = new FileStreamOptions { Mode = mode, Access = FileAccess.Write };
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                File.Move(source, target, overwrite: true);
+                return;
+            }
+            catch (Exception e) when (OperatingSystem.IsWindows() && e is IOException or UnauthorizedAccessException && attempt < MaxReplaceAttempts)
+            {
+                RealTime.Sleep(TimeSpan.FromMilliseconds(10 * attempt));
+            }
+        }
+    }
+
+    /// <summary>Opens a file for reading and writing. A new file is accessible only to its owner.</summary>
+    public static FileStream Open(string path, FileMode mode, FileOptions flags = FileOptions.None)
+    {
+        var options = new FileStreamOptions
+        {
+            Mode = mode,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.ReadWrite,
+            Options = flags,
+        };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = OwnerOnly;

@@ -79,7 +79,7 @@ public static partial class IdentityStore
             throw new InvalidOperationException("The encrypted key cannot be decrypted. The key file was not changed.");
         }
 
-        CreateDirectory(dataDirectory);
+        PrivateFiles.CreateDirectory(dataDirectory);
         var path = Path.Combine(dataDirectory, WalletFile);
         var backup = File.Exists(path) ? BackUpOtherKey(dataDirectory, wallet) : null;
         if (ReadBoundAddress(dataDirectory) is not { } bound || !wallet.Address.Span.SequenceEqual(bound))
@@ -158,7 +158,7 @@ public static partial class IdentityStore
             backup = Path.Combine(dataDirectory, ReplacedWalletsFolder, $"corrupt-{Guid.NewGuid():N}.key");
         }
 
-        CreateDirectory(Path.GetDirectoryName(backup)!);
+        PrivateFiles.CreateDirectory(Path.GetDirectoryName(backup)!);
         PrivateFiles.Write(backup, content);
         return backup;
     }

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Contracts.Wire;
 using Hyperspace.Libp2p.Keys;
@@ -30,8 +31,6 @@ public static partial class IdentityStore
     private const string KeyPrefix = "ed25519:";
     private const string WalletPrefix = "secp256k1:";
     private const long MaxFileBytes = 4096;
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode OwnerDirectory = OwnerOnly | UnixFileMode.UserExecute;
     private const UnixFileMode GroupOrOtherAccess =
         UnixFileMode.GroupRead
         | UnixFileMode.GroupWrite
@@ -67,7 +66,7 @@ public static partial class IdentityStore
             throw new IdentityStoreException(loss);
         }
 
-        CreateDirectory(dataDirectory);
+        PrivateFiles.CreateDirectory(dataDirectory);
         var keys = LoadKey(
             Path.Combine(dataDirectory, KeyFile),
             KeyPrefix,
@@ -169,49 +168,22 @@ public static partial class IdentityStore
             : throw new IdentityStoreException($"The file {path} is corrupt: it exceeds {MaxFileBytes} bytes. Restore it from a backup.");
     }
 
-    private static void CreateDirectory(string path)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(path);
-        }
-        else if (!Directory.Exists(path))
-        {
-            Directory.CreateDirectory(path, OwnerDirectory);
-        }
-    }
-
     /// <summary>
     /// Creates a file atomically. The content is written to a temporary file and flushed to disk. The temporary file is then moved into place, unless another
     /// process has created the target file first.
     /// </summary>
     private static void WriteNew(string path, byte[] content)
     {
-        var temporary = $"{path}.{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8))}.tmp";
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            Share = FileShare.None,
-        };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = OwnerOnly;
-        }
-
         try
         {
-            using (var file = new FileStream(temporary, options))
+            PrivateFiles.Write(path, content, temporary =>
             {
-                file.Write(content);
-                file.Flush(flushToDisk: true);
-            }
-
-            // On Unix, File.Move checks and then renames, so it could overwrite a wallet that was created in between. A hard link never overwrites.
-            if (OperatingSystem.IsWindows() || (Link(temporary, path) != 0 && !File.Exists(path)))
-            {
-                File.Move(temporary, path, overwrite: false);
-            }
+                // On Unix, File.Move checks and then renames, so it could overwrite a wallet that was created in between. A hard link never overwrites.
+                if (OperatingSystem.IsWindows() || (Link(temporary, path) != 0 && !File.Exists(path)))
+                {
+                    File.Move(temporary, path, overwrite: false);
+                }
+            });
         }
         catch (IOException) when (File.Exists(path))
         {
@@ -219,7 +191,6 @@ public static partial class IdentityStore
         }
         finally
         {
-            File.Delete(temporary);
             CryptographicOperations.ZeroMemory(content);
         }
     }

@@ -54,8 +54,7 @@ public static class PaymentHistory
 
         try
         {
-            using var connection = new SqliteConnection(new SqliteConnectionStringBuilder { DataSource = journal, Pooling = false }.ToString());
-            connection.Open();
+            using var connection = SqliteFile.OpenExisting(journal);
             using var query = connection.CreateCommand();
             return read(query);
         }

@@ -1,4 +1,6 @@
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Persistence.SharedTables;
+using Hyperspace.Actors.Persistence.Sqlite;
 
 namespace Hyperspace.Actors.Persistence;
 
@@ -79,6 +81,18 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     /// </summary>
     internal Func<SharedStore>? SharedTables { get; init; }
 
+    /// <summary>Copies a database, which may be in use, to a single file in a folder, and returns that file's path.</summary>
+    public static string SnapshotDatabase(string database, string folder)
+    {
+        var copy = Path.Combine(folder, Path.GetFileName(database));
+        PrivateFiles.Touch(copy);
+        using var from = SqliteFile.OpenExisting(database);
+        using var to = SqliteFile.OpenExisting(copy);
+        from.BackupDatabase(to);
+        to.Execute("PRAGMA journal_mode=DELETE");
+        return copy;
+    }
+
     /// <summary>Returns the size of the entry in bytes, including a database's write-ahead log and a log's previous file.</summary>
     internal long Measure(string dataDirectory)
     {
@@ -95,8 +109,9 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     {
         if (new FileInfo(Path.Combine(dataDirectory, Name)) is { Exists: true } log && log.Length > MaxLogBytes)
         {
-            using var file = log.Open(FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-            log.CopyTo(log.FullName + RotatedSuffix, overwrite: true);
+            using var file = log.Open(FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+            using var previous = PrivateFiles.Open(log.FullName + RotatedSuffix, FileMode.Create);
+            file.CopyTo(previous);
             file.SetLength(0);
         }
     }

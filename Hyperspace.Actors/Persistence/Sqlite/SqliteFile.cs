@@ -40,6 +40,9 @@ internal static class SqliteFile
         );
     }
 
+    /// <summary>Opens an existing file without changing its settings.</summary>
+    public static SqliteConnection OpenExisting(string path) => Connect(path, SqliteOpenMode.ReadWrite, "");
+
     /// <summary>Opens an existing file for reading concurrently with its writer.</summary>
     public static SqliteConnection OpenReadOnly(string path) => Connect(path, SqliteOpenMode.ReadOnly, SqliteJournals.BusyTimeoutPragma);
 
@@ -156,7 +159,9 @@ internal static class SqliteFile
         try
         {
             connection.Open();
-            connection.Execute(pragmas);
+
+            // On macOS, a plain fsync leaves the data in the drive's cache, so a power failure could undo a payment. Other systems ignore the setting.
+            connection.Execute($"PRAGMA fullfsync=ON; {pragmas}");
             return connection;
         }
         catch

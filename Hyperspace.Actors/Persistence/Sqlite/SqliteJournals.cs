@@ -79,16 +79,8 @@ internal static class SqliteJournals
     {
         try
         {
-            using var connection = new SqliteConnection(
-                new SqliteConnectionStringBuilder
-                {
-                    DataSource = path,
-                    Mode = SqliteOpenMode.ReadWrite,
-                    Pooling = false,
-                    DefaultTimeout = 1,
-                }.ToString()
-            );
-            connection.Open();
+            using var connection = SqliteFile.OpenExisting(path);
+            connection.DefaultTimeout = 1;
             // Acquire and release the write lock.
             using var transaction = connection.BeginTransaction();
             return null;

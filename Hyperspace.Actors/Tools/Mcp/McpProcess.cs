@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Libp2p;
@@ -10,40 +11,11 @@ namespace Hyperspace.Actors.Tools.Mcp;
 /// <summary>
 /// The process of a stdio MCP server. Disposing this object stops the process. If the peer is killed, the server's standard input closes, which MCP defines as
 /// the shutdown signal. The peer's environment may contain secrets, so the server does not inherit all of it. The server gets only its configured variables and
-/// those in <see cref="InheritedVariables"/> and <see cref="NetworkVariables"/>.
+/// those in <see cref="Programs.RestrictEnvironment"/> and <see cref="NetworkVariables"/>.
 /// </summary>
 internal sealed class McpProcess : IAsyncDisposable
 {
     private const int MaxStderrLength = 2000;
-
-    /// <summary>
-    /// The environment variables that an MCP server inherits from this peer. The server needs them to find its runtime and files, and to determine the locale.
-    /// </summary>
-    private static readonly string[] InheritedVariables = OperatingSystem.IsWindows()
-        ?
-        [
-            "PATH",
-            "PATHEXT",
-            "HOME",
-            "LANG",
-            "SystemRoot",
-            "SystemDrive",
-            "ComSpec",
-            "TEMP",
-            "TMP",
-            "USERPROFILE",
-            "USERNAME",
-            "HOMEDRIVE",
-            "HOMEPATH",
-            "APPDATA",
-            "LOCALAPPDATA",
-            "ProgramData",
-            "ProgramFiles",
-            "ProgramFiles(x86)",
-            "PROCESSOR_ARCHITECTURE",
-            "NUMBER_OF_PROCESSORS",
-        ]
-        : ["PATH", "HOME", "LANG", "TMPDIR"];
 
     private static readonly TimeSpan ExitGracePeriod = TimeSpan.FromSeconds(2);
     private readonly Process _process;
@@ -107,29 +79,16 @@ internal sealed class McpProcess : IAsyncDisposable
             spec.WorkingDirectoryProblem is not { } problem ? spec.WorkingDirectory ?? ""
             : spec.NeedsWorkingDirectory ? throw new IOException($"{problem} Import the server from a folder that the peer can read.")
             : "";
-        var start = new ProcessStartInfo(spec.HasRelativeCommand ? Path.Combine(directory, spec.Command!) : spec.Command!)
+        var start = new ProcessStartInfo(spec.HasRelativeCommand ? Path.Combine(directory, spec.Command!) : spec.Command!, spec.Args)
         {
             WorkingDirectory = directory,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             StandardErrorEncoding = Encoding.UTF8,
-            UseShellExecute = false,
             CreateNoWindow = true,
         };
-        foreach (var argument in spec.Args)
-        {
-            start.ArgumentList.Add(argument);
-        }
-
-        start.Environment.Clear();
-        foreach (var name in InheritedVariables)
-        {
-            if (Environment.GetEnvironmentVariable(name) is { } value)
-            {
-                start.Environment[name] = value;
-            }
-        }
+        Programs.RestrictEnvironment(start);
 
         // Programs prefer https_proxy to HTTPS_PROXY, so a configured variable replaces both.
         var network = NetworkVariables.Read(Environment.GetEnvironmentVariable, spec.IsPublic);
@@ -146,7 +105,7 @@ internal sealed class McpProcess : IAsyncDisposable
         {
             if (isSandboxed)
             {
-                start.FileName = ProgramFiles.FindExecutable(start.FileName) ?? throw new Win32Exception("No executable file with this name was found.");
+                start.FileName = Programs.Find(start.FileName) ?? throw new Win32Exception("No executable file with this name was found.");
                 sandbox.Wrap(start, spec.Key, spec.Sandbox, spec.Buyer, spec.IsInstaller, [.. NetworkVariables.GetCertificatePaths(spec.Env)]);
             }
 
@@ -161,7 +120,7 @@ internal sealed class McpProcess : IAsyncDisposable
                 return new McpProcess(server, router);
             }
 
-            return new McpProcess(isSandboxed ? Bubblewrap.Start(start) : Process.Start(start)!);
+            return new McpProcess(isSandboxed ? Bubblewrap.Start(start) : Programs.Start(start));
         }
         catch (Exception e) when (e is Win32Exception or UnauthorizedAccessException)
         {

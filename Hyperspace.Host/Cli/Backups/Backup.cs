@@ -68,14 +68,12 @@ internal static class Backup
             {
                 var file = new FileInfo(Path.Combine(dataDirectory, name));
                 onProgress(name, file.Length);
-                var source = isSqlite ? await Task.Run(() => SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken) : file.FullName;
-                await using var from = File.OpenRead(source);
+                var source = isSqlite
+                    ? await Task.Run(() => DataFile.SnapshotDatabase(file.FullName, snapshotFolder.FullName), cancellationToken)
+                    : file.FullName;
+                await using var from = new FileStream(source, new FileStreamOptions { Options = isSqlite ? FileOptions.DeleteOnClose : FileOptions.None });
                 await using var entry = await zip.CreateEntry(name, CompressionLevel.Fastest).OpenAsync(cancellationToken);
                 await from.CopyToAsync(entry, cancellationToken);
-                if (source != file.FullName)
-                {
-                    File.Delete(source);
-                }
             }
 
             return manifest;
@@ -205,9 +203,8 @@ internal static class Backup
     private static async Task ExtractAsync(ZipArchiveEntry entry, string path, CancellationToken cancellationToken)
     {
         PrivateFiles.CreateDirectory(Path.GetDirectoryName(path)!);
-        PrivateFiles.Touch(path);
         await using var from = await entry.OpenAsync(cancellationToken);
-        await using var to = new FileStream(path, FileMode.Truncate, FileAccess.Write);
+        await using var to = PrivateFiles.Open(path, FileMode.Create);
         await from.CopyToAsync(to, cancellationToken);
         to.Flush(flushToDisk: true);
     }
@@ -223,34 +220,6 @@ internal static class Backup
         {
             folder.Delete(recursive: true);
         }
-    }
-
-    /// <summary>Creates a single-file snapshot of a database and returns its path.</summary>
-    private static string SnapshotDatabase(string database, string folder)
-    {
-        var copy = Path.Combine(folder, Path.GetFileName(database));
-        PrivateFiles.Touch(copy);
-        using var from = Open(database);
-        using var to = Open(copy);
-        from.BackupDatabase(to);
-        using var command = to.CreateCommand();
-        command.CommandText = "PRAGMA journal_mode=DELETE";
-        command.ExecuteNonQuery();
-        return copy;
-    }
-
-    private static SqliteConnection Open(string path)
-    {
-        var connection = new SqliteConnection(
-            new SqliteConnectionStringBuilder
-            {
-                DataSource = path,
-                Mode = SqliteOpenMode.ReadWrite,
-                Pooling = false,
-            }.ToString()
-        );
-        connection.Open();
-        return connection;
     }
 
     private static string GetPeerId(string dataDirectory)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
@@ -38,7 +39,7 @@ internal static class BackupCommands
             BackupManifest manifest;
             try
             {
-                await using (var archive = new FileStream(temporaryPath, CreateOwnerOnlyOptions()))
+                await using (var archive = PrivateFiles.Open(temporaryPath, FileMode.Create))
                 {
                     manifest = await Backup.WriteAsync(data, archive, ReportProgress, cli.Token);
                     archive.Flush(flushToDisk: true);
@@ -102,23 +103,10 @@ internal static class BackupCommands
         return File.Exists(mark) ? $" that excludes its journals and therefore its payment records (back up {File.ReadAllText(mark)} with pg_dump)" : "";
     }
 
-    private static FileStreamOptions CreateOwnerOnlyOptions()
-    {
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return options;
-    }
-
     /// <summary>Copies standard input to a temporary file, because a ZIP archive is read from its end and needs a seekable stream.</summary>
     private static async Task<Stream> BufferStandardInputAsync(CancellationToken cancellationToken)
     {
-        var options = CreateOwnerOnlyOptions();
-        (options.Access, options.Options) = (FileAccess.ReadWrite, FileOptions.DeleteOnClose);
-        var buffer = new FileStream(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()), options);
+        var buffer = PrivateFiles.Open(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName()), FileMode.CreateNew, FileOptions.DeleteOnClose);
         await using var input = Console.OpenStandardInput();
         await input.CopyToAsync(buffer, cancellationToken);
         buffer.Position = 0;

@@ -31,9 +31,7 @@ internal static class SettingsUpgrade
 
             if (IdentityStore.Exists(directory))
             {
-                var backup = Path.Combine(directory, OldDirectory.BackupFileName);
-                PrivateFiles.Touch(backup);
-                await using var archive = File.Create(backup);
+                await using var archive = PrivateFiles.Open(Path.Combine(directory, OldDirectory.BackupFileName), FileMode.Create);
                 await Backup.WriteAsync(directory, archive, (_, _) => { }, cancellationToken);
                 archive.Flush(flushToDisk: true);
             }

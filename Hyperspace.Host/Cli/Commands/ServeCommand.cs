@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
+using Hyperspace.Actors.Common;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
@@ -29,7 +30,7 @@ internal static class ServeCommand
         program.Validators.Add(result =>
         {
             // Fail now. Otherwise every incoming task would fail.
-            if (result.Tokens.FirstOrDefault()?.Value is { } name && !ProgramExists(name))
+            if (result.Tokens.FirstOrDefault()?.Value is { } name && Programs.Find(name) is null && !File.Exists(name))
             {
                 result.AddError(
                     $"Program '{name}' not found. Pass the program and each of its arguments separately after --, for example: hyperspace task serve "
@@ -51,14 +52,6 @@ internal static class ServeCommand
                     )
                     : new TaskWorker(cli.Data, r, (task, ct) => RunProgramAsync(task, cli.Get(program), ct), Console.Error).RunAsync(cli.Token)
         );
-    }
-
-    /// <summary>Returns whether a program exists at the specified path or on the PATH.</summary>
-    private static bool ProgramExists(string name)
-    {
-        string[] folders = ["", .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)];
-        string[] extensions = OperatingSystem.IsWindows() ? ["", ".exe"] : [""];
-        return folders.Any(folder => extensions.Any(extension => File.Exists(Path.Combine(folder, name + extension))));
     }
 
     private static async Task<(JsonNode? Output, string? Error)> RunProgramAsync(AssignedTask task, string[] program, CancellationToken cancellationToken)

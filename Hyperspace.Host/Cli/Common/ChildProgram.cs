@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 
@@ -24,8 +25,8 @@ internal static class ChildProgram
     /// <exception cref="System.ComponentModel.Win32Exception">The program cannot be started.</exception>
     public static async Task<ProgramResult> RunAsync(ProcessStartInfo start, string input, CancellationToken cancellationToken)
     {
-        (start.RedirectStandardInput, start.RedirectStandardOutput, start.StandardInputEncoding) = (true, true, new UTF8Encoding());
-        using var process = System.Diagnostics.Process.Start(start)!;
+        (start.RedirectStandardInput, start.RedirectStandardOutput) = (true, true);
+        using var process = Programs.Start(start);
         using var killOnCancel = cancellationToken.UnsafeRegister(_ => process.Kill(entireProcessTree: true), null);
         using var stdout = process.StandardOutput;
         var output = ReadOutputAsync(process);

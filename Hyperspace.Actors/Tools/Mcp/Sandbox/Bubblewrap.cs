@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
+using Hyperspace.Actors.Common;
 
 namespace Hyperspace.Actors.Tools.Mcp.Sandbox;
 
@@ -11,7 +12,7 @@ internal static class Bubblewrap
 
     // SandboxNetwork restricts the network of a public server. A new session prevents the injection of input into the user's terminal.
     private static readonly string[] IsolationArguments = ["--unshare-all", "--share-net", "--cap-drop", "ALL", "--new-session", "--die-with-parent"];
-    private static readonly Lazy<string?> Executable = new(() => ProgramFiles.FindExecutable("bwrap"));
+    private static readonly Lazy<string?> Executable = new(() => Programs.Find("bwrap"));
     private static readonly Lazy<string?> ProbeResult = new(() => Probe([]));
     private static readonly Lazy<string?> SizeProbeResult = new(() => Probe(["--size", "4096", "--tmpfs", "/dev/shm"]));
     private static readonly Lazy<BlockingCollection<Action>> Launches = new(StartLauncherThread);

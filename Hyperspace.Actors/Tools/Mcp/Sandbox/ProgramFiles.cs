@@ -9,23 +9,11 @@ internal static class ProgramFiles
 {
     private const string Packages = "node_modules";
     private const int MaxShebangBytes = 256;
-    private const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     // An installation prefix such as ~/.local or ~/.cargo also holds data and credentials, so only these entries are used.
     private static readonly string[] PrefixEntries = ["bin", "shims", "lib", "lib64", "libexec", "ssl", "pyvenv.cfg", "pyenv.d", "version", "versions"];
     private static readonly string[] ScriptExtensions = [".js", ".mjs", ".cjs", ".ts", ".mts", ".py", ".rb", ".php", ".sh", ".dll", ".jar"];
     private static readonly string[] ProjectFiles = ["package.json", "pyproject.toml"];
-
-    /// <summary>Returns the full path of a command's executable file, or null if there is none. A command without a slash is searched on the PATH.</summary>
-    public static string? FindExecutable(string command)
-    {
-        var folders = command.Contains('/', StringComparison.Ordinal)
-            ? [""]
-            : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
-        return folders
-            .Select(folder => Path.GetFullPath(Path.Combine(folder, command)))
-            .FirstOrDefault(file => !OperatingSystem.IsWindows() && IsFile(file) && (File.GetUnixFileMode(file) & Executable) != 0);
-    }
 
     /// <summary>Returns the existing files and folders that a command needs. The caller must skip broad folders, such as the home directory.</summary>
     /// <param name="executable">The full path of the executable.</param>
@@ -46,8 +34,6 @@ internal static class ProgramFiles
             .SelectMany(file => GetInstallation(file).Append(file))
             .Where(Path.Exists);
     }
-
-    private static bool IsFile(string path) => File.Exists(FilePaths.ResolveLinks(path));
 
     private static bool IsWritable(string path, IReadOnlyList<string> writable) =>
         FilePaths.GetResolutionSteps(path).Exists(step => writable.Any(folder => FilePaths.IsInside(folder, step)));
@@ -96,6 +82,6 @@ internal static class ProgramFiles
         using var file = File.OpenRead(executable);
         var line = Encoding.UTF8.GetString(start, 0, file.Read(start)).Split('\n')[0];
         var words = line.StartsWith("#!", StringComparison.Ordinal) ? line[2..].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) : [];
-        return words.FirstOrDefault(word => Path.GetFileName(word) != "env" && !word.StartsWith('-')) is { } name ? FindExecutable(name) : null;
+        return words.FirstOrDefault(word => Path.GetFileName(word) != "env" && !word.StartsWith('-')) is { } name ? Programs.Find(name) : null;
     }
 }

@@ -115,8 +115,8 @@ internal static class SandboxNetwork
 
     // Debian installs nft outside the PATH of ordinary users.
     private static string Find(string program) =>
-        ProgramFiles.FindExecutable(program)
-        ?? ProgramFiles.FindExecutable($"/usr/sbin/{program}")
+        Programs.Find(program)
+        ?? Programs.Find($"/usr/sbin/{program}")
         ?? throw new IOException($"{program} is not installed. Install the slirp4netns, nftables and util-linux packages, then restart the peer.");
 
     private static string CreateRules(IReadOnlyList<string> grants)

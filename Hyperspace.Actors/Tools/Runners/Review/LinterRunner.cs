@@ -27,20 +27,11 @@ internal static class LinterRunner
 {
     private const int MaxOutputBytes = 4 * 1024 * 1024;
 
-    // Pass only the variables that a program needs to find its runtime. The peer's environment may contain secrets.
-    private static readonly string[] InheritedVariables = OperatingSystem.IsWindows()
-        ? ["PATH", "SystemRoot", "TEMP", "TMP", "USERPROFILE", "APPDATA", "LOCALAPPDATA"]
-        : ["PATH", "HOME", "LANG", "TMPDIR"];
-
     /// <summary>
     /// Searches PATH for a program, skipping any folder that is part of the code being reviewed. Returns the full path, or null if the program is not found.
     /// </summary>
     public static string? FindExecutable(string program, Func<string, bool> isReviewed) =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "")
-            .Split(Path.PathSeparator)
-            .Where(folder => Path.IsPathFullyQualified(folder) && !isReviewed(folder))
-            .Select(folder => Path.Combine(folder, OperatingSystem.IsWindows() ? $"{program}.exe" : program))
-            .FirstOrDefault(File.Exists);
+        Programs.Find(program, folder => Path.IsPathFullyQualified(folder) && !isReviewed(folder));
 
     /// <summary>Runs a linter on a set of files.</summary>
     /// <param name="linter">The linter to run.</param>
@@ -93,16 +84,8 @@ internal static class LinterRunner
             RedirectStandardError = true,
             CreateNoWindow = true,
         };
-        start.Environment.Clear();
-        foreach (var name in InheritedVariables)
-        {
-            if (Environment.GetEnvironmentVariable(name) is { } value)
-            {
-                start.Environment[name] = value;
-            }
-        }
-
-        using var process = Process.Start(start)!;
+        Programs.RestrictEnvironment(start);
+        using var process = Programs.Start(start);
         try
         {
             process.StandardInput.Close();

@@ -1,4 +1,5 @@
 using System.Text;
+using Hyperspace.Actors.Common;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -91,48 +92,17 @@ internal sealed class FileChanges(FileChanges? basis = null)
     private static void WriteAtomically(string path, string text)
     {
         // If the file is a symbolic link, as in a dotfiles repository, write to its target.
-        var target = ResolveLink(path);
+        var target = FilePaths.ResolveLinks(path);
         Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-        var temporary = $"{target}.{Path.GetRandomFileName()}";
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
+        PrivateFiles.Write(target, StrictUtf8.GetBytes(text), temporary =>
         {
-            // Clients store credentials in these files.
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        try
-        {
-            using (var stream = new FileStream(temporary, options))
-            {
-                stream.Write(StrictUtf8.GetBytes(text));
-                stream.Flush(flushToDisk: true);
-            }
-
             if (!OperatingSystem.IsWindows() && File.Exists(target))
             {
                 File.SetUnixFileMode(temporary, File.GetUnixFileMode(target));
             }
 
-            File.Move(temporary, target, overwrite: true);
-        }
-        finally
-        {
-            File.Delete(temporary);
-        }
-    }
-
-    /// <summary>Resolves every symbolic link in a path. A relative link starts from the real location of its folder, which may itself be a link.</summary>
-    private static string ResolveLink(string path)
-    {
-        if (Path.GetDirectoryName(path) is not { } parent)
-        {
-            return path;
-        }
-
-        var folder = ResolveLink(parent);
-        var resolved = Path.Combine(folder, Path.GetFileName(path));
-        return new FileInfo(resolved).LinkTarget is { } target ? ResolveLink(Path.GetFullPath(target, folder)) : resolved;
+            PrivateFiles.Replace(temporary, target);
+        });
     }
 
     private FileChange GetChange(string path)
