@@ -7,6 +7,7 @@ using Hyperspace.Benchmarks.Clusters;
 using Hyperspace.Benchmarks.Compare;
 using Hyperspace.Benchmarks.Dashboard;
 using Hyperspace.Benchmarks.Distance;
+using Hyperspace.Benchmarks.Footprint;
 using Hyperspace.Benchmarks.Inference;
 using Hyperspace.Benchmarks.Learn;
 using Hyperspace.Benchmarks.Lessons;
@@ -130,6 +131,7 @@ var root = new RootCommand("Run the Hyperspace benchmarks.")
 {
     loop,
     CompareCommand.Create(json, seconds),
+    FootprintCommand.Create(json),
     SpeedCommand.Create(json),
     DistanceCommand.Create(json),
     ProfileCommand.Create(json),
