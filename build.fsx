@@ -24,6 +24,11 @@ let release = [ "-c"; "Release" ]
 let runtime =
     Environment.GetEnvironmentVariable "RUNTIME" |> Option.ofObj |> Option.defaultValue Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier
 
+let publish runtime (folder: string) options =
+    if Directory.Exists folder then Directory.Delete(folder, true)
+    // Use a separate lock file, because only this restore includes the platform's runtime pack.
+    dotnet ([ "publish"; "Hyperspace.Host"; "-p:NuGetLockFilePath=obj/pack.lock.json"; "--self-contained"; "-r"; runtime; "-o"; folder ] @ release @ options)
+
 let targets: (string * string * string list * (unit -> unit)) list =
     [ "restore", "Restore packages from the lock files.", [],
       fun () ->
@@ -62,11 +67,15 @@ let targets: (string * string * string list * (unit -> unit)) list =
           run "python3" [ Path.Combine("sdk", "python", "generate.py") ]
       "pack", "Publish a self-contained build to artifacts/hyperspace. Set RUNTIME (such as osx-arm64) to cross-compile.", [],
       fun () ->
-          // Use a separate lock file, because only this restore includes the platform's runtime pack.
-          let selfContained = [ "-p:NuGetLockFilePath=obj/pack.lock.json"; "--self-contained"; "-r"; runtime; "-o"; Path.Combine("artifacts", "hyperspace") ]
           // Composite ReadyToRun compiles the app and .NET into one image. It has been tested only on Linux.
           let readyToRun = [ "-p:PublishReadyToRun=true"; "-p:PublishReadyToRunComposite=" + string (runtime.StartsWith "linux") ]
-          dotnet ([ "publish"; "Hyperspace.Host" ] @ readyToRun @ release @ selfContained)
+          publish runtime (Path.Combine("artifacts", "hyperspace")) readyToRun
+      "smoke", "Run the smoke tests of win-x64 under Wine and of linux-arm64 under QEMU. See docs/platforms.md.", [],
+      fun () ->
+          for emulated in [ "win-x64"; "linux-arm64" ] do
+              let folder = Path.Combine("artifacts", "smoke", emulated)
+              publish emulated folder [ "-p:RunAnalyzers=false" ]
+              run (Path.Combine("packaging", "smoke", "emulate.sh")) [ emulated; folder ]
       "tool", "Pack the .NET tool as a NuGet package in artifacts/release.", [],
       fun () -> dotnet ([ "pack"; "Hyperspace.Host"; "-o"; Path.Combine("artifacts", "release") ] @ release)
       "libraries", "Pack Hyperspace.Contracts and Hyperspace.Client as NuGet packages in artifacts/release.", [],

@@ -9,15 +9,15 @@ public sealed class IdlePeerTests : VirtualTimeTest
     public async Task Idle_circle_members_write_nothing_to_disk()
     {
         var (alice, bob) = (await Network.StartAsync("alice"), await Network.StartAsync("bob"));
-        await Network.CreateCircleAsync([alice, bob]);
+        await Network.CreateCircleAsync([alice, bob, await Network.StartAsync("carol")]);
         await alice.CallAsync(new LessonsAdd("Set TZ=UTC for jest."));
         await alice.CallAsync(new MemoryStore(JsonSerializer.SerializeToElement("The staging database is read-only.")));
         await Network.PollAsync(() => bob.CallAsync(new LessonsList()), page => page.Total == 1);
         await bob.CallAsync(new LearningRecall("jest"));
-        await Network.PassAsync(TimeSpan.FromMinutes(4));
+        await Network.PassAsync(TimeSpan.FromMinutes(6));
 
         var (before, written) = (ListFiles(), new List<string>());
-        for (var minute = 5; minute < 130; minute++)
+        for (var minute = 7; minute < 130; minute++)
         {
             await Network.PassAsync(TimeSpan.FromMinutes(1));
             written.AddRange(ListFiles().Except(before).Select(file => $"{file.Name} in minute {minute}"));

@@ -19,7 +19,7 @@ jobs:
     name: Publish the release
     needs: ci
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     permissions:
       contents: write
     steps:
@@ -38,8 +38,7 @@ jobs:
         env:
           DOWNLOAD_URL: ${{ github.server_url }}/${{ github.repository }}/releases/download/${{ github.ref_name }}
         run: |
-          for runtime in linux-x64 linux-arm64 linux-musl-x64 osx-x64 osx-arm64; do
-            rm -rf artifacts/hyperspace
+          for runtime in linux-x64 linux-arm64 linux-musl-x64 linux-musl-arm64 osx-x64 osx-arm64 win-x64 win-arm64; do
             RUNTIME=$runtime dotnet fsi build.fsx -- release
           done
       - name: Create the GitHub release

@@ -20,7 +20,7 @@ internal sealed class RoutingTableFile(string dataDirectory, string fileName = R
     public const string PublicDhtFileName = "ipfs-servers";
 
     private readonly SmallFiles _files = new(dataDirectory, database);
-    private ReadOnlyMemory<byte> _saved;
+    private HashSet<string> _saved = [];
 
     /// <inheritdoc/>
     public ValueTask<ReadOnlyMemory<byte>?> LoadAsync(CancellationToken cancellationToken)
@@ -39,10 +39,12 @@ internal sealed class RoutingTableFile(string dataDirectory, string fileName = R
     /// <inheritdoc/>
     public ValueTask SaveAsync(ReadOnlyMemory<byte> snapshot, CancellationToken cancellationToken)
     {
-        if (!snapshot.Span.SequenceEqual(_saved.Span))
+        // The order changes with every refresh.
+        var addresses = RoutingTableSnapshot.Decode(snapshot).SelectMany(peer => peer.Addresses, (peer, address) => $"{peer.Peer}{address}").ToHashSet();
+        if (addresses.Count == 0 || !addresses.SetEquals(_saved))
         {
             _files.Write(fileName, snapshot.ToArray());
-            _saved = snapshot;
+            _saved = addresses;
         }
 
         return ValueTask.CompletedTask;
