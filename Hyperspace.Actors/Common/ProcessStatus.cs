@@ -4,90 +4,50 @@ namespace Hyperspace.Actors.Common;
 
 /// <summary>
 /// Holds this process's status and the last known status of the leader. Twice a second, a heartbeat writes this process's status to the database and reads the
-/// leader's status. This type is thread-safe.
+/// leader's status. This type is thread-safe, because each property is written atomically and its readers poll on a timer.
 /// </summary>
 public sealed class ProcessStatus
 {
     private int _calls;
     private long _served;
-    private volatile bool _isMember;
-    private volatile string? _joinProblem;
-    private volatile GatewayEntry? _gateway;
-    private volatile GatewayEntry? _leaderGateway;
-    private volatile bool _isWarmingUp;
-    private volatile string? _address;
-    private volatile string? _leaderAddress;
-    private volatile IPEndPoint? _api;
 
     /// <summary>The number of MCP tool calls currently running in this process.</summary>
     public int InFlightCallCount => Volatile.Read(ref _calls);
 
     /// <summary>The address (HOST:PORT) on which this process accepts connections from followers, or null if it accepts none.</summary>
-    public string? Address
-    {
-        get => _address;
-        set => _address = value;
-    }
+    public string? Address { get; set; }
 
     /// <summary>
     /// The address on which the leader accepts connections from followers, as of the last heartbeat. Null if the leader has no such address or there is no
     /// leader.
     /// </summary>
-    public string? LeaderAddress
-    {
-        get => _leaderAddress;
-        set => _leaderAddress = value;
-    }
+    public string? LeaderAddress { get; set; }
 
     /// <summary>The number of calls from other peers that this process has served since it started. Calls are counted only in a cluster.</summary>
     public long ServedCallCount => Interlocked.Read(ref _served);
 
     /// <summary>The information needed to join the cluster that this process created as the leader. Null if this process has not created a cluster.</summary>
-    public GatewayEntry? Gateway
-    {
-        get => _gateway;
-        set => _gateway = value;
-    }
+    public GatewayEntry? Gateway { get; set; }
 
     /// <summary>The information needed to join the leader's cluster, as read during the last heartbeat. Null if there is no cluster.</summary>
-    public GatewayEntry? LeaderGateway
-    {
-        get => _leaderGateway;
-        set => _leaderGateway = value;
-    }
+    public GatewayEntry? LeaderGateway { get; set; }
 
     /// <summary>The reason why the process cannot join the cluster or, as the leader, accept members. Includes the remedy. Null if there is none.</summary>
-    public string? JoinProblem
-    {
-        get => _joinProblem;
-        set => _joinProblem = value;
-    }
+    public string? JoinProblem { get; set; }
 
     /// <summary>Whether this process is a member of the leader's cluster.</summary>
-    public bool IsMember
-    {
-        get => _isMember;
-        set => _isMember = value;
-    }
+    public bool IsMember { get; set; }
 
     /// <summary>
     /// Whether this follower process is still precompiling its code. During that time, it would take longer than the other followers to take the place of a
     /// failed leader.
     /// </summary>
-    public bool IsWarmingUp
-    {
-        get => _isWarmingUp;
-        set => _isWarmingUp = value;
-    }
+    public bool IsWarmingUp { get; set; }
 
     /// <summary>
     /// The endpoint of this process's local API, or null if this process is not the leader. Followers reach the API indirectly, through <see cref="Address"/>.
     /// </summary>
-    public IPEndPoint? Api
-    {
-        get => _api;
-        set => _api = value;
-    }
+    public IPEndPoint? Api { get; set; }
 
     /// <summary>The loopback endpoint for the HTTP 402 requests that members forward. The leader sets it before members can join.</summary>
     public IPEndPoint? Pay { get; set; }

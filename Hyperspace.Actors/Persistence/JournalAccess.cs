@@ -33,7 +33,7 @@ public static class JournalAccess
 
     /// <summary>Opens a peer's journal for reading concurrently with its writer.</summary>
     internal static JournalReader OpenReader(PeerOptions options, string journal) =>
-        options.Database is { } database ? PostgresJournals.Read(database, journal) : new SqliteJournalReader(GetFilePath(options, journal));
+        options.Database is { } database ? new PostgresJournalReader(database.Url, journal) : new SqliteJournalReader(GetFilePath(options, journal));
 
     /// <summary>Opens a running peer's journal for retention.</summary>
     internal static JournalTables OpenTables(ActorSystem system, PeerOptions options, string journal) =>

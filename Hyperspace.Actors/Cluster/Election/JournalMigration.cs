@@ -2,6 +2,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Persistence.Postgres;
+using Hyperspace.Actors.Persistence.SharedTables;
 using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 using Npgsql;
@@ -93,10 +94,11 @@ internal static class JournalMigration
 
                 if (!isMigrated)
                 {
-                    await CopyAsync(connection, file, journal, cancellationToken).ConfigureAwait(false);
-                    if (journal == Journals.Payments)
+                    await CopyAsync(connection, file, "journal", PostgresSchema.GetJournalTable(journal), cancellationToken).ConfigureAwait(false);
+                    await CopyAsync(connection, file, "snapshot", PostgresSchema.GetSnapshotTable(journal), cancellationToken).ConfigureAwait(false);
+                    foreach (var table in journal == Journals.Payments ? (string[])["outcomes", "large_outcomes"] : [])
                     {
-                        await CopyOutcomesAsync(connection, file, cancellationToken).ConfigureAwait(false);
+                        await CopyAsync(connection, file, table, $"hyperspace.{table}", cancellationToken).ConfigureAwait(false);
                     }
                 }
             }
@@ -191,67 +193,18 @@ internal static class JournalMigration
         };
     }
 
-    private static async Task CopyAsync(NpgsqlConnection connection, SqliteConnection file, string journal, CancellationToken cancellationToken)
+    private static async Task CopyAsync(NpgsqlConnection connection, SqliteConnection file, string from, string to, CancellationToken cancellationToken)
     {
-        var events = PostgresSchema.GetJournalTable(journal);
-        (string, NpgsqlDbType)[] columns =
-        [
-            ("ordering", NpgsqlDbType.Bigint),
-            ("created", NpgsqlDbType.Bigint),
-            ("deleted", NpgsqlDbType.Boolean),
-            ("persistence_id", NpgsqlDbType.Varchar),
-            ("sequence_number", NpgsqlDbType.Bigint),
-            ("message", NpgsqlDbType.Bytea),
-            ("manifest", NpgsqlDbType.Varchar),
-            ("identifier", NpgsqlDbType.Integer),
-            ("writer_uuid", NpgsqlDbType.Varchar),
-        ];
-        await CopyAsync(connection, file, "journal", events, columns, cancellationToken).ConfigureAwait(false);
-        columns =
-        [
-            ("persistence_id", NpgsqlDbType.Varchar),
-            ("sequence_number", NpgsqlDbType.Bigint),
-            ("created", NpgsqlDbType.Bigint),
-            ("snapshot", NpgsqlDbType.Bytea),
-            ("manifest", NpgsqlDbType.Varchar),
-            ("serializer_id", NpgsqlDbType.Integer),
-        ];
-        await CopyAsync(connection, file, "snapshot", PostgresSchema.GetSnapshotTable(journal), columns, cancellationToken).ConfigureAwait(false);
-        await using var next = connection.Command($"SELECT setval(pg_get_serial_sequence('{events}', 'ordering'), max(ordering)) FROM {events}");
-        await next.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    private static async Task CopyOutcomesAsync(NpgsqlConnection connection, SqliteConnection file, CancellationToken cancellationToken)
-    {
-        (string, NpgsqlDbType)[] columns =
-        [
-            ("number", NpgsqlDbType.Bigint),
-            ("created", NpgsqlDbType.Bigint),
-            ("total", NpgsqlDbType.Bigint),
-            ("caller", NpgsqlDbType.Text),
-            ("request_id", NpgsqlDbType.Text),
-            ("outcome", NpgsqlDbType.Bytea),
-        ];
-        foreach (var table in (string[])["outcomes", "large_outcomes"])
+        // In PostgreSQL, the tags carry paid outcomes.
+        var schema = SqliteTableSchema.Load(file, from);
+        var names = string.Join(", ", schema.Columns.Except(["tags"]));
+        var columns = GetColumnTypes();
+        if (schema.Key is [var serial])
         {
-            await CopyAsync(connection, file, table, "hyperspace." + table, columns, cancellationToken).ConfigureAwait(false);
-            await using var next = connection.Command(
-                $"SELECT setval(pg_get_serial_sequence('hyperspace.{table}', 'number'), max(number)) FROM hyperspace.{table}"
-            );
-            await next.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
+            using var highest = file.Command($"SELECT coalesce(max({serial}), 0) FROM {from}");
+            connection.Query("SELECT setval(pg_get_serial_sequence($1, $2), $3) WHERE $3 > 0", _ => true, to, serial, highest.ExecuteScalar()!);
         }
-    }
 
-    private static async Task CopyAsync(
-        NpgsqlConnection connection,
-        SqliteConnection file,
-        string from,
-        string to,
-        (string Name, NpgsqlDbType Type)[] columns,
-        CancellationToken cancellationToken
-    )
-    {
-        var names = string.Join(", ", columns.Select(c => c.Name));
         using var command = file.Command($"SELECT {names} FROM {from}");
         using var row = command.ExecuteReader();
         await using var copy = await connection
@@ -262,11 +215,18 @@ internal static class JournalMigration
             await copy.StartRowAsync(cancellationToken).ConfigureAwait(false);
             for (var i = 0; i < columns.Length; i++)
             {
-                await WriteAsync(copy, row, i, columns[i].Type, cancellationToken).ConfigureAwait(false);
+                await WriteAsync(copy, row, i, columns[i], cancellationToken).ConfigureAwait(false);
             }
         }
 
         await copy.CompleteAsync(cancellationToken).ConfigureAwait(false);
+
+        NpgsqlDbType[] GetColumnTypes()
+        {
+            using var select = connection.Command($"SELECT {names} FROM {to} LIMIT 0");
+            using var empty = select.ExecuteReader();
+            return [.. empty.GetColumnSchema().Select(column => column.NpgsqlDbType!.Value)];
+        }
     }
 
     private static Task WriteAsync(NpgsqlBinaryImporter copy, SqliteDataReader row, int column, NpgsqlDbType type, CancellationToken cancellationToken) =>

@@ -81,9 +81,9 @@ internal static class PostgresConnection
 
     /// <summary>Opens a pooled connection, blocking the calling thread.</summary>
     /// <exception cref="NpgsqlException">The database is unreachable or rejected the login.</exception>
-    public static NpgsqlConnection Open(DatabaseUrl url)
+    public static NpgsqlConnection Open(DatabaseUrl url, int timeoutSeconds = 5)
     {
-        var connection = new NpgsqlConnection(BuildConnectionString(url));
+        var connection = new NpgsqlConnection(BuildConnectionString(url, timeoutSeconds: timeoutSeconds));
         try
         {
             connection.Open();
@@ -106,6 +106,20 @@ internal static class PostgresConnection
         }
 
         return command;
+    }
+
+    /// <summary>Runs a query, blocking the calling thread, and maps all its rows.</summary>
+    public static List<T> Query<T>(this NpgsqlConnection connection, string sql, Func<NpgsqlDataReader, T> read, params ReadOnlySpan<object> parameters)
+    {
+        using var command = connection.Command(sql, parameters);
+        using var row = command.ExecuteReader();
+        var found = new List<T>();
+        while (row.Read())
+        {
+            found.Add(read(row));
+        }
+
+        return found;
     }
 
     /// <summary>Runs an idempotent operation, and retries it for up to four seconds while the database is unavailable.</summary>
@@ -176,18 +190,8 @@ internal static class PostgresConnection
                     $"The database user is not allowed to create tables in {url}: {error.MessageText}. Make the user the owner of the database.",
                 PostgresException error => $"The database {url} returned an error: {error.MessageText} ({error.SqlState}).",
                 _ => $"Cannot connect to the database {url}. Check that the server is running and that the URL's host, port and sslmode match it. "
-                    + $"Reason: {GetInnermostMessage(e)}",
+                    + $"Reason: {e.GetBaseException().Message.TrimEnd('.')}.",
             },
             e
         );
-
-    private static string GetInnermostMessage(Exception e)
-    {
-        while (e.InnerException is { } inner)
-        {
-            e = inner;
-        }
-
-        return e.Message.EndsWith('.') ? e.Message : e.Message + ".";
-    }
 }

@@ -1,6 +1,6 @@
 using System.Data.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence.Journal;
-using Npgsql;
 
 namespace Hyperspace.Actors.Persistence.Postgres;
 
@@ -9,7 +9,7 @@ namespace Hyperspace.Actors.Persistence.Postgres;
 /// higher positions. When the reader finds a gap in the positions, it waits for the writes in progress to complete. A gap that remains after this wait is
 /// permanent.
 /// </summary>
-internal sealed class PostgresJournalReader(string connection, string journal)
+internal sealed class PostgresJournalReader(DatabaseUrl url, string journal)
     : JournalReader(PostgresSchema.GetJournalTable(journal), PostgresSchema.GetSnapshotTable(journal))
 {
     private readonly string _events = PostgresSchema.GetJournalTable(journal);
@@ -35,8 +35,7 @@ internal sealed class PostgresJournalReader(string connection, string journal)
     /// </summary>
     private long WaitForWriters()
     {
-        using var open = new NpgsqlConnection(connection);
-        open.Open();
+        using var open = PostgresConnection.Open(url);
         using var transaction = open.BeginTransaction();
         using var wait = open.Command($"SET LOCAL lock_timeout = '2s'; SELECT pg_advisory_xact_lock({PostgresSchema.FencingLockId})");
         wait.ExecuteNonQuery();
@@ -47,16 +46,7 @@ internal sealed class PostgresJournalReader(string connection, string journal)
     // Take a pooled connection for each query, so that the reader never holds a connection broken by a server restart.
     protected override List<T> Query<T>(string sql, Func<DbDataReader, T> read, params object[] parameters)
     {
-        using var open = new NpgsqlConnection(connection);
-        open.Open();
-        using var command = open.Command(sql, parameters);
-        using var row = command.ExecuteReader();
-        var found = new List<T>();
-        while (row.Read())
-        {
-            found.Add(read(row));
-        }
-
-        return found;
+        using var open = PostgresConnection.Open(url);
+        return open.Query(sql, read, parameters);
     }
 }

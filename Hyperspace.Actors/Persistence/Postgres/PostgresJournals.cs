@@ -84,29 +84,17 @@ internal static class PostgresJournals
             await PostgresConnection.ScalarAsync<string>(connection, $"SELECT max(persistence_id) FROM {table}").ConfigureAwait(false) ?? system.Name;
     }
 
-    /// <summary>Creates a reader for a journal.</summary>
-    public static JournalReader Read(DatabaseOptions database, string journal) =>
-        new PostgresJournalReader(PostgresConnection.BuildConnectionString(database.Url), journal);
-
     /// <summary>Returns the size of each table with its indexes in bytes, or nothing if the database is unreachable.</summary>
     public static IReadOnlyList<(string Name, long Bytes)> MeasureTables(DatabaseOptions database)
     {
         try
         {
-            using var open = new NpgsqlConnection(PostgresConnection.BuildConnectionString(database.Url, timeoutSeconds: 1));
-            open.Open();
-            using var command = open.Command(
+            using var open = PostgresConnection.Open(database.Url, timeoutSeconds: 1);
+            return open.Query(
                 "SELECT relname::text, coalesce(pg_total_relation_size(oid), 0) FROM pg_class "
-                    + "WHERE relkind = 'r' AND relnamespace = to_regnamespace('hyperspace')"
+                    + "WHERE relkind = 'r' AND relnamespace = to_regnamespace('hyperspace')",
+                row => (row.GetString(0), row.GetInt64(1))
             );
-            using var rows = command.ExecuteReader();
-            var tables = new List<(string, long)>();
-            while (rows.Read())
-            {
-                tables.Add((rows.GetString(0), rows.GetInt64(1)));
-            }
-
-            return tables;
         }
         catch (NpgsqlException)
         {
@@ -120,8 +108,7 @@ internal static class PostgresJournals
     {
         try
         {
-            using var open = new NpgsqlConnection(PostgresConnection.BuildConnectionString(database.Url, timeoutSeconds: 1));
-            open.Open();
+            using var open = PostgresConnection.Open(database.Url, timeoutSeconds: 1);
             using var look = open.Command("SELECT hyperspace.hold_term($1, false)", database.Term);
             look.ExecuteNonQuery();
             return null;

@@ -22,15 +22,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     public static IReadOnlyDictionary<string, StorePosition> GetLatestPositions(DatabaseUrl url)
     {
         using var connection = PostgresConnection.Open(url);
-        using var command = connection.Command("SELECT DISTINCT ON (store) store, writer, change FROM hyperspace.store_writers ORDER BY store, change DESC");
-        using var row = command.ExecuteReader();
-        var positions = new Dictionary<string, StorePosition>(StringComparer.Ordinal);
-        while (row.Read())
-        {
-            positions[row.GetString(0)] = new StorePosition(row.GetGuid(1), row.GetInt64(2));
-        }
-
-        return positions;
+        const string Latest = "SELECT DISTINCT ON (store) store, writer, change FROM hyperspace.store_writers ORDER BY store, change DESC";
+        return connection.Query(Latest, row => (row.GetString(0), new StorePosition(row.GetGuid(1), row.GetInt64(2)))).ToDictionary();
     }
 
     /// <summary>
@@ -81,7 +74,9 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
         {
             var position = new StorePosition(Guid.NewGuid(), 1);
             Run(connection, "DELETE FROM hyperspace.store_writers WHERE store = $1");
-            RunLong(connection, "DELETE FROM hyperspace.store_rows WHERE store = $1");
+            using var clear = Command(connection, "DELETE FROM hyperspace.store_rows WHERE store = $1");
+            clear.CommandTimeout = LongCommandTimeoutSeconds;
+            clear.ExecuteNonQuery();
             Run(connection, "INSERT INTO hyperspace.store_writers VALUES ($1, $2, $3, 0)", position.Writer, position.Change);
             Upsert(connection, position.Change, rows);
             return position;
@@ -245,14 +240,6 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
     private object? Run(NpgsqlConnection connection, string sql, params ReadOnlySpan<object> parameters)
     {
         using var command = Command(connection, sql, parameters);
-        return command.ExecuteScalar();
-    }
-
-    /// <summary>Executes a statement that may scan the whole store, using a long timeout. The store's name is passed as parameter $1.</summary>
-    private object? RunLong(NpgsqlConnection connection, string sql, params ReadOnlySpan<object> parameters)
-    {
-        using var command = Command(connection, sql, parameters);
-        command.CommandTimeout = LongCommandTimeoutSeconds;
         return command.ExecuteScalar();
     }
 

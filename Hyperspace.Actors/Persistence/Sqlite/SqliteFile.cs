@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hyperspace.Actors.Common;
 using Hyperspace.Libp2p;
 using Microsoft.Data.Sqlite;
 
@@ -28,7 +29,10 @@ internal static class SqliteFile
     {
         if (path != InMemory)
         {
-            SqliteJournals.RestrictToOwner(path);
+            // SQLite creates its auxiliary files with the mode of the main file.
+            PrivateFiles.Touch(path);
+            PrivateFiles.RestrictToOwner(path + "-wal");
+            PrivateFiles.RestrictToOwner(path + "-shm");
         }
 
         // The mode can be set only before the first page is written.

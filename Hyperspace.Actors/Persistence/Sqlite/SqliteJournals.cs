@@ -91,14 +91,6 @@ internal static class SqliteJournals
         }
     }
 
-    // The files contain session text and the environment variables of MCP servers. SQLite creates its auxiliary files with the mode of the main file.
-    internal static void RestrictToOwner(string file)
-    {
-        PrivateFiles.Touch(file);
-        PrivateFiles.RestrictToOwner(file + "-wal");
-        PrivateFiles.RestrictToOwner(file + "-shm");
-    }
-
     private sealed class Stores(SqliteDatabase payments, SqliteDatabase others) : Setup
     {
         public SqliteDatabase Get(string pluginId) => pluginId is Journals.Payments or Journals.PaymentsSnapshots ? payments : others;
