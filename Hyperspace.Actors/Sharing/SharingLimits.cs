@@ -25,7 +25,7 @@ internal static class SharingLimits
     public static readonly TimeSpan ContentWriteDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>The maximum time until a counter is written to disk.</summary>
-    public static readonly TimeSpan CounterWriteDelay = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan CounterWriteDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>The maximum time until a counter of synchronization messages is written. Any other write includes it, so an idle disk stays idle.</summary>
     public static readonly TimeSpan RoutineWriteDelay = TimeSpan.FromDays(1);
