@@ -53,7 +53,8 @@ export async function invite(admin) {
 /** Adds a lesson to the circle at one member, and waits until another member has it. */
 export async function gossipLesson(from, to) {
   const text = `Use the staging database ${randomUUID().slice(0, 8)} for migrations.`;
-  await from.rpc('lessons.add', { text, audience: 'team' });
+  // A person adds it, because an agent's lesson stays private once the agent has read a stranger's result.
+  await from.cli('lessons', 'add', text, '--audience', 'team');
   await until(`the lesson of ${from.name} to reach ${to.name}`, async () => (await to.rpc('lessons.list')).lessons.some((lesson) => lesson.text === text));
 }
 
