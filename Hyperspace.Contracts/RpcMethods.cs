@@ -42,7 +42,7 @@ public static class RpcMethods
     /// <summary>Runs a chat completion or computes embeddings. Server streaming: <c>ModelRequest</c> → stream of <c>ModelFrame</c>.</summary>
     public const string ModelRequest = "model.request";
 
-    /// <summary>Opens a payment channel. Unary: <c>OpenChannel</c> → <c>OpenChannelReply</c>.</summary>
+    /// <summary>Opens a payment channel. Unary: <c>OpenChannel</c> → <c>ChannelReply</c>.</summary>
     public const string ChannelOpen = "channel.open";
 
     /// <summary>Returns the state of a channel as the payee sees it. Unary: <c>ChannelQuery</c> → <c>ChannelStanding</c>.</summary>

@@ -103,16 +103,56 @@ public sealed class AutomaticDepositTests(BaseChainFixture fixture) : RealTimeTe
         Assert.Equal(FundsMicro, await chain.TokensOfAsync(buyer.GetWallet().Address));
     }
 
+    [ThoroughFact]
+    public async Task Calls_and_streams_do_not_wait_for_a_deposit_or_a_top_up_to_be_confirmed()
+    {
+        // The chain mines only on demand, so a payment that waited for a confirmation would never complete.
+        var chain = await fixture.ChainAsync();
+        var (buyer, seller, session) = await StartAsync(chain, new(), confirmations: 2);
+        await chain.FundAsync(buyer.GetWallet().Address, FundsMicro);
+        await seller.SellTokensAsync(buyer, Trading.Price, perTokens: 1);
+        await chain.MineAsync(2);
+
+        await session.InvokeAsync();
+        await session.StreamAsync(4);
+        Assert.False((await GetChannelsAsync(buyer)).Single().OnChain);
+        Assert.Equal(20_000UL, (await MineUntilAsync(channel => channel.OnChain)).Deposit.MicroUnits);
+
+        await session.StreamAsync(10);
+        await MineUntilAsync(channel => channel.Deposit.MicroUnits > 100_000);
+        await AskAsync<ActorKeys.PayerChannels, PayerChannelView>(buyer, new PayerChannelCommands.Close((await GetChannelsAsync(buyer))[0].ChannelKey));
+        await MineUntilAsync(channel => channel.Phase == ChannelPhase.Closed);
+
+        // The deposit also paid for the work that started on credit.
+        Assert.Equal(15_000, await chain.TokensOfAsync(seller.GetWallet().Address));
+        Assert.Equal(FundsMicro - 15_000, await chain.TokensOfAsync(buyer.GetWallet().Address));
+        Assert.Equal("0", (await AskAsync<ActorKeys.Channels, PeerCredits>(seller, new CreditCommands.Get(buyer.Id))).Credits.Single().Position.Units);
+        Assert.Empty((await buyer.AuditAsync()).Skipped);
+        Assert.Empty((await seller.AuditAsync()).Skipped);
+
+        async Task<PayerChannelView> MineUntilAsync(Func<PayerChannelView, bool> condition)
+        {
+            await Eventually.TrueAsync(async () =>
+            {
+                await chain.MineAsync();
+                return condition((await GetChannelsAsync(buyer)).Single());
+            });
+            return (await GetChannelsAsync(buyer)).Single();
+        }
+    }
+
     private async Task<(TestPeer Buyer, TestPeer Seller, BuyerSession Session)> StartAsync(
         LocalChain chain,
         DepositOptions deposits,
-        Func<PeerOptions, PeerOptions>? configureSeller = null
+        Func<PeerOptions, PeerOptions>? configureSeller = null,
+        int confirmations = 0
     )
     {
+        var settings = chain.Options with { Confirmations = confirmations };
         var (buyer, seller, tool) = await Network.StartTradeAsync(
             areStrangers: true,
-            payer: options => options with { Chains = [chain.Options], Deposits = deposits },
-            payee: options => (configureSeller?.Invoke(options) ?? options) with { Chains = [chain.Options] }
+            payer: options => options with { Chains = [settings], Deposits = deposits },
+            payee: options => (configureSeller?.Invoke(options) ?? options) with { Chains = [settings] }
         );
         await seller.OfferAsync(tool.Url, "dear", 1);
         await chain.FundAsync(seller.GetWallet().Address, 0);

@@ -21,14 +21,9 @@ public partial class ArchitectureTests
     private static readonly string[] OversizedTypes =
     [
         "Hyperspace.Actors.Memory.MemoryActor",
-        "Hyperspace.Actors.Micropayments.Channels.PayeeChannelActor",
-        "Hyperspace.Actors.Micropayments.Channels.PayeeChannelState",
-        "Hyperspace.Actors.Micropayments.Channels.PayerChannelActor",
-        "Hyperspace.Actors.Micropayments.Channels.PayerChannelState",
         "Hyperspace.Libp2p.GossipSub.GossipSubRouter",
         "Hyperspace.Libp2p.GossipSub.GossipSubService",
         "Hyperspace.Libp2p.Switch.PeerConnection",
-        "Hyperspace.Tests.Micropayments.Channels.Model.World",
     ];
 
     private static readonly Dictionary<string, string[]> ProjectArrows = new()

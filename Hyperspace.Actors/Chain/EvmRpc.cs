@@ -111,7 +111,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     {
         var priority = RpcValue.ReadQuantity(await InvokeAsync("eth_maxPriorityFeePerGas", cancellationToken));
         var latest = await InvokeAsync("eth_getBlockByNumber", cancellationToken, "latest", false);
-        return new GasPrice(RpcValue.ReadQuantity(GetRequiredProperty(latest, "baseFeePerGas")), priority);
+        return new GasPrice(RpcValue.ReadQuantity(latest.ReadMember("baseFeePerGas")), priority);
     }
 
     /// <inheritdoc/>
@@ -134,11 +134,11 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         var contract =
             receipt.TryGetProperty("contractAddress", out var created) && created.ValueKind == JsonValueKind.String ? RpcValue.ReadData(created, 20) : null;
         return new EvmReceipt(
-            RpcValue.ReadUInt64(GetRequiredProperty(receipt, "blockNumber")),
-            RpcValue.ReadData(GetRequiredProperty(receipt, "blockHash"), 32),
-            RpcValue.ReadUInt64(GetRequiredProperty(receipt, "status")) == 1,
-            RpcValue.ReadUInt64(GetRequiredProperty(receipt, "gasUsed")),
-            RpcValue.ReadQuantity(GetRequiredProperty(receipt, "effectiveGasPrice")),
+            RpcValue.ReadUInt64(receipt.ReadMember("blockNumber")),
+            RpcValue.ReadData(receipt.ReadMember("blockHash"), 32),
+            RpcValue.ReadUInt64(receipt.ReadMember("status")) == 1,
+            RpcValue.ReadUInt64(receipt.ReadMember("gasUsed")),
+            RpcValue.ReadQuantity(receipt.ReadMember("effectiveGasPrice")),
             contract is null ? (ReadOnlyMemory<byte>?)null : contract
         );
     }
@@ -151,7 +151,7 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
     public async Task<byte[]?> GetBlockHashAsync(ulong number, CancellationToken cancellationToken)
     {
         var block = await InvokeAsync("eth_getBlockByNumber", cancellationToken, RpcValue.Format(number), false);
-        return block.ValueKind == JsonValueKind.Null ? null : RpcValue.ReadData(GetRequiredProperty(block, "hash"), 32);
+        return block.ValueKind == JsonValueKind.Null ? null : RpcValue.ReadData(block.ReadMember("hash"), 32);
     }
 
     /// <inheritdoc/>
@@ -264,11 +264,6 @@ internal sealed class EvmRpc : IEvmNode, IDisposable
         message = new string([.. message.Take(MaxErrorLength).Select(c => char.IsControl(c) ? ' ' : c)]);
         return $"The node for chain {_chain.ChainId} returned an error: {message}";
     }
-
-    private static JsonElement GetRequiredProperty(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member)
-            ? member
-            : throw new IOException($"The node's response is missing '{name}'. The chain may not support EIP-1559.");
 
     private IOException NodeFailure(string detail) => new($"The node for chain {_chain.ChainId} ({_chain.Name}) {detail}.");
 }

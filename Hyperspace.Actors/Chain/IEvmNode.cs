@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Text.Json;
+using Hyperspace.Actors.Evm;
 
 namespace Hyperspace.Actors.Chain;
 
@@ -43,6 +44,31 @@ internal interface IEvmNode
 /// <summary>Extension methods for <see cref="IEvmNode"/>.</summary>
 internal static class EvmNodeExtensions
 {
+    /// <summary>The number of blocks in one log query. Public nodes limit the range.</summary>
+    public const ulong LogBlocks = 500;
+
+    /// <summary>Returns the block and transaction hash (<c>0x…</c>) of a contract's matching logs in the <see cref="LogBlocks"/> up to a block.</summary>
+    public static async Task<List<(ulong Block, string Hash)>> GetLogsAsync(
+        this IEvmNode node,
+        ReadOnlyMemory<byte> contract,
+        ulong last,
+        object?[] topics,
+        CancellationToken cancellationToken = default
+    )
+    {
+        var filter = new
+        {
+            address = Hex.Encode(contract.Span),
+            fromBlock = RpcValue.Format(last - Math.Min(last, LogBlocks - 1)),
+            toBlock = RpcValue.Format(last),
+            topics,
+        };
+        var logs = (await node.InvokeAsync("eth_getLogs", cancellationToken, filter)).ReadItems();
+        return logs.ConvertAll(log =>
+            (RpcValue.ReadUInt64(log.ReadMember("blockNumber")), Hex.Encode(RpcValue.ReadData(log.ReadMember("transactionHash"), Keccak256.Size)))
+        );
+    }
+
     /// <summary>Calls a contract at the latest block. The return data is empty if the address has no contract or the contract reverts the call.</summary>
     public static async Task<byte[]> TryCallAsync(this IEvmNode node, ReadOnlyMemory<byte> to, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {

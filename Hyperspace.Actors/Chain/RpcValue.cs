@@ -11,6 +11,14 @@ namespace Hyperspace.Actors.Chain;
 /// </summary>
 internal static class RpcValue
 {
+    public static JsonElement ReadMember(this JsonElement json, string name) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member)
+            ? member
+            : throw new IOException($"The node's response is missing '{name}'. The node may be behind, or the chain may not support EIP-1559.");
+
+    public static List<JsonElement> ReadItems(this JsonElement json) =>
+        json.ValueKind == JsonValueKind.Array ? [.. json.EnumerateArray()] : throw new IOException("The node returned an invalid value: expected an array.");
+
     private const int MaxQuantityDigits = 64;
 
     /// <summary>Formats a number as a quantity.</summary>

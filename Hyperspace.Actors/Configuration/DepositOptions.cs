@@ -4,7 +4,7 @@ namespace Hyperspace.Actors.Configuration;
 public sealed record DepositOptions
 {
     /// <summary>
-    /// The unspent balance to which an automatic deposit tops up a channel, in micro-units. Zero disables automatic deposits. Default: 1 USDC.
+    /// The maximum unspent balance to which an automatic deposit tops up a channel, in micro-units. Zero disables automatic deposits. Default: 1 USDC.
     /// </summary>
     public ulong PerSellerMicro { get; init; } = 1_000_000;
 

@@ -87,24 +87,20 @@ public static class MicropaymentsExtensions
                 "payer-channels",
                 (system, registry, resolver) =>
                 {
+                    var (options, quotas, escrows) = (resolver.GetService<PeerOptions>(), resolver.GetService<DailyQuotas>(), Escrows.Get(resolver));
                     var payer = new PayerContext(
                         resolver.GetService<PeerIdentity>(),
-                        new PayeeClient(createCall(system, resolver), timeouts.CallTimeout),
-                        Escrows.Get(resolver),
-                        resolver.GetService<PeerOptions>().ChannelDepositMicro,
-                        resolver.GetService<PeerOptions>().VoucherWindow,
-                        resolver.GetService<TimeProvider>(),
+                        options,
                         timeouts,
+                        resolver.GetService<TimeProvider>(),
                         static () => RandomNumberGenerator.GetBytes(32),
-                        resolver.GetService<DailyQuotas>().Spending
-                    )
-                    {
-                        Deposits = resolver.GetService<PeerOptions>().Deposits,
-                        IsStranger = resolver.GetService<DailyQuotas>().IsStranger,
-                        Chains = resolver.GetService<IChains>(),
-                        Nodes = resolver.GetService<IEvmNodes>(),
-                    };
-                    return key => ActorProps.Create(() => new PayerChannelActor(ChannelKey.Parse(key), payer, registry));
+                        quotas.Spending,
+                        payee => escrows.All.Count > 0 && options.Deposits.PerSellerMicro > 0 && quotas.IsStranger(payee),
+                        quotas.IsStranger
+                    );
+                    var (chains, nodes) = (resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>());
+                    var services = new PayerServices(payer, createCall(system, resolver), escrows, chains, nodes, quotas.Spending, registry);
+                    return key => ActorProps.Create(() => new PayerChannelActor(ChannelKey.Parse(key), payer, services, registry));
                 },
                 EntityExtensions.CreateIdExtractor<IPayerChannelMessage>(message => message.ChannelKey.ToString()),
                 // Moving a payer's channel would end the streams that it pays for.

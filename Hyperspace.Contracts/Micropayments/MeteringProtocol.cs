@@ -40,14 +40,4 @@ public static class MeteringCommands
         /// <summary>The streaming tool, or null if unknown.</summary>
         public string? Tool { get; init; }
     }
-
-    /// <summary>
-    /// Waits until vouchers raise the channel's unspent balance to at least <paramref name="Amount"/>, then replies with <see cref="VoucherAccepted"/>. Replies
-    /// with <see cref="VoucherRefused"/> if the channel closes or the wait times out. After a timeout, the code is PAYMENT_INSUFFICIENT.
-    /// </summary>
-    /// <param name="ChannelId">The channel ID.</param>
-    /// <param name="PayerId">The payer's ID.</param>
-    /// <param name="Amount">The required balance.</param>
-    /// <param name="Timeout">The maximum time to wait.</param>
-    public sealed record AwaitBalance(ChannelId ChannelId, PayerId PayerId, Amount Amount, TimeSpan Timeout) : IPayeeChannelMessage;
 }

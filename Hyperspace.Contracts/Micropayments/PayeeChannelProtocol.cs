@@ -34,6 +34,9 @@ public static class PayeeChannelCommands
         /// restored from a backup, and must reconcile its channels first.
         /// </summary>
         public bool MustBeFirst { get; init; }
+
+        /// <summary>Whether the payer is about to fund the channel, and asks for credit until the deposit is final.</summary>
+        public bool IsDepositPending { get; init; }
     }
 
     /// <summary>
@@ -88,13 +91,6 @@ public static class PayeeChannelCommands
     }
 
     /// <summary>
-    /// Deducts an amount from the channel's unspent balance. The deduction is persisted before the reply is sent, so wait for the reply before serving the
-    /// request. A retry with the same request ID and amount is not charged again. Replies with <see cref="VoucherAccepted"/>. If the balance is too low,
-    /// replies with <see cref="VoucherRefused"/> and the code PAYMENT_INSUFFICIENT. That reply states the cumulative amount that the next voucher must reach.
-    /// </summary>
-    public sealed record Spend(ChannelId ChannelId, PayerId PayerId, string RequestId, Amount Amount, string? Memo = null) : IPayeeChannelMessage;
-
-    /// <summary>
     /// Refunds the price of a failed tool call to the channel's balance, and persists the refund before the reply. A payer's total refunds cannot exceed the
     /// total that it has paid for successful calls, plus a small daily allowance. This limit prevents a payer from getting free work by provoking failures.
     /// This command is idempotent. Replies with <see cref="CallRefunded"/>, or with a <see cref="Refusal"/> if the price is not refunded.
@@ -113,7 +109,7 @@ public static class PayeeChannelCommands
         public PaidOutcome? Outcome { get; init; }
 
         /// <summary>
-        /// Whether the payer reported that it lost contact and never used the result. If true, a call on a credit channel is refunded even if it was
+        /// Whether the payer reported that it lost contact and never used the result. If true, the call is refunded even if it was
         /// served, but only within the daily allowance.
         /// </summary>
         public bool IsAbandoned { get; init; }

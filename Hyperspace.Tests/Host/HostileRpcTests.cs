@@ -137,7 +137,7 @@ public class HostileRpcTests(TargetPeer target)
         };
         await using var stream = await neighbour.OpenAsync(RpcService.ProtocolId);
         var answer = await GetResponseAsync(stream, Request(RpcMethods.ChannelOpen, open), false);
-        Assert.Equal(ErrorCodes.ChannelRefused, OpenChannelReply.Parser.ParseFrom(answer!.Payload).RefusedCode);
+        Assert.Equal(ErrorCodes.ChannelRefused, ChannelReply.Parser.ParseFrom(answer!.Payload).RefusedCode);
         Assert.Empty((await target.Peer.Api.CallAsync("micropayments.channel.list"))!.AsArray());
     }
 

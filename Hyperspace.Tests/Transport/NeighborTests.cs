@@ -60,8 +60,13 @@ public sealed class NeighborTests() : RealTimeTest(usesTcp: true)
 
         Assert.Equal(RpcStatus.PermissionDenied, (await Assert.ThrowsAsync<RpcException>(GetCapabilitiesAsync)).Status);
         var rpc = guest.Get<IRpc>();
-        var payee = new PayeeClient((peer, method, payload, deadline) => rpc.CallUnaryAsync(peer, method, payload, deadline), Deadline);
-        var denial = PayeeClient.Explain((await payee.GetTermsAsync(host.Id, "USDC", 0)).Failure!, "pay");
+        var failure = await PayerServices.CallAsync(
+            (peer, method, payload, deadline) => rpc.CallUnaryAsync(peer, method, payload, deadline),
+            host.Id,
+            new ChannelTermsQuery(),
+            Deadline
+        );
+        var denial = PayerMachine.Explain(failure.Refusal!, "pay");
         Assert.Equal(ErrorCodes.OperationDenied, denial.Code);
         Assert.DoesNotContain("Try again", denial.Message, StringComparison.Ordinal);
         Assert.Equal(ErrorCodes.OperationDenied, await (await guest.BeginAsync(host)).InvokeAsync().ErrorCodeAsync());

@@ -191,7 +191,7 @@ public class StrangerFloodTests() : RealTimeTest(usesTcp: true)
 
         await payee.StartAsync();
         await stranger.DialAsync(payee.Address);
-        var reopened = await CallAsync(RpcMethods.ChannelOpen, new OpenChannel { Terms = terms, Binding = stranger.Binding }, OpenChannelReply.Parser);
+        var reopened = await CallAsync(RpcMethods.ChannelOpen, new OpenChannel { Terms = terms, Binding = stranger.Binding }, ChannelReply.Parser);
         Assert.StartsWith("The channel is closed.", reopened.RefusedMessage, StringComparison.Ordinal);
         Assert.Equal((ErrorCodes.ChannelNotFound, ""), (await PayAsync(terms), await PayAsync(open)));
         var credit = (await CallAsync(RpcMethods.ChannelTerms, new ChannelTermsQuery(), ChannelTermsReply.Parser)).Credit;

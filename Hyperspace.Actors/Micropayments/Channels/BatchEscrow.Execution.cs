@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Evm;
@@ -8,9 +7,6 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// <summary>The part of the escrow that runs an operation. It repeats the operation's steps until the confirmed chain state shows the result.</summary>
 internal sealed partial class BatchEscrow
 {
-    // Public nodes limit the range of a log query.
-    private const ulong LogBlocks = 500;
-
     private async Task<(EscrowResult Result, bool HasNoRoute)> ExecuteAsync(BatchOperation operation, bool isPeerOnly = false)
     {
         var started = _services.Time.GetTimestamp();
@@ -77,7 +73,6 @@ internal sealed partial class BatchEscrow
     {
         var terms = operation.Terms;
         var id = Hex.Encode(ChannelIds.Compute(terms));
-        var from = block.Number - Math.Min(block.Number, LogBlocks);
         try
         {
             var logs = operation switch
@@ -114,24 +109,9 @@ internal sealed partial class BatchEscrow
             return [.. settled.Where(log => log.Block >= claimed.Block).Take(1)];
         }
 
-        async Task<List<(ulong Block, string Hash)>> GetLogsAsync(ReadOnlyMemory<byte> contract, string signature, params object[] topics)
-        {
-            var filter = new
-            {
-                address = Hex.Encode(contract.Span),
-                fromBlock = RpcValue.Format(from),
-                toBlock = RpcValue.Format(block.Number),
-                topics = topics.Prepend(Hex.Encode(Keccak256.Hash(System.Text.Encoding.ASCII.GetBytes(signature)))),
-            };
-            var logs = await _node.InvokeAsync("eth_getLogs", CancellationToken.None, filter).ConfigureAwait(false);
-            return logs.ValueKind == JsonValueKind.Array ? [.. logs.EnumerateArray().Select(ReadLog)] : [];
-        }
+        Task<List<(ulong Block, string Hash)>> GetLogsAsync(ReadOnlyMemory<byte> contract, string signature, params object[] topics) =>
+            _node.GetLogsAsync(contract, block.Number, [Hex.Encode(Keccak256.Hash(System.Text.Encoding.ASCII.GetBytes(signature))), .. topics]);
 
         static string ToTopic(ByteString address) => Hex.Encode(AbiValue.Fixed(address.Span).Encoded);
     }
-
-    private static (ulong Block, string Hash) ReadLog(JsonElement log) =>
-        log.ValueKind == JsonValueKind.Object && log.TryGetProperty("blockNumber", out var number) && log.TryGetProperty("transactionHash", out var hash)
-            ? (RpcValue.ReadUInt64(number), Hex.Encode(RpcValue.ReadData(hash, Keccak256.Size)))
-            : throw new IOException("The node returned an invalid log.");
 }

@@ -85,9 +85,6 @@ internal static class ChannelLimits
     /// <summary>The maximum number of channels that a payee lists in one response, when a payer checks its payment records against the payee's.</summary>
     public const int MaxChannelsReported = 64;
 
-    /// <summary>The maximum number of streams per channel that can wait for vouchers. Further streams fail with RATE_LIMITED.</summary>
-    public const int MaxWaitingStreams = 256;
-
     /// <summary>The maximum number of channels that one transaction claims. Public facilitators reject larger batches.</summary>
     public const int MaxClaimsPerTransaction = 25;
 
@@ -110,6 +107,15 @@ internal static class ChannelLimits
     /// The validity period of a deposit's authorization. If the deposit cannot reach the chain, payments to the payee fail until this period ends.
     /// </summary>
     public static readonly TimeSpan DepositLifetime = TimeSpan.FromMinutes(5);
+
+    /// <summary>The number of calls that a first deposit covers. It is small, because a seller that vanishes locks the deposit for days.</summary>
+    public const ulong CallsPerDeposit = 20;
+
+    /// <summary>The number of a stream's vouchers that a first deposit covers. Half of them must last until a top-up is final.</summary>
+    public const ulong VouchersPerDeposit = 100;
+
+    /// <summary>The unspent balance after a top-up, as a multiple of the amount that the channel has paid.</summary>
+    public const ulong DepositGrowth = 8;
 
     /// <summary>The time after a failed deposit during which a payer uses credit instead.</summary>
     public static readonly TimeSpan DepositBackoff = TimeSpan.FromMinutes(30);
@@ -143,6 +149,9 @@ internal static class ChannelLimits
 
     /// <summary>The maximum time that a query for payment terms waits for an escrow to be verified, so that a slow chain does not block credit.</summary>
     public static readonly TimeSpan OfferTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time after a channel's notice at which the ledger reads the journal, so that one notice covers many writes.</summary>
+    public static readonly TimeSpan LedgerDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>The timeout for chain queries.</summary>
     public static readonly TimeSpan ChainTimeout = TimeSpan.FromSeconds(10);

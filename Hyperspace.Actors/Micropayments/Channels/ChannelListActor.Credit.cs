@@ -1,8 +1,10 @@
 using System.Globalization;
 using Akka.Actor;
+using Akka.Hosting;
 using Hyperspace.Actors.Cluster.Sharding;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -44,14 +46,14 @@ internal sealed partial class ChannelListActor
         : Math.Clamp(_quotas.StrangerCredit.Limit * ChannelLimits.StrangerDebtDays, ChannelLimits.MinStrangerDebtMicro, Amount.MaxMicroUnits);
 
     /// <summary>Returns the rest of today's credit allowance if the counterparty is a stranger, or null otherwise.</summary>
-    private async Task<ulong?> GetStrangerAllowanceAsync(string counterparty)
+    public static async Task<ulong?> GetStrangerAllowanceAsync(string counterparty, DailyQuotas quotas, IReadOnlyActorRegistry registry)
     {
-        if (!_quotas.IsStranger(counterparty))
+        if (!quotas.IsStranger(counterparty))
         {
             return null;
         }
 
-        var usage = await _registry.Get<ActorKeys.Quotas>().AskEntityAsync<QuotaUsage>(new QuotaCommands.Get(), ChannelLimits.AskTimeout);
+        var usage = await registry.Get<ActorKeys.Quotas>().AskEntityAsync<QuotaUsage>(new QuotaCommands.Get(), ChannelLimits.AskTimeout);
 
         // Strangers' payments are refused while the quota cannot be read.
         return usage.Value?.StrangerCredit is { } credit ? credit.Limit - Math.Min(credit.Used, credit.Limit) : 0;
@@ -89,7 +91,7 @@ internal sealed partial class ChannelListActor
             _registry.Get<ActorKeys.PayeeChannels>(),
             state.GetOpenChannels(counterparty).Select(id => new PayeeChannelCommands.Get(id, null))
         );
-        var allowanceMicro = await GetStrangerAllowanceAsync(counterparty);
+        var allowanceMicro = await GetStrangerAllowanceAsync(counterparty, _quotas, _registry);
         var credits = new List<CreditView>();
         foreach (var currency in state.GetCurrencies(counterparty))
         {

@@ -42,7 +42,7 @@ internal sealed partial class ChannelListActor : JournaledActor
         Command<ChannelListCommands.AddPayer>(list => CommitAndReply(_state.Decide(list), list.ChannelKey.ToString()));
         Command<ChannelListCommands.AdmitPayee>(Admit);
         Command<ChannelListCommands.ReleasePayee>(release => CommitAndReply((_state.Decide(release), null), release.ChannelId.Value));
-        Command<ReleaseUnopened>(release => Commit(_state.ReleaseUnopened(release.ChannelId), () => { }));
+        Command<ReleaseReserved>(release => Commit(_state.ReleaseReserved(release.ChannelId), () => { }));
         Command<ChannelListCommands.AdmitRefund>(admit =>
             Sender.Tell(
                 TryAdmit(admit, time.GetUtcNow())
@@ -138,6 +138,6 @@ internal sealed partial class ChannelListActor : JournaledActor
     /// <summary>Asks whether a channel is a stranger's closed credit channel, whose debt this list records.</summary>
     internal sealed record CanExpire(ChannelId ChannelId);
 
-    /// <summary>Frees any credit that was reserved for a channel whose opening was never persisted. The message has no reply.</summary>
-    internal sealed record ReleaseUnopened(ChannelId ChannelId) : IInternalMessage;
+    /// <summary>Frees any credit that was reserved for a channel that never opened, or that an escrow now covers. The message has no reply.</summary>
+    internal sealed record ReleaseReserved(ChannelId ChannelId) : IInternalMessage;
 }

@@ -138,8 +138,8 @@ internal sealed partial record ChannelListState
             ? new ChannelListEvents.PayeeReleased(release.ChannelId, Math.Min(release.OwedMicro, known.Credit.MicroUnits))
             : null;
 
-    /// <summary>Returns the event that releases the credit of an unopened channel, or null if it holds none. The payer can still open it.</summary>
-    public object? ReleaseUnopened(ChannelId id) =>
+    /// <summary>Returns the event that releases the credit of an unopened or funded channel, or null if it holds none. The channel stays listed.</summary>
+    public object? ReleaseReserved(ChannelId id) =>
         Payees.GetValueOrDefault(id) is { IsOpen: true, Credit.IsZero: false } known
             ? new ChannelListEvents.PayeeAdmitted(id, known.Payer, Amount.Zero(known.Credit.Currency))
             : null;

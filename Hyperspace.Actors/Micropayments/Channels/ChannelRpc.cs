@@ -116,14 +116,14 @@ internal sealed partial class ChannelRpc(
             && !await HasChannelAsync(caller, id, cancellationToken).ConfigureAwait(false)
         )
         {
-            return new OpenChannelReply { RefusedCode = ErrorCodes.ChannelRefused, RefusedMessage = NothingForSale };
+            return new ChannelReply { RefusedCode = ErrorCodes.ChannelRefused, RefusedMessage = NothingForSale };
         }
 
-        return await AskAsync<PayeeChannelView>(new PayeeChannelCommands.Open(id, caller, request.Terms, request.Binding, request.Funded), cancellationToken)
-            .ConfigureAwait(false) switch
+        var open = new PayeeChannelCommands.Open(id, caller, request.Terms, request.Binding, request.Funded) { IsDepositPending = request.DepositPending };
+        return await AskAsync<PayeeChannelView>(open, cancellationToken).ConfigureAwait(false) switch
         {
-            { Value: { } view } => new OpenChannelReply { Standing = ToStanding(view) },
-            { Refusal: { Code: ErrorCodes.ChannelRefused } refusal } => new OpenChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message },
+            { Value: { } view } => new ChannelReply { Standing = ToStanding(view) },
+            { Refusal: { Code: ErrorCodes.ChannelRefused } refusal } => new ChannelReply { RefusedCode = refusal.Code, RefusedMessage = refusal.Message },
             var other => throw Unexpected(other),
         };
     }

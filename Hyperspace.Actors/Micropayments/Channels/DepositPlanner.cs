@@ -15,7 +15,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// Selects the escrow and the amount of a deposit, without signing anything. Refuses with PAYMENT_OVER_DEPOSIT if funds or the total limit are
 /// insufficient, CHANNEL_REFUSED if the payee's terms are unacceptable, and PEER_UNREACHABLE if the chain cannot be queried.
 /// </summary>
-internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry registry)
+internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChains? chains, IEvmNodes? nodes, IReadOnlyActorRegistry registry)
 {
     private const int MaxOffers = 16;
     private const uint MinWithdrawDelaySeconds = 900;
@@ -32,9 +32,9 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
         );
 
     /// <summary>Plans the automatic deposit for a payment, and reserves it within the total limit.</summary>
-    public async Task<Reply<DepositPlan>> PlanAsync(PayerChannelState state, ChannelTermsReply offers, ulong priceMicro)
+    public async Task<Reply<DepositPlan>> PlanAsync(PayerChannelState state, ChannelTermsReply offers, ulong priceMicro, ulong targetMicro)
     {
-        var limit = payer.Deposits.PerSellerMicro;
+        var limit = payer.Options.Deposits.PerSellerMicro;
         if (priceMicro > limit)
         {
             return Refuse(
@@ -50,8 +50,8 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
         }
 
         // Peers do not relay tiny deposits, which would also cost more gas than they are worth.
-        var max = limit - state.UnspentMicro;
-        var min = Math.Clamp(ChannelLimits.MinRelayedMicro, priceMicro - state.UnspentMicro, max);
+        var max = targetMicro - state.UnspentMicro;
+        var min = Math.Clamp(ChannelLimits.MinRelayedMicro, priceMicro - Math.Min(state.UnspentMicro, priceMicro), max);
         var selected = state.Funded
             ? await CheckAsync(state.Terms!, min).ConfigureAwait(false)
             : await SelectAsync(state.ChannelKey, offers, min).ConfigureAwait(false);
@@ -62,7 +62,9 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
 
         var reserve = new DepositCommands.Reserve(state.ChannelKey, state.ToDepositReport().UnspentMicro, min, max, source.BalanceMicro);
         var granted = await registry.Get<ActorKeys.Channels>().AskEntityAsync<DepositGranted>(reserve, ChannelLimits.AskTimeout).ConfigureAwait(false);
-        return granted.Value is { } grant ? new DepositPlan(source.Terms, state.Funded ? state.DepositMicro : 0, grant.AmountMicro) : granted.Refusal!;
+        return granted.Value is { } grant
+            ? new DepositPlan(source.Terms, state.Funded ? state.DepositMicro : 0, grant.AmountMicro, escrows.Find(source.Terms)?.Chain.Confirmations > 0)
+            : granted.Refusal!;
     }
 
     /// <summary>
@@ -74,10 +76,10 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
         Refusal? first = null;
         foreach (var offer in offers.Escrows.Take(MaxOffers).OrderBy(offer => offer.Domain != (uint)ChannelDomain.Batch))
         {
-            var terms = PayerChannelState.CreateFundedTerms(key, offer, Wallet.Span, payer.NewSalt(), minMicro);
+            var terms = PayerDepositRules.CreateFundedTerms(key, offer, Wallet.Span, payer.NewSalt(), minMicro);
             if (
                 !ChannelIds.AreWellFormed(terms)
-                || payer.Escrows.Find(terms) is not { Domain: not ChannelDomain.Legacy } escrow
+                || escrows.Find(terms) is not { Domain: not ChannelDomain.Legacy } escrow
                 || escrow.Chain.Token.Currency != key.Currency.Code
                 || terms.Currency != key.Currency.Code
             )
@@ -101,16 +103,17 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
 
     private Refusal? ValidateDelay(ChannelTerms terms) =>
         terms is { Domain: (uint)ChannelDomain.Batch, WithdrawDelaySeconds: var delay }
-        && (delay < MinWithdrawDelaySeconds || delay > payer.Deposits.MaxWithdrawDelay.TotalSeconds)
+        && (delay < MinWithdrawDelaySeconds || delay > payer.Options.Deposits.MaxWithdrawDelay.TotalSeconds)
             ? Refuse(
                 $"The payee requires a withdrawal delay of {delay} s, but this peer accepts {MinWithdrawDelaySeconds} to "
-                    + $"{(long)payer.Deposits.MaxWithdrawDelay.TotalSeconds} s. Nothing was deposited. Raise --max-withdraw-delay, or use another provider."
+                    + $"{(long)payer.Options.Deposits.MaxWithdrawDelay.TotalSeconds} s. Nothing was deposited. "
+                    + "Raise --max-withdraw-delay, or use another provider."
             )
             : null;
 
     private async Task<Reply<Source>> CheckAsync(ChannelTerms terms, ulong minMicro)
     {
-        if (payer.Escrows.Find(terms) is not { } escrow || payer.Chains?.Find(terms.ChainId) is not { } chain)
+        if (escrows.Find(terms) is not { } escrow || chains?.Find(terms.ChainId) is not { } chain)
         {
             return Escrows.NotConfigured(terms).Refusal!;
         }
@@ -135,7 +138,7 @@ internal sealed class DepositPlanner(PayerContext payer, IReadOnlyActorRegistry 
     // Only the standard escrow's deposits can be relayed.
     private async Task<Refusal?> CheckGasAsync(IEscrow escrow, CancellationToken stop)
     {
-        if (escrow.Domain == ChannelDomain.Batch || payer.Nodes?.FindNode(escrow.Chain.ChainId) is not { } node)
+        if (escrow.Domain == ChannelDomain.Batch || nodes?.FindNode(escrow.Chain.ChainId) is not { } node)
         {
             return null;
         }

@@ -13,9 +13,6 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// </summary>
 internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, ReadOnlyMemory<byte> address, EscrowServices services) : IEscrow
 {
-    /// <summary>An expiry in the year 2100, for authorizations that only this peer submits.</summary>
-    public const ulong NoExpiry = 4_102_444_800;
-
     private readonly EscrowVerification _verification = new(stop => reader.CheckEscrowAsync(address, VoucherDomain.GetName(domain), stop), services.Time);
 
     public ChainOptions Chain => reader.Options;
@@ -70,13 +67,12 @@ internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, Re
         var signature = services.Wallet.SignDigest(authorization.ReceiveDigest(token));
 
         // A step that failed can be signed again with a later expiry, which needs a new intent.
-        var suffix = validBefore == NoExpiry ? "" : $"-{validBefore}";
         return depositMicro == 0
             ? RunAsync(
-                $"open-{channel.Id}{suffix}",
+                $"open-{channel.Id}-{validBefore}",
                 EscrowCalls.OpenWithAuthorization(terms.Payee.Span, terms.Token.Span, terms.Salt.Span, terms.AuthorizedSigner.Span, authorization, signature)
             )
-            : RunAsync($"top-up-{channel.Id}-{newDepositMicro}{suffix}", EscrowCalls.TopUpWithAuthorization(id, salt, authorization, signature));
+            : RunAsync($"top-up-{channel.Id}-{newDepositMicro}-{validBefore}", EscrowCalls.TopUpWithAuthorization(id, salt, authorization, signature));
     }
 
     private static string GetIntentId(string operation, EscrowTarget channel, int attempt) => $"{operation}-{channel.Id}{(attempt > 1 ? $"-{attempt}" : "")}";

@@ -2,90 +2,82 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Persistence;
 using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Persistence;
 using Hyperspace.Actors.Persistence.Journal;
+using Hyperspace.Contracts.Micropayments;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
 /// <summary>
-/// The base class of <see cref="PayerChannelActor"/> and <see cref="PayeeChannelActor"/>. Each actor manages one side of one channel. The actor keeps handling
-/// commands during a journal write, and batches their events into the next write (group commit). A reply is sent only after the events that it depends on are
-/// persisted.
+/// The base class of <see cref="PayerChannelActor"/> and <see cref="PayeeChannelActor"/>. It connects one <see cref="ChannelMachine{TState}"/> to the
+/// mailbox, the journal and a timer, and keeps handling commands during a write.
 /// </summary>
 /// <typeparam name="TState">The type of the channel's immutable state.</typeparam>
 internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
-    where TState : class
 {
-    private const string DeferredWriteTimer = "lazy";
-    private static readonly TimeSpan DeferredWriteDelay = TimeSpan.FromMilliseconds(50);
-
     // A snapshot contains every tracked request, so at least that many events must be written before the next snapshot.
     private readonly SnapshotPolicy _pace = new(ChannelLimits.SnapshotEvery);
-    private List<object> _pendingEvents = [];
-    private List<(Action Then, Action<object> Failed)> _pendingCallbacks = [];
-    private List<(Action Then, Action<object> Failed)> _writingCallbacks = [];
-    private bool _isWriting;
+    private readonly PeerCluster? _cluster = PeerCluster.For(Context.System);
+    private readonly Func<TState, object> _toSnapshot;
+    private readonly TimeProvider _time;
+    private long _timestamp;
+    private TimeSpan _lastCommand;
+    private TimeSpan _nextLedgerNotice;
+    private TimeSpan _wakeAt = TimeSpan.MaxValue;
     private bool _isStopping;
 
-    protected PayChannelActor(
-        string persistenceId,
-        TState state,
-        Func<TState, object> snapshotOf,
-        Func<object, TState> stateOf,
-        Func<TState, object, TState> apply
-    )
-        : base(persistenceId, Journals.Payments)
+    protected PayChannelActor(string id, ChannelMachine<TState> machine, TimeProvider time, Func<TState, object> toSnapshot, Func<object, TState> toState)
+        : base(id, Journals.Payments)
     {
-        (State, SnapshotOf, ApplyTo) = (state, snapshotOf, apply);
-        Recover<SnapshotOffer>(offer => State = stateOf(offer.Snapshot));
-        Recover<RecoveryCompleted>(_ => OnRecovered());
+        (Machine, _time, _timestamp, _toSnapshot) = (machine, time, time.GetTimestamp(), toSnapshot);
+        Recover<SnapshotOffer>(offer => machine.State = toState(offer.Snapshot));
+        Recover<RecoveryCompleted>(_ => Run(OnRecovered));
         Recover<object>(evt =>
         {
-            State = apply(State, evt);
+            machine.Replay(evt);
             _pace.RecordEvent(evt is ChannelBatch batch ? batch.Events.Count : 1);
         });
-        Command<Flush>(_ => Write());
-        Command<ReceiveTimeout>(_ =>
-        {
-            if (!_isWriting && _pendingEvents.Count == 0 && IsIdle)
-            {
-                OnIdle();
-                Context.Parent.Tell(new Passivate(StopEntity.Instance));
-            }
-        });
-        Command<StopEntity>(_ =>
-        {
-            if (!_isStopping && Cluster is not null)
-            {
-                OnHandOff();
-            }
-
-            _isStopping = true;
-            StopWhenWritten();
-        });
+        Command<Resume>(resume => Run(resume.Action));
+        Command<StopEntity>(_ => Run(() => _isStopping = true));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    public ChannelMachine<TState> Machine { get; }
+
+    protected TState State => Machine.State;
+
     protected override object WriteFailedReply => JournalRefusals.Payments;
 
-    /// <summary>The channel's state, including the effects of every command handled so far. Some of these effects may not be persisted yet.</summary>
-    protected TState State { get; private set; }
+    /// <summary>The commands that have no reply yet, oldest first.</summary>
+    protected LinkedList<(object Command, IActorRef Sender)> Unanswered { get; } = new();
 
-    /// <summary>Whether the channel has no pending work. The actor can be passivated only while this is true.</summary>
-    protected virtual bool IsIdle => true;
+    /// <summary>Whether the channel has no background work. The actor is passivated only while this is true.</summary>
+    protected abstract bool IsIdle { get; }
+
+    /// <summary>The time without a command after which an idle actor is passivated.</summary>
+    protected abstract TimeSpan IdleTimeout { get; }
 
     /// <summary>The number of requests that the state tracks.</summary>
     protected abstract int TrackedRequestCount { get; }
 
-    /// <summary>The cluster in which the actor can move between processes, or null if the peer is not clustered.</summary>
-    protected PeerCluster? Cluster { get; } = PeerCluster.For(Context.System);
-
-    private Func<TState, object> SnapshotOf { get; }
-
-    private Func<TState, object, TState> ApplyTo { get; }
+    /// <summary>Returns a flow that resumes inside the actor with a task's result, or with the result that describes its exception.</summary>
+    public Flow<T> AwaitAsync<T>(Task<T> task, Func<Exception, T> failure)
+    {
+        var flow = new Flow<T>();
+        task.PipeTo(Self, success: result => new Resume(() => flow.Complete(result)), failure: e => new Resume(() => flow.Complete(failure(e))));
+        return flow;
+    }
 
     protected abstract void OnRecovered();
+
+    /// <summary>Called after each input, when the machine has no more work to do.</summary>
+    protected virtual void OnSettled() { }
+
+    /// <summary>Called after each event is persisted, before any reply that depends on it.</summary>
+    protected virtual void OnEventPersisted(object evt) { }
 
     /// <summary>Called before an idle actor is passivated. All of its events are persisted.</summary>
     protected virtual void OnIdle() { }
@@ -93,66 +85,21 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     /// <summary>Forwards pending work to the shard region when the actor stops, so that the work can resume in another process.</summary>
     protected abstract void OnHandOff();
 
+    /// <summary>Registers the handler of a command. The flow's result is the reply, and a command without a flow has no reply.</summary>
+    protected void Serve<TCommand>(Func<TCommand, Flow<object>?> handle)
+        where TCommand : notnull => Command<TCommand>(command => Run(() => _ = ReplyAsync(command, handle(command))));
+
     protected override void PreStart()
     {
-        Cluster?.EntitiesWithPendingEvents.TryAdd(Self, true);
+        _cluster?.EntitiesWithPendingEvents.TryAdd(Self, true);
         base.PreStart();
     }
 
     protected override void PostStop()
     {
-        Cluster?.EntitiesWithPendingEvents.TryRemove(Self, out _);
+        _cluster?.EntitiesWithPendingEvents.TryRemove(Self, out _);
         base.PostStop();
     }
-
-    /// <summary>
-    /// Applies an event immediately and persists it with the next batch. Then runs the <paramref name="then"/> callback. If the event is null, the callback
-    /// runs when all earlier events are persisted.
-    /// </summary>
-    protected void Commit(object? evt, Action then, Action<object> failed)
-    {
-        if (evt is not null)
-        {
-            Add(evt);
-        }
-        else if (!_isWriting && _pendingEvents.Count == 0)
-        {
-            then();
-            return;
-        }
-
-        (_pendingEvents.Count > 0 ? _pendingCallbacks : _writingCallbacks).Add((then, failed));
-        Write();
-    }
-
-    /// <summary>Persists an event, if there is one, and then sends the reply to the sender.</summary>
-    protected void CommitAndReply(object? evt, object reply)
-    {
-        var sender = Sender;
-        Commit(evt, () => sender.Tell(reply), sender.Tell);
-    }
-
-    /// <summary>
-    /// Applies an event immediately and persists it with the next batch or after a short delay. Use this method only for events that can be reconstructed after
-    /// a crash.
-    /// </summary>
-    protected void CommitDeferred(object evt)
-    {
-        Add(evt);
-        if (!_isWriting)
-        {
-            Timers.StartSingleTimer(DeferredWriteTimer, Flush.Instance, DeferredWriteDelay);
-        }
-    }
-
-    /// <summary>Updates the parts of the state that are not persisted.</summary>
-    protected void UpdateTransientState(Func<TState, TState> change) => State = change(State);
-
-    /// <summary>Called after an event or a batch is applied and before it is persisted. Not called during recovery.</summary>
-    protected virtual void OnEventApplied(object evt, TState before) { }
-
-    /// <summary>Called after each event is persisted.</summary>
-    protected virtual void OnEventPersisted(object evt) { }
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
@@ -162,69 +109,92 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
         StopAfterJournalFailure();
     }
 
-    protected override void ReplyWriteFailed()
+    /// <summary>Removes the unanswered commands of a type, and passes each to an action with its sender.</summary>
+    protected void Drain<TCommand>(Action<TCommand, IActorRef> action)
     {
-        foreach (var (_, failed) in _writingCallbacks.Concat(_pendingCallbacks))
+        foreach (var call in Unanswered.Where(call => call.Command is TCommand).ToList())
         {
-            failed(WriteFailedReply);
-        }
-
-        _writingCallbacks.Clear();
-        _pendingCallbacks.Clear();
-    }
-
-    private void Add(object evt)
-    {
-        var before = State;
-        State = ApplyTo(before, evt);
-        OnEventApplied(evt, before);
-        if (evt is ChannelBatch batch)
-        {
-            _pendingEvents.AddRange(batch.Events);
-        }
-        else
-        {
-            _pendingEvents.Add(evt);
+            Unanswered.Remove(call);
+            action((TCommand)call.Command, call.Sender);
         }
     }
 
-    private void Write()
+    private async Flow ReplyAsync(object command, Flow<object>? reply)
     {
-        if (_isWriting || _pendingEvents.Count == 0)
+        _lastCommand = Machine.Clock;
+        if (reply is not null)
         {
+            var call = Unanswered.AddLast((command, Sender));
+            var message = await reply;
+            call.List?.Remove(call);
+            call.Value.Sender.Tell(message);
+        }
+    }
+
+    private void Run(Action input)
+    {
+        Machine.Clock += _time.GetElapsedTime(_timestamp, _timestamp = _time.GetTimestamp());
+        input();
+        if (_isStopping && Machine.CommitAsync().IsCompleted)
+        {
+            if (_cluster is not null)
+            {
+                OnHandOff();
+            }
+
+            Context.Stop(Self);
             return;
         }
 
-        var (events, written) = (_pendingEvents, State);
-        _isWriting = true;
-        (_pendingEvents, _writingCallbacks, _pendingCallbacks) = ([], _pendingCallbacks, []);
-        PersistAsync<object>(events.Count == 1 ? events[0] : new ChannelBatch(events), _ =>
+        if (Machine.Settle() is { } events)
         {
-            events.ForEach(OnEventPersisted);
-            var after = _writingCallbacks;
-            (_isWriting, _writingCallbacks) = (false, []);
-            _pace.RecordEvent(events.Count);
-            if (_pace.IsDue(TrackedRequestCount))
-            {
-                SaveSnapshot(SnapshotOf(written));
-            }
+            var written = State;
+            PersistAsync(events is [var only] ? only : new ChannelBatch(events), _ => Run(() => OnWritten(events, written)));
+        }
 
-            after.ForEach(a => a.Then());
-            StopWhenWritten();
-        });
-    }
+        OnSettled();
 
-    private void StopWhenWritten()
-    {
-        Write();
-        if (_isStopping && !_isWriting)
+        // The timer restarts only for an earlier deadline, not for each voucher.
+        var next = TimeSpan.FromTicks(Math.Min(Machine.NextDeadline.Ticks, (_lastCommand + IdleTimeout).Ticks));
+        if (next < _wakeAt)
         {
-            Context.Stop(Self);
+            _wakeAt = next;
+            Timers.StartSingleTimer(nameof(Wake), new Resume(Wake), next > Machine.Clock ? next - Machine.Clock : TimeSpan.Zero);
         }
     }
 
-    private sealed class Flush
+    private void Wake()
     {
-        public static readonly Flush Instance = new();
+        (Machine.Clock, _wakeAt) = (_wakeAt > Machine.Clock ? _wakeAt : Machine.Clock, TimeSpan.MaxValue);
+        if (Machine.Clock >= _lastCommand + IdleTimeout)
+        {
+            _lastCommand = Machine.Clock;
+            if (Machine.Written.IsCompleted && Unanswered.Count == 0 && IsIdle)
+            {
+                OnIdle();
+                Context.Parent.Tell(new Passivate(StopEntity.Instance));
+            }
+        }
     }
+
+    private void OnWritten(List<object> events, TState written)
+    {
+        events.ForEach(ChannelFaults.HitAfter);
+        events.ForEach(OnEventPersisted);
+        _pace.RecordEvent(events.Count);
+        if (_pace.IsDue(TrackedRequestCount))
+        {
+            SaveSnapshot(_toSnapshot(written));
+        }
+
+        if (Machine.Clock >= _nextLedgerNotice)
+        {
+            _nextLedgerNotice = Machine.Clock + (ChannelLimits.LedgerDelay / 2);
+            Context.System.EventStream.Publish(new LedgerCommands.Start());
+        }
+
+        Machine.EndWrite();
+    }
+
+    private sealed record Resume(Action Action) : INoSerializationVerificationNeeded, Akka.Event.IDeadLetterSuppression;
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
@@ -7,6 +8,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Quotas;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
@@ -37,76 +39,74 @@ internal sealed record PayeeContext(PayerId Self, IReadOnlyList<PaymentTerms> Te
 }
 
 /// <summary>
-/// Manages one incoming payment channel. The actor persists the decisions of <see cref="PayeeChannelState"/> before replying. For an on-chain channel, it also
-/// reads the escrow's state and submits the closing transaction.
+/// Manages the vouchers of one incoming payment channel, and leaves its deposit to <see cref="PayeeDeposit"/>. The actor persists the decisions of
+/// <see cref="PayeeChannelState"/> before replying. Trust is checked for each payment. A stranger's event that must never be refused, such as a refund or a
+/// close, counts toward the daily quotas in advance, with the event that makes it possible.
 /// </summary>
-internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelState>
+internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 {
     public const string PersistenceIdPrefix = "payee-channel-";
 
-    // Must exceed the maximum duration of a paid call, because running calls are tracked only in memory.
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(11);
-    private static readonly TimeSpan UnknownChannelTimeout = TimeSpan.FromSeconds(1);
+    /// <summary>The approximate size of a journal row and its index entries, without the text that the payer chooses.</summary>
+    public const ulong RowBytes = 400;
+
     private readonly IReadOnlyActorRegistry _registry;
     private readonly PayeeContext _payee;
+    private readonly PayeeDeposit _deposit;
 
-    // The commands that are waiting for a quota, the channel list or the chain.
-    private readonly Dictionary<long, (object Command, IActorRef Sender)> _suspended = [];
-    private long _lastSuspension;
-    private BalanceWaiters? _waiters;
+    // Shared by the payments that find the escrow state too old.
+    private Flow<Refusal?>? _staleRead;
     private ulong _reportedLostMicro;
 
     public PayeeChannelActor(ChannelId channelId, PayeeContext payee, IReadOnlyActorRegistry registry)
         : base(
             PersistenceIdPrefix + channelId,
-            new PayeeChannelState(channelId),
+            new(new PayeeChannelState(channelId), (state, e) => state.Apply(e)),
+            payee.Time,
             state => new PayeeChannelSnapshot(state),
-            snapshot => ((PayeeChannelSnapshot)snapshot).State,
-            (state, e) => state.Apply(e)
+            snapshot => ((PayeeChannelSnapshot)snapshot).State
         )
     {
-        (_payee, _registry) = (payee, registry);
-        Command<PayeeChannelCommands.Accept>(Accept);
-        Command<Resumed>(OnResumed);
-        Command<PayeeChannelCommands.AddToBalance>(AddToBalance);
-        Command<PayeeChannelCommands.Spend>(spend => Charge(spend, State.Decide(spend)));
-        Command<MeteringCommands.Meter>(meter => Charge(meter, State.Decide(meter)));
-        Command<CreditRefused>(refused => PersistAndReply(State.RefuseVoucher(null, refused.Refusal.Code, refused.Refusal.Message)));
-        Command<MeteringCommands.AwaitBalance>(AwaitBalance);
-        Command<BalanceWaiters.WaitTimedOut>(overdue => _waiters!.Expire(overdue, State.GetTimeoutReply));
-        Command<PayeeChannelCommands.Delivered>(MarkDelivered);
-        Command<PayeeChannelCommands.Refund>(Refund);
-        Command<PayeeChannelCommands.Resolve>(Resolve);
-        Command<VoidInMemory>(Resolve);
-        Command<PayeeChannelCommands.Get>(get => PersistAndReply(State.Decide(get)));
-        Command<PayeeChannelCommands.GetHighestVoucher>(get => PersistAndReply(State.Decide(get)));
+        (_payee, _registry, _deposit) = (payee, registry, new(this, payee, registry));
+        Serve<PayeeChannelCommands.Accept>(accept => ChargeAsync(() => Decide(accept)));
+        Serve<PayeeChannelCommands.Delivered>(MarkDeliveredAsync);
+        Serve<PayeeChannelCommands.AddToBalance>(add => ChargeAsync(() => State.Decide(add), add.FirstChargeMicro));
+        Serve<MeteringCommands.Meter>(meter => ChargeAsync(() => State.Decide(meter)));
+        Serve<PayeeChannelCommands.Refund>(RefundAsync);
+        Serve<PayeeChannelCommands.Resolve>(ResolveAsync);
+        Serve<PayeeChannelCommands.Get>(get => ReplyAsync(State.Decide(get)));
+        Serve<PayeeChannelCommands.GetHighestVoucher>(get => ReplyAsync(State.Decide(get)));
+        Serve<PayeeChannelCommands.Open>(_deposit.OpenAsync);
+        Serve<PayeeChannelCommands.OpenOnChain>(_deposit.OpenAsync);
+        Serve<PayeeChannelCommands.OpenBatch>(_deposit.OpenAsync);
+        Serve<PayeeChannelCommands.TopUp>(_deposit.TopUpAsync);
+        Serve<PayeeChannelCommands.Refresh>(_ => _deposit.RefreshAsync());
+        Serve<PayeeChannelCommands.Close>(close => ReplyAsync(State.Decide(close, payee.Self)));
+        Serve<PayeeChannelCommands.AwaitClose>(_ =>
+            Unanswered.Count < ChannelLimits.MaxWaiting ? _deposit.AwaitCloseAsync() : Machine.ReplyAsync(State.ToView())
+        );
+        Serve<EarningsCommands.Get>(get => ReplyAsync(State.Decide(get, _deposit.Now)));
+        Serve<EarningsCommands.BeginClaim>(begin => ReplyAsync(State.Decide(begin, _deposit.Now)));
+        Serve<EarningsCommands.EndClaim>(_deposit.EndClaimAsync);
         Command<ExpireChannel>(expire =>
             Expire<IPayeeChannelMessage>(
                 expire,
-                IsIdle && State is { Phase: ChannelPhase.Closed, OnChain: false },
+                IsIdle && Unanswered.Count == 0 && State is { Phase: ChannelPhase.Closed, OnChain: false },
                 new Refusal(ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel.")
             )
         );
-        RegisterOpeningHandlers();
-        RegisterEscrowHandlers();
-        RegisterPayoutHandlers();
-        Command<Admitted>(admitted =>
-            PersistAndReply(
-                admitted.Command switch
-                {
-                    PayeeChannelCommands.TopUp topUp => State.Decide(topUp),
-                    PayeeChannelCommands.Refund refund => State.Decide(refund),
-                    _ => DecideOpening(admitted.Command, admitted.Escrow),
-                }
-            )
-        );
-        Command<Refusal>(refusal => Sender.Tell(refusal));
     }
 
     protected override int TrackedRequestCount => State.Requests.Count;
 
-    protected override bool IsIdle =>
-        _suspended.Count == 0 && _waiters is not { Count: > 0 } && !State.HasRunningCalls && !_isClosing && State.Escrow.PayoutDueMicro == 0;
+    // Any peer can query a nonexistent channel. An existing channel must outlast a paid call, because running calls are tracked only in memory.
+    protected override TimeSpan IdleTimeout => State.Terms is null ? TimeSpan.FromSeconds(1) : TimeSpan.FromMinutes(11);
+
+    protected override bool IsIdle => !State.HasRunningCalls && _deposit.IsIdle;
+
+    private bool UsesStrangerCredit => !State.OnChain && _payee.Quotas.IsStranger(State.PayerPeerId.Value);
+
+    private IActorRef ChannelList => _registry.Get<ActorKeys.Channels>();
 
     /// <summary>Deletes the journal of a stranger's closed credit channel, and returns whether it did. The channel list keeps the ID and the debt.</summary>
     public static async Task<bool> ExpireAsync(IReadOnlyActorRegistry registry, IdleEntity entity, CancellationToken cancellationToken)
@@ -122,18 +122,22 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
                 .ConfigureAwait(false);
     }
 
-    // Any peer can query a nonexistent channel, so such an entity is passivated quickly.
+    /// <summary>Persists a decision, and then returns its reply.</summary>
+    public Flow<object> ReplyAsync(PayeeDecision decision) => Machine.ReplyAsync(decision.Reply, decision.Event);
+
+    /// <summary>Awaits a task that returns null on success.</summary>
+    public Flow<Refusal?> AwaitAsync(Task<Refusal?> task) => AwaitAsync(task, ToRefusal);
+
+    /// <summary>Sends a command to the channel list. Returns null on success.</summary>
+    public async Flow<Refusal?> AskListAsync(object command) =>
+        await AwaitAsync(ChannelList.AskAsync<object>(command, ChannelLimits.AskTimeout), ToRefusal) as Refusal;
+
     protected override void OnRecovered()
     {
-        UpdateTransientState(state => state with { IsRecovered = true, IsLeaseValid = _payee.Leases is { } leases ? leases.IsValid : null });
-        Context.SetReceiveTimeout(State.Terms is null ? UnknownChannelTimeout : IdleTimeout);
+        Machine.State = State with { IsRecovered = true, IsLeaseValid = _payee.Leases is { } leases ? leases.IsValid : null };
         _reportedLostMicro = State.Escrow.LostMicro;
-        ReleaseCredit();
-        CloseInEscrow();
-        if (State.Escrow.PayoutDueMicro > 0)
-        {
-            Self.Tell(new RetryPayout());
-        }
+        _ = ReleaseCreditAsync(State);
+        _deposit.Advance();
     }
 
     // The list reserves credit before the opening is persisted. After a crash or a failed write in between, the reservation would count as a debt forever.
@@ -141,59 +145,47 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
     {
         if (State.Terms is null)
         {
-            _registry.Get<ActorKeys.Channels>().Tell(new ChannelListActor.ReleaseUnopened(State.ChannelId), ActorRefs.NoSender);
+            ChannelList.Tell(new ChannelListActor.ReleaseReserved(State.ChannelId), ActorRefs.NoSender);
         }
     }
 
     protected override void OnHandOff()
     {
         var channels = _registry.Get<ActorKeys.PayeeChannels>();
+        Drain<object>(channels.Tell);
         if (State.Phase == ChannelPhase.Closing)
         {
             channels.Tell(new PayeeChannelCommands.Get(State.ChannelId, null), ActorRefs.NoSender);
         }
-
-        _waiters?.ForwardTo(channels);
-        foreach (var (id, (command, sender)) in _suspended.Where(entry => entry.Value.Command is IPayeeChannelMessage).ToList())
-        {
-            _suspended.Remove(id);
-            channels.Tell(command, sender);
-        }
     }
 
-    /// <summary>Handles the message that a task produces. If the channel moves first, the command starts over in the new process.</summary>
-    private void Suspend<T>(object command, Task<T> task, Func<T, object> success, Func<Exception, object>? failure = null)
+    protected override void ReplyWriteFailed()
     {
-        var id = ++_lastSuspension;
-        _suspended[id] = (command, Sender);
-        task.PipeTo(Self, Sender, result => new Resumed(id, success(result)), e => new Resumed(id, failure?.Invoke(e) ?? new Status.Failure(e)));
-    }
-
-    private void OnResumed(Resumed resumed)
-    {
-        if (_suspended.Remove(resumed.Id) && !ReceiveCommand(resumed.Message))
+        foreach (var lease in Machine.UnwrittenEvents.Select(evt => (evt as PayeeChannelEvents.VoucherTaken)?.Run).OfType<CallLease>())
         {
-            Unhandled(resumed.Message);
+            _payee.Leases?.Revoke(lease);
         }
+
+        var unpaid = new VoucherRefused(State.ChannelId, JournalRefusals.Payments.Code, JournalRefusals.Payments.Message, null);
+        Drain<object>(
+            (command, sender) =>
+                sender.Tell(command is PayeeChannelCommands.Accept or PayeeChannelCommands.AddToBalance or MeteringCommands.Meter ? unpaid : WriteFailedReply)
+        );
     }
 
     protected override void OnEventPersisted(object evt)
     {
-        ChannelFaults.HitAfter(evt);
-        _waiters?.ReplyToReady(State.Decide);
+        _deposit.Advance();
         switch (evt)
         {
             case PayeeChannelEvents.VoucherTaken taken:
-                Context.System.Report(new MoneyEarned(ToAmount(taken.PriceMicro)));
-                break;
-            case PayeeChannelEvents.Spent spent:
-                Context.System.Report(new MoneyEarned(ToAmount(spent.AmountMicro)));
+                Context.System.Report(new MoneyEarned(State.ToAmount(taken.PriceMicro)));
                 break;
             case PayeeChannelEvents.Metered metered:
-                Context.System.Report(new MoneyEarned(ToAmount(metered.AmountMicro)));
+                Context.System.Report(new MoneyEarned(State.ToAmount(metered.AmountMicro)));
                 break;
             case PayeeChannelEvents.Refunded refunded:
-                Context.System.Report(new MoneyRefunded(ToAmount(refunded.AmountMicro)));
+                Context.System.Report(new MoneyRefunded(State.ToAmount(refunded.AmountMicro)));
 
                 // A stranger could otherwise receive results without using the allowance.
                 if (UsesStrangerCredit && !refunded.WasServed)
@@ -204,143 +196,145 @@ internal sealed partial class PayeeChannelActor : PayChannelActor<PayeeChannelSt
                 break;
             case PayeeChannelEvents.Opened opened:
                 Log.Info("Incoming channel opened by {0}: {1}", opened.PayerPeerId, State.ChannelId);
-                Context.SetReceiveTimeout(IdleTimeout);
                 break;
             case PayeeChannelEvents.Closed closed:
-                Log.Info("Incoming channel {0} closed with a total of {1}", State.ChannelId, ToAmount(closed.SettledMicro));
-                ReleaseCredit();
+                Log.Info("Incoming channel {0} closed with a total of {1}", State.ChannelId, State.ToAmount(closed.SettledMicro));
+                _ = ReleaseCreditAsync(State);
                 break;
             case PayeeChannelEvents.EscrowObserved seen:
                 if (seen.LostMicro > _reportedLostMicro)
                 {
-                    Log.Warning("The escrow no longer holds {0} of unclaimed earnings on channel {1}", ToAmount(seen.LostMicro), State.ChannelId);
+                    Log.Warning("The escrow no longer holds {0} of unclaimed earnings on channel {1}", State.ToAmount(seen.LostMicro), State.ChannelId);
                 }
 
                 _reportedLostMicro = seen.LostMicro;
-                if (seen.IsForwarded)
-                {
-                    Self.Tell(new RetryPayout());
-                }
-
+                _ = ReleaseCreditAsync(State);
                 break;
-            case PayeeChannelEvents.ClosingBegun:
-                CloseInEscrow();
-                break;
-            default:
+            case PayeeChannelEvents.PayoutEnded:
+                _ = ReleaseCreditAsync(State);
                 break;
         }
     }
 
-    private void Accept(PayeeChannelCommands.Accept accept)
+    private static Refusal ToRefusal(Exception e) => new(ErrorCodes.Timeout, $"This peer's payment service did not respond. Try again. Reason: {e.Message}");
+
+    private static ulong EstimateBytes(ulong rows, string requestId, string? memo = null) =>
+        (rows * (RowBytes + (ulong)Encoding.UTF8.GetByteCount(requestId))) + (ulong)Encoding.UTF8.GetByteCount(memo ?? "");
+
+    /// <summary>
+    /// Releases the payer's credit once the channel is closed or the escrow covers it. The amount that the payer spent on credit remains a debt. A channel
+    /// with earnings to forward stays listed as open, so that the watcher starts its actor after a restart.
+    /// </summary>
+    private async Flow ReleaseCreditAsync(PayeeChannelState state)
+    {
+        await Machine.Written;
+        if (state is { Phase: ChannelPhase.Closed, Escrow.PayoutDueMicro: 0 })
+        {
+            ChannelList.Tell(new ChannelListCommands.ReleasePayee(state.ChannelId, state.OnChain ? 0 : state.SettledMicro), ActorRefs.NoSender);
+        }
+        else if (state is { OnChain: true, Escrow.LostMicro: 0 })
+        {
+            ChannelList.Tell(new ChannelListActor.ReleaseReserved(state.ChannelId), ActorRefs.NoSender);
+        }
+    }
+
+    private PayeeDecision Decide(PayeeChannelCommands.Accept accept)
     {
         var decision = State.Decide(accept);
         ChannelFaults.Hit(ChannelFaults.PayeeAccepting);
-        Charge(accept, decision);
+        return decision;
     }
 
-    private Amount ToAmount(ulong micro) => new(micro, Currency.Parse(State.Terms!.Currency));
-
-    /// <summary>
-    /// Releases the part of the payer's credit that was reserved for a closed channel. The amount that the payer spent on credit remains a debt. A channel with
-    /// earnings to forward stays listed as open, so that the watcher starts its actor after a restart.
-    /// </summary>
-    private void ReleaseCredit()
+    /// <summary>Accepts a voucher or spends from the channel, unless the deposit cannot be confirmed or a stranger's payment exceeds a quota.</summary>
+    /// <param name="decide">Decides on the current state. It is called again after each wait.</param>
+    /// <param name="nextMicro">An amount that is not spent yet, but that the credit allowance must cover.</param>
+    private async Flow<object> ChargeAsync(Func<PayeeDecision> decide, ulong nextMicro = 0)
     {
-        if (State is { Phase: ChannelPhase.Closed, Escrow.PayoutDueMicro: 0 })
+        Refusal? refusal = null;
+        while (refusal is null)
         {
-            _registry
-                .Get<ActorKeys.Channels>()
-                .Tell(new ChannelListCommands.ReleasePayee(State.ChannelId, State.OnChain ? 0 : State.SettledMicro), ActorRefs.NoSender);
+            var decision = decide();
+            if (decision.Event is not null && State.OnChain && State.IsStale(_deposit.Now))
+            {
+                var unconfirmed = "The payee cannot confirm that the escrow still holds the deposit. Nothing was charged. Try again later.";
+                _staleRead = _staleRead is { IsCompleted: false } ? _staleRead : _deposit.ObserveAsync(State.Terms);
+                refusal = await _staleRead is { } failure ? new Refusal(ErrorCodes.PeerUnreachable, $"{unconfirmed} {failure.Message}") : null;
+            }
+            else if (decision.Reply is VoucherAccepted && UsesStrangerCredit && TakeQuotas(decision.Event, nextMicro) is var (quota, units))
+            {
+                refusal = await AwaitAsync(quota.RefillAsync(units));
+            }
+            else
+            {
+                return await ReplyAsync(decision);
+            }
         }
+
+        return await ReplyAsync(State.RefuseVoucher(null, refusal.Code, refusal.Message));
     }
 
-    private void PersistAndReply(PayeeDecision decision)
+    /// <summary>Counts a stranger's payment. Returns null on success, or the quota whose lease must be extended first.</summary>
+    private (DailyQuota Quota, ulong Units)? TakeQuotas(object? evt, ulong nextMicro)
     {
-        var (sender, reply) = (Sender, decision.Reply);
-        Commit(
-            decision.Event,
-            () => sender.Tell(reply),
-            refusal =>
-            {
-                if (decision.Event is PayeeChannelEvents.VoucherTaken { Run: { } lease })
-                {
-                    _payee.Leases?.Revoke(lease);
-                }
+        // A request also writes its delivery or refund. A stream also writes the end of its metering.
+        var (micro, bytes) = evt switch
+        {
+            PayeeChannelEvents.VoucherTaken e => (e.PriceMicro, EstimateBytes(e.RequestId.Length == 0 ? 1UL : 2UL, e.RequestId, e.Memo)),
+            PayeeChannelEvents.Metered e => (e.AmountMicro, EstimateBytes(e.AmountMicro == e.TotalMicro ? 3UL : 1UL, e.StreamId)),
+            _ => (0UL, 0UL),
+        };
+        var (credit, journal) = (_payee.Quotas.StrangerCredit, _payee.Quotas.StrangerJournal);
+        (DailyQuota, ulong)? missing =
+            !credit.Covers(micro + nextMicro) ? (credit, micro + nextMicro)
+            : !journal.TryTake(bytes) ? (journal, bytes)
+            : null;
+        if (missing is not null || credit.TryTake(micro))
+        {
+            return missing;
+        }
 
-                sender.Tell(
-                    reply is VoucherAccepted && refusal is Refusal { } failure
-                        ? new VoucherRefused(State.ChannelId, failure.Code, failure.Message, null)
-                        : refusal
-                );
+        // Another channel took the credit after the first check.
+        journal.Refund(bytes);
+        return (credit, micro);
+    }
+
+    private async Flow<object> ResolveAsync(PayeeChannelCommands.Resolve resolve)
+    {
+        var (journal, bytes) = (_payee.Quotas.StrangerJournal, EstimateBytes(1, resolve.RequestId));
+        while (State.Decide(resolve).Event is PayeeChannelEvents.Voided && UsesStrangerCredit && !journal.TryTake(bytes))
+        {
+            if (await AwaitAsync(journal.RefillAsync(bytes)) is not null && State.Decide(resolve).Event is PayeeChannelEvents.Voided voided)
+            {
+                // The query is answered without a write, because a payer can neither release a refused payment nor close the channel without the answer.
+                Machine.State = State.Apply(voided);
             }
-        );
+        }
+
+        return await ReplyAsync(State.Decide(resolve));
     }
 
     // Safe to defer: if a crash loses this event, at worst the payer retries the same request and is served again without paying again.
-    private void MarkDelivered(PayeeChannelCommands.Delivered delivered)
+    private async Flow<object> MarkDeliveredAsync(PayeeChannelCommands.Delivered delivered)
     {
         var decision = State.Decide(delivered);
-        if (Sender.Path.Address.HasGlobalScope)
-        {
-            // Another process resends the report until it is persisted.
-            PersistAndReply(decision);
-            return;
-        }
+        Machine.Append(decision.Event);
 
-        if (decision.Event is { } evt)
-        {
-            CommitDeferred(evt);
-        }
-
-        Sender.Tell(decision.Reply);
+        // Another process resends the report until it is persisted.
+        return Sender.Path.Address.HasGlobalScope ? await Machine.ReplyAsync(decision.Reply) : decision.Reply;
     }
 
-    private void Refund(PayeeChannelCommands.Refund refund)
+    private async Flow<object> RefundAsync(PayeeChannelCommands.Refund refund)
     {
-        // A task selects a stranger only as an agent, never as a plain tool.
-        if (refund.IsAbandoned && UsesStrangerCredit && !State.IsAgentWork(refund.RequestId))
+        var isExtra = State.Decide(refund).Event is not null && !State.IsRefundCovered(refund);
+        var refusal = isExtra ? await AskListAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value, $"{refund.ChannelId}/{refund.RequestId}")) : null;
+        if (isExtra && refund.IsAbandoned && State.OnChain && _payee.Quotas.IsStranger(refund.PayerId.Value))
         {
-            Sender.Tell(new Refusal(ErrorCodes.AlreadyServed, "The call was already served."));
-            return;
+            // The payer may have the result, so the refund is credit. A call on a credit channel has already used the allowance.
+            refusal ??= await AwaitAsync(_payee.Quotas.StrangerCredit.TakeAsync(refund.Amount.MicroUnits).AsTask());
         }
 
-        var decision = State.Decide(refund);
-        if (decision.Event is null || State.IsRefundCovered(refund))
-        {
-            PersistAndReply(decision);
-        }
-        else
-        {
-            Suspend(
-                refund,
-                AdmitAsync(new ChannelListCommands.AdmitRefund(refund.PayerId.Value, $"{refund.ChannelId}/{refund.RequestId}"), new Admitted(refund, null)),
-                reply => reply.ToMessage()
-            );
-        }
+        return refusal ?? await ReplyAsync(State.Decide(refund));
     }
-
-    private void AwaitBalance(MeteringCommands.AwaitBalance wait)
-    {
-        if (State.Decide(wait) is { } reply)
-        {
-            PersistAndReply(new PayeeDecision(null, reply));
-        }
-        else if (_waiters is { Count: >= ChannelLimits.MaxWaitingStreams })
-        {
-            Sender.Tell(
-                new Refusal(
-                    ErrorCodes.RateLimited,
-                    $"Too many streams are waiting for vouchers on this channel (maximum {ChannelLimits.MaxWaitingStreams}). Try again later."
-                )
-            );
-        }
-        else
-        {
-            (_waiters ??= new BalanceWaiters(Timers)).Add(wait, Sender);
-        }
-    }
-
-    private sealed record Resumed(long Id, object Message);
 
     internal sealed record ExpireChannel(ChannelId ChannelId, long SequenceNr) : IPayeeChannelMessage, IExpireCommand, IInternalMessage;
 }

@@ -145,9 +145,6 @@ internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, boo
     /// <inheritdoc cref="PayeeChannelCommands.Accept.Run"/>
     public CallLease? Run { get; init; }
 
-    /// <summary>Whether the called tool was an agent that serves a task type.</summary>
-    public bool IsAgentWork { get; init; }
-
     /// <summary>Whether the request is a stream that is charged as it runs, and whose cost can still increase.</summary>
     public bool IsMetering { get; init; }
 

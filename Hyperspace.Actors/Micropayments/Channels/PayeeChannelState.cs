@@ -1,8 +1,10 @@
 using Google.Protobuf;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Identity;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Contracts.Tasks;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
@@ -13,7 +15,7 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// </summary>
 /// <param name="ChannelId">The channel ID.</param>
 /// <param name="VerifierFactory">A custom voucher verifier, or null to verify signatures.</param>
-internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFactory? VerifierFactory = null)
+internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFactory? VerifierFactory = null)
 {
     private readonly Lazy<Func<Voucher, bool>>? _isSigned;
 
@@ -92,7 +94,30 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
     /// <summary>Returns whether the call of a lease may still be running. Null if there is no cluster. This value is not persisted.</summary>
     public Func<CallLease, bool>? IsLeaseValid { get; init; }
 
-    private Currency Currency => Terms is null ? Currency.Usdc : Currency.Parse(Terms.Currency);
+    public Currency Currency => Terms is null ? Currency.Usdc : Currency.Parse(Terms.Currency);
+
+    public const string NotInEscrow =
+        "The escrow has no channel with this ID. Open the channel in the escrow first, and wait for the transaction to be confirmed.";
+
+    /// <summary>
+    /// The minimum amount of the voucher that closes the channel. It is the greater of two amounts: what the payer has spent, and what the escrow has already
+    /// paid out.
+    /// </summary>
+    public ulong MinFinalMicro => Math.Max(SpentMicro, SettledMicro);
+
+    public bool IsBatch => Terms is { Domain: (uint)ChannelDomain.Batch };
+
+    /// <summary>Whether the payer is an x402 client, which funds the same channel again after a refund.</summary>
+    public bool IsReusable => IsBatch && PayerPeerId == ChannelIds.GetPayerId(Terms!.ChainId, Terms.Payer.Span);
+
+    /// <summary>The time that the payer must wait to withdraw the deposit, in seconds.</summary>
+    public ulong WithdrawDelaySeconds => IsBatch ? Terms!.WithdrawDelaySeconds : EscrowCalls.CloseGraceSeconds;
+
+    private ulong ChargedMicro => SpentMicro + CallRefundsMicro;
+
+    public ulong LastReadAt => Math.Max(Escrow.ReadAt, Escrow.ObservedAt);
+
+    public ulong UnclaimedMicro => OnChain && Phase != ChannelPhase.Closed ? Subtract(Math.Min(SpentMicro, DepositMicro), SettledMicro) : 0;
 
     public PayeeDecision Decide(PayeeChannelCommands.Get get) => Terms is null ? NotFound() : new PayeeDecision(null, ToView(get.RequestId));
 
@@ -129,12 +154,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
                         ? Requests
                         : Requests.With(
                             e.RequestId,
-                            new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered)
-                            {
-                                ForRun = e.ForRun,
-                                Run = e.Run,
-                                IsAgentWork = e.Tool?.StartsWith(WorkerTags.TypePrefix, StringComparison.Ordinal) == true,
-                            }
+                            new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered) { ForRun = e.ForRun, Run = e.Run }
                         ),
             },
             PayeeChannelEvents.Spent e => this with
@@ -250,7 +270,7 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
         };
     }
 
-    private static PayeeDecision Refuse(string code, string message) => new(null, new Refusal(code, message));
+    public static PayeeDecision Refuse(string code, string message) => new(null, new Refusal(code, message));
 
     /// <summary>Returns the decision that refuses a payment and reports the channel's status.</summary>
     public PayeeDecision RefuseVoucher(string? requestId, string code, string message, ulong? requiredMicro = null) =>
@@ -259,7 +279,357 @@ internal sealed partial record PayeeChannelState(ChannelId ChannelId, VoucherVer
     private PayeeDecision RefuseUnknownPayer() =>
         new(null, new VoucherRefused(ChannelId, ErrorCodes.ChannelNotFound, "This payer has no channel with this ID. Open a channel first.", null));
 
-    private static PayeeDecision NotFound() => Refuse(ErrorCodes.ChannelNotFound, "This peer has no channel with this ID. Open a channel with channel.open.");
+    public static PayeeDecision NotFound() => Refuse(ErrorCodes.ChannelNotFound, "This peer has no channel with this ID. Open a channel with channel.open.");
 
-    private Amount ToAmount(ulong micro) => new(micro, Currency);
+    public Amount ToAmount(ulong micro) => new(micro, Currency);
+
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromMinutes(1);
+
+    public PayeeDecision Decide(PayeeChannelCommands.Accept accept)
+    {
+        if (Terms is null || accept.PayerPeerId != PayerPeerId)
+        {
+            return RefuseUnknownPayer();
+        }
+
+        if ((Validate(accept.RequestId, accept.Price, accept.Memo) ?? Validate(accept.Voucher, accept.RequestId)) is { } error)
+        {
+            return error;
+        }
+
+        var cumulative = accept.Voucher.CumulativeMicro;
+        if (Requests.TryGet(accept.RequestId, out var before))
+        {
+            // A command is resent with the same lease if its reply may have been lost. Its sender has not started the tool yet.
+            // A late retry must not start the tool, because the run would outlast the journaled lease.
+            var isSameProcess = before.Run?.Process == accept.Run?.Process;
+            var delay = accept.Run?.Deadline - before.Run?.Deadline;
+            var mayStart = isSameProcess && (delay == TimeSpan.Zero || (before.IsPaidSinceRecovery && !(delay > MaxStartDelay)));
+
+            // A payment at one price cannot be reused for a more expensive call.
+            return !before.IsVoided && before.CumulativeMicro == cumulative && accept.Price.MicroUnits <= before.PriceMicro
+                ? new PayeeDecision(
+                    null,
+                    CreateAcceptedReply(accept.RequestId, repeated: true, before.IsDelivered) with
+                    {
+                        WasPaidBeforeRecovery = !mayStart,
+                        IsRunningElsewhere = !isSameProcess && IsRunning(before),
+                    }
+                )
+                : RefuseVoucher(
+                    accept.RequestId,
+                    ErrorCodes.Conflict,
+                    before.IsVoided
+                        ? "This request ID can no longer be paid, because an earlier status query already reported the request as unpaid. "
+                            + "Retry with a new request ID."
+                        : "This request was already paid with a different voucher or at a lower price. Retry with a new request ID."
+                );
+        }
+
+        if (RefuseIfClosed(accept.RequestId) is { } ended)
+        {
+            return ended;
+        }
+
+        if (cumulative > DepositMicro)
+        {
+            return RefuseOverDeposit(accept.RequestId, cumulative);
+        }
+
+        // Every amount is at most 2^53, so the sums cannot overflow.
+        var (balance, required) = (Math.Max(AcceptedMicro, cumulative) - SpentMicro, SpentMicro + accept.Price.MicroUnits);
+        if (balance < accept.Price.MicroUnits || (accept.Price.IsZero && cumulative <= AcceptedMicro))
+        {
+            return cumulative <= AcceptedMicro
+                ? RefuseVoucher(
+                    accept.RequestId,
+                    ErrorCodes.PaymentStaleVoucher,
+                    $"The voucher's cumulative amount of {ToAmount(cumulative)} must be higher than the {ToAmount(AcceptedMicro)} that was already "
+                        + $"accepted. Sign a voucher for at least {ToAmount(required)}.",
+                    required
+                )
+                : RefuseVoucher(
+                    accept.RequestId,
+                    ErrorCodes.PaymentInsufficient,
+                    $"The request costs {accept.Price}, but the voucher leaves only {ToAmount(balance)} after earlier spending is deducted. "
+                        + $"Sign a voucher for at least {ToAmount(required)}.",
+                    required
+                );
+        }
+
+        if (RefuseIfUnfunded(accept.RequestId, accept.Price.MicroUnits) is { } unfunded)
+        {
+            return unfunded;
+        }
+
+        var taken = new PayeeChannelEvents.VoucherTaken(
+            accept.RequestId,
+            accept.Price.MicroUnits,
+            cumulative,
+            cumulative > AcceptedMicro ? accept.Voucher.Signature : ByteString.Empty,
+            accept.Memo
+        )
+        {
+            ForRun = accept.IsForToolRun,
+            Run = accept.Run,
+            Tool = accept.Tool,
+        };
+        return new PayeeDecision(taken, CreateChargedReply(accept.RequestId, cumulative, taken.PriceMicro));
+    }
+
+    public PayeeDecision Decide(PayeeChannelCommands.AddToBalance take)
+    {
+        if (Terms is null || take.PayerId != PayerPeerId)
+        {
+            return RefuseUnknownPayer();
+        }
+
+        if ((Validate(take.Voucher, requestId: null) ?? RefuseIfClosed(null)) is { } refused)
+        {
+            return refused;
+        }
+
+        if (take.Voucher.CumulativeMicro <= AcceptedMicro)
+        {
+            return new PayeeDecision(null, CreateAcceptedReply("", repeated: true, wasDelivered: false));
+        }
+
+        if (take.Voucher.CumulativeMicro > DepositMicro)
+        {
+            return RefuseOverDeposit(null, take.Voucher.CumulativeMicro);
+        }
+
+        var taken = new PayeeChannelEvents.VoucherTaken("", 0, take.Voucher.CumulativeMicro, take.Voucher.Signature);
+        return new PayeeDecision(taken, CreateChargedReply("", taken.CumulativeMicro, 0));
+    }
+
+    public PayeeDecision Decide(PayeeChannelCommands.Delivered delivered)
+    {
+        if (Terms is null)
+        {
+            return NotFound();
+        }
+
+        if (!Requests.TryGet(delivered.RequestId, out var request) || request.IsVoided || request.IsDelivered)
+        {
+            return new PayeeDecision(null, ToView(delivered.RequestId));
+        }
+
+        var evt = new PayeeChannelEvents.Delivered(delivered.RequestId) { Outcome = delivered.Outcome };
+        return new PayeeDecision(evt, ToView(delivered.RequestId) with { RequestRunning = false, RequestLost = false });
+    }
+
+    public PayeeDecision Decide(PayeeChannelCommands.Resolve resolve)
+    {
+        if (Terms is null || resolve.PayerPeerId != PayerPeerId)
+        {
+            return NotFound();
+        }
+
+        if (Requests.TryGet(resolve.RequestId, out var known))
+        {
+            // The payer records this reply as the final cost. If metering continued for an interrupted stream, the payer's later vouchers would be too low.
+            return new PayeeDecision(known.IsMetering ? new PayeeChannelEvents.MeteringEnded(resolve.RequestId) : null, ToView(resolve.RequestId));
+        }
+
+        if (resolve.RequestId.Length is 0 or > ChannelLimits.MaxRequestIdLength)
+        {
+            return Refuse(ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.");
+        }
+
+        if (VoidedSinceVoucher >= ChannelLimits.MaxVoidedPerVoucher)
+        {
+            return Refuse(
+                ErrorCodes.RateLimited,
+                $"Too many status queries ({VoidedSinceVoucher}) have asked about unpaid requests since the last voucher was sent. "
+                    + $"Pay for a request before you send another status query."
+            );
+        }
+
+        var voided = new PayeeChannelEvents.Voided(resolve.RequestId);
+        return new PayeeDecision(voided, Apply(voided).ToView(resolve.RequestId));
+    }
+
+    public PayeeDecision? Validate(string requestId, Amount price, string? memo) =>
+        requestId.Length is 0 or > ChannelLimits.MaxRequestIdLength
+            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.")
+        : memo?.Length > ChannelLimits.MaxMemoLength
+            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemoLength} characters long.")
+        : price.Currency != Currency
+            ? RefuseVoucher(
+                requestId,
+                ErrorCodes.ChannelRefused,
+                $"The price is in {price.Currency}, but the channel uses {Currency}. Open a channel in {price.Currency}."
+            )
+        : null;
+
+    public PayeeDecision? Validate(Voucher voucher, string? requestId) =>
+        _isSigned!.Value(voucher)
+            ? null
+            : RefuseVoucher(
+                requestId,
+                ErrorCodes.PaymentBadSignature,
+                "The voucher is not signed by the channel's payer. Sign the EIP-712 struct Voucher(bytes32 channelId,uint128 cumulativeAmount) for "
+                    + "this channel with the payer's key. The signature must have a low s value, and v must be 27 or 28."
+            );
+
+    /// <summary>Returns a refusal if the channel is closing, is closed, or has a pending on-chain close request. Otherwise returns null.</summary>
+    private PayeeDecision? RefuseIfClosed(string? requestId) =>
+        Phase != ChannelPhase.Open ? RefuseVoucher(requestId, ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel.")
+        : CloseRequestedAt > 0
+            ? RefuseVoucher(
+                requestId,
+                ErrorCodes.ChannelNotFound,
+                "The payer has requested to close the channel in the escrow, so vouchers are no longer accepted. Open a new channel."
+            )
+        : null;
+
+    /// <summary>Returns a refusal if a refund, withdrawal or reorganization has left too little of the deposit to back a prepaid amount.</summary>
+    private PayeeDecision? RefuseIfUnfunded(string requestId, ulong amountMicro) =>
+        AcceptedMicro > DepositMicro && SpentMicro + amountMicro > DepositMicro ? RefuseOverDeposit(requestId, SpentMicro + amountMicro) : null;
+
+    public PayeeDecision RefuseOverDeposit(string? requestId, ulong cumulativeMicro) =>
+        RefuseVoucher(
+            requestId,
+            ErrorCodes.PaymentOverDeposit,
+            $"The voucher amount {ToAmount(cumulativeMicro)} exceeds the channel's deposit of {ToAmount(DepositMicro)}. Top up the channel first."
+        );
+
+    private VoucherAccepted CreateChargedReply(string requestId, ulong cumulativeMicro, ulong costMicro) =>
+        new(ChannelId, requestId, ToAmount(Math.Max(AcceptedMicro, cumulativeMicro)), ToAmount(SpentMicro + costMicro), false, false);
+
+    private VoucherAccepted CreateAcceptedReply(string requestId, bool repeated, bool wasDelivered) =>
+        new(ChannelId, requestId, ToAmount(AcceptedMicro), ToAmount(SpentMicro), repeated, wasDelivered);
+
+    /// <summary>The payer's prepaid balance: the part of its accepted vouchers that has not been spent on requests yet.</summary>
+    public Amount Balance => ToAmount(AcceptedMicro - SpentMicro);
+
+    public PayeeDecision Decide(MeteringCommands.Meter meter)
+    {
+        if (Terms is null || meter.PayerId != PayerPeerId)
+        {
+            return RefuseUnknownPayer();
+        }
+
+        if (Validate(meter.StreamId, meter.Total, memo: null) is { } error)
+        {
+            return error;
+        }
+
+        var before = Requests.TryGet(meter.StreamId, out var metered) ? metered.PriceMicro : 0;
+        if (metered is { IsMetering: false } || before < meter.PreviousTotal.MicroUnits)
+        {
+            return RefuseVoucher(
+                meter.StreamId,
+                ErrorCodes.Conflict,
+                "This stream can no longer be charged. Either it has ended, it is too old, or its request ID was already used for a non-streaming "
+                    + "call. Start a new stream."
+            );
+        }
+
+        if (meter.Total.MicroUnits <= before)
+        {
+            return new PayeeDecision(null, CreateAcceptedReply(meter.StreamId, repeated: true, wasDelivered: false));
+        }
+
+        var amount = meter.Total.MicroUnits - before;
+        if ((RefuseIfClosed(meter.StreamId) ?? RefuseIfUnfunded(meter.StreamId, amount)) is { } ended)
+        {
+            return ended;
+        }
+
+        if (Balance.MicroUnits < amount)
+        {
+            return RefuseVoucher(
+                meter.StreamId,
+                ErrorCodes.PaymentInsufficient,
+                $"Continuing the stream costs {ToAmount(amount)}, but the payment channel's prepaid balance is only {Balance}. "
+                    + $"Send a voucher for at least {ToAmount(SpentMicro + amount)}.",
+                SpentMicro + amount
+            );
+        }
+
+        var evt = new PayeeChannelEvents.Metered(meter.StreamId, amount, meter.Total.MicroUnits, meter.Tool);
+        return new PayeeDecision(evt, CreateChargedReply(meter.StreamId, 0, amount));
+    }
+
+    public PayeeDecision Decide(PayeeChannelCommands.Refund refund)
+    {
+        if (Terms is null || refund.PayerId != PayerPeerId)
+        {
+            return NotFound();
+        }
+
+        if (!Requests.TryGet(refund.RequestId, out var request) || request.IsVoided || refund.Amount != ToAmount(request.PriceMicro) || refund.Amount.IsZero)
+        {
+            return Refuse(ErrorCodes.Conflict, "No payment of that amount was found for the call.");
+        }
+
+        if (request.Refund is { } before)
+        {
+            return new PayeeDecision(null, new CallRefunded(ChannelId, refund.RequestId, refund.Amount, before.ToByteArray()));
+        }
+
+        // The payer may have the result. The actor limits that risk with quotas. An amount that was claimed on chain cannot be refunded.
+        // Streams and manual payments are never marked as delivered, so they must be excluded explicitly.
+        var isClaimed = SpentMicro < request.PriceMicro + Math.Max(SettledMicro, Escrow.Claim?.TotalMicro ?? 0);
+        if (refund.IsAbandoned ? !request.ForRun || isClaimed : request.IsDelivered)
+        {
+            return Refuse(ErrorCodes.AlreadyServed, "The call was already served.");
+        }
+
+        return Phase != ChannelPhase.Open || CloseRequestedAt > 0
+            ? Refuse(ErrorCodes.ChannelNotFound, "The channel was closed while the call was running.")
+            : new PayeeDecision(
+                new PayeeChannelEvents.Refunded(refund.RequestId, refund.Amount.MicroUnits, ByteString.CopyFrom(refund.Record), refund.Tool)
+                {
+                    Outcome = refund.Outcome,
+                    WasServed = request.IsDelivered || refund.IsCanceled,
+                },
+                new CallRefunded(ChannelId, refund.RequestId, refund.Amount, refund.Record)
+            );
+    }
+
+    /// <summary>
+    /// Returns whether the payer's total refunds, including the given refund, are no more than it has paid for successful calls. The refund of an abandoned
+    /// call is never covered.
+    /// </summary>
+    public bool IsRefundCovered(PayeeChannelCommands.Refund refund) => !refund.IsAbandoned && CallRefundsMicro + refund.Amount.MicroUnits <= ServedMicro;
+
+    public static ulong Subtract(ulong left, ulong right) => left > right ? left - right : 0;
+
+    public ulong GetIdleSince(ulong now) => Escrow.ActiveAt == 0 || ChargedMicro != Escrow.ChargedMicro ? now : Escrow.ActiveAt;
+
+    private PayeeChannelState ApplyObservation(PayeeChannelEvents.EscrowObserved seen) =>
+        this with
+        {
+            OnChain = true,
+            DepositMicro = seen.DepositMicro,
+            SettledMicro = seen.SettledMicro,
+            CloseRequestedAt = seen.CloseRequestedAt,
+            Escrow = Escrow with
+            {
+                ObservedAt = seen.At,
+                WithdrawableAt = seen.WithdrawableAt,
+                UnclaimedSince =
+                    Math.Min(SpentMicro, seen.DepositMicro) <= seen.SettledMicro ? 0
+                    : Escrow.UnclaimedSince == 0 || seen.SettledMicro > SettledMicro ? seen.At
+                    : Escrow.UnclaimedSince,
+                ActiveAt = seen.DepositMicro > DepositMicro ? seen.At : GetIdleSince(seen.At),
+                ChargedMicro = ChargedMicro,
+                MaxDepositMicro = Math.Max(Escrow.MaxDepositMicro, Math.Max(DepositMicro, seen.DepositMicro)),
+                LostMicro = seen.LostMicro,
+                MaxSettledMicro = Math.Max(Escrow.MaxSettledMicro, Math.Max(SettledMicro, seen.SettledMicro)),
+                PayoutDueMicro = Escrow.PayoutDueMicro + (seen.IsForwarded ? Subtract(seen.SettledMicro, Math.Max(Escrow.MaxSettledMicro, SettledMicro)) : 0),
+                TransactionHash = seen.TransactionHash ?? Escrow.TransactionHash,
+            },
+        };
+
+    public Voucher ToVoucher(ulong cumulativeMicro, ByteString signature) =>
+        new()
+        {
+            ChannelId = ByteString.CopyFrom(ChannelIds.ToBytes(ChannelId)),
+            CumulativeMicro = cumulativeMicro,
+            Signature = signature,
+        };
 }

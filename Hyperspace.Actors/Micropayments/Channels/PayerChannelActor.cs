@@ -1,363 +1,181 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
-using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Micropayments.Channels;
 
-/// <summary>
-/// Manages one outgoing payment channel. The actor opens the channel with the payee, and queues payments while too many vouchers are unconfirmed. Each decision
-/// of <see cref="PayerChannelState"/> is persisted before the actor signs or replies. After a restart, the actor asks the payee whether the unconfirmed
-/// vouchers were accepted. It also asks if a voucher's outcome is reported as <see cref="PaymentOutcome.Unknown"/> or is not reported in time.
-/// </summary>
-internal sealed partial class PayerChannelActor : PayChannelActor<PayerChannelState>
+/// <summary>Runs the <see cref="PayerMachine"/> of one outgoing payment channel, and executes its effects.</summary>
+internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
 {
-    private const string SweepTimer = "sweep";
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
-    private readonly PayerContext _payer;
-    private readonly VoucherSigner _signer;
-    private readonly IReadOnlyActorRegistry _registry;
-    private readonly PaymentQueue _waiting;
-    private readonly Dictionary<string, VoucherTimeout> _inFlight = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, List<IActorRef>> _outcomeWaiters = new(StringComparer.Ordinal);
-    private TimeSpan _retryAfter;
-    private bool _hasSeenRefunds;
+    private static readonly Refusal Pending = new(
+        ErrorCodes.PaymentPending,
+        "The outcome of the payment is not known yet. Check the channel before paying again, and reuse the same request ID."
+    );
 
-    public PayerChannelActor(ChannelKey channelKey, PayerContext payer, IReadOnlyActorRegistry registry)
+    private static readonly Refusal Busy = new(ErrorCodes.RateLimited, "Too many commands are queued for this payee. Try again later.");
+
+    private readonly PayerServices _services;
+    private readonly IReadOnlyActorRegistry _registry;
+
+    public PayerChannelActor(ChannelKey key, PayerContext payer, PayerServices services, IReadOnlyActorRegistry registry)
         : base(
-            "payer-channel-" + channelKey,
-            new PayerChannelState(channelKey) { Window = payer.Window },
+            "payer-channel-" + key,
+            new PayerMachine(key, payer),
+            payer.Time,
             state => new PayerChannelSnapshot(state),
-            snapshot => ((PayerChannelSnapshot)snapshot).State with { Window = payer.Window },
-            (state, e) => state.Apply(e)
+            snapshot => ((PayerChannelSnapshot)snapshot).State with { Window = payer.Options.VoucherWindow }
         )
     {
-        (_payer, _registry) = (payer, registry);
-        _signer = new VoucherSigner(payer.Identity.Wallet);
-        _waiting = new PaymentQueue(payer.Time, payer.Timeouts.QueueTimeout);
-        Command<PayerChannelCommands.Pay>(pay => Pay(pay, Sender));
-        Command<PayerChannelCommands.GetVoucher>(repeat => CommitAndReply(null, GetExistingVoucher(repeat.RequestId)));
-        Command<PayerChannelCommands.ReportOutcome>(ReportOutcome);
-        Command<MeteringCommands.Raise>(Raise);
-        Command<MeteringCommands.EndStream>(EndStream);
-        Command<PayerChannelCommands.Resolve>(resolve => ReplyWithOutcome(resolve.RequestId, resolve.SessionId, includeRefunds: true));
-        Command<PayerChannelCommands.ApplyRefund>(ApplyRefund);
-        Command<PayerChannelCommands.Abandon>(Abandon);
-        Command<PayerChannelCommands.Get>(_ => CommitAndReply(null, State.ToView()));
-        Command<PayerChannelCommands.GetHistory>(_ => CommitAndReply(null, State.GetHistory()));
-        Command(AfterReconciliation<PayerChannelCommands.Send>(Send));
-        Command<RequestStatus>(OnStatus);
-        Command<Sweep>(_ => OnSweep());
-        Command<ChannelsReported>(OnChannelsReported);
-        RegisterSpendingHandlers();
-        RegisterOpenHandlers();
-        RegisterFirstVoucherHandlers();
-        RegisterTopUpHandlers();
-        RegisterCloseHandlers();
-        RegisterReclaimHandlers();
+        (_services, _registry) = (services, registry);
+        Serve<IPayerChannelMessage>(command =>
+            Unanswered.Count >= 2 * ChannelLimits.MaxWaiting ? Machine.ReplyAsync(Busy)
+            : command is PayerChannelCommands.Send send ? SendAsync(send)
+            : Payer.Handle(command)
+        );
     }
 
     protected override int TrackedRequestCount => State.Requests.Count;
 
-    protected override bool IsIdle =>
-        State.InFlight.IsEmpty && _waiting.Count == 0 && !_isOpening && !State.IsClosing && State.ToppingUpMicro == 0 && !State.HasDeposit;
+    protected override TimeSpan IdleTimeout => TimeSpan.FromMinutes(5);
 
-    protected override void PostStop()
+    protected override bool IsIdle => State is { InFlight.IsEmpty: true, IsClosing: false, ToppingUpMicro: 0, HasDeposit: false } && !Payer.Deposits.IsBusy;
+
+    private PayerMachine Payer => (PayerMachine)Machine;
+
+    protected override void OnRecovered() => Payer.Outcomes.Start();
+
+    protected override void OnSettled()
     {
-        RefuseWaiting(new Refusal(ErrorCodes.Internal, "The payment service stopped before the voucher was signed. Try again."));
-        foreach (var waiting in (List<IActorRef>[])[_openWaiters, _topUpWaiters, _closeWaiters])
+        while (Payer.Effects.TryDequeue(out var effect))
         {
-            ReplyToAll(
-                waiting,
-                new Refusal(
-                    ErrorCodes.Internal,
-                    "The payment service stopped before it could report the result. The operation will continue. Check the channel again shortly."
-                )
-            );
+            if (effect is PayerEffect.Log line)
+            {
+                Log.Log(line.IsWarning ? LogLevel.WarningLevel : LogLevel.InfoLevel, null, "{0}", line.Message);
+            }
+            else
+            {
+                _ = _services.ExecuteAsync(this, State.ChannelKey, effect);
+            }
         }
-
-        foreach (var requestId in _outcomeWaiters.Keys.ToList())
-        {
-            ReplyToWaiters(requestId, UnknownStatus(requestId));
-        }
-
-        RefusePostponed(new Refusal(ErrorCodes.Internal, "The payment service stopped before the operation started. Try again."));
-        base.PostStop();
-    }
-
-    protected override void ReplyWriteFailed()
-    {
-        base.ReplyWriteFailed();
-        RefuseWaiting((Refusal)WriteFailedReply);
-    }
-
-    protected override void OnHandOff()
-    {
-        var channels = _registry.Get<ActorKeys.PayerChannels>();
-        if (!IsIdle)
-        {
-            // Send a message to restart the entity. Its pending work must continue even if no other message arrives.
-            channels.Tell(new PayerChannelCommands.Get(State.ChannelKey), ActorRefs.NoSender);
-        }
-
-        while (_waiting.TryTake(out var pay, out var sender))
-        {
-            channels.Tell(pay, sender);
-        }
-    }
-
-    protected override void OnRecovered()
-    {
-        Context.SetReceiveTimeout(IdleTimeout);
-        _isReconciled = _payer.Reconciled.ContainsKey(State.ChannelKey);
-
-        // The status of the most recently paid call shows whether the earlier calls must be queried too.
-        if (State.LastPaid.LastOrDefault(paid => State.MayBeRefunded(paid.RequestId)) is { } last)
-        {
-            AwaitRefund(last.RequestId, last.SessionId);
-        }
-        else
-        {
-            // No refund can have been missed. Checking later would query calls that succeeded, and a payee that has since crashed would refund them as lost.
-            _hasSeenRefunds = true;
-        }
-
-        foreach (var requestId in State.InFlight.Keys.Concat(State.AwaitedRefunds.Keys.Where(id => !State.InFlight.ContainsKey(id))))
-        {
-            _inFlight.TryAdd(requestId, new VoucherTimeout(_payer.Timeouts.MinBackoff));
-            QueryPayee(requestId);
-        }
-
-        if (State.HasDeposit)
-        {
-            Self.Tell(new DepositCommands.Resume(State.ChannelKey));
-            ScheduleDepositCheck(expectsChange: State.IsClosing || State.IdleSince == 0);
-        }
-
-        ResumeOpening();
-        ResumeTopUp();
-        ResumeClosing();
-        StartSweeping();
     }
 
     protected override void OnEventPersisted(object evt)
     {
-        ChannelFaults.HitAfter(evt);
-        RefundSpending(evt);
-        MonitorDeposit(evt);
         if (evt is PayerChannelEvents.Confirmed)
         {
             Log.Info("Outgoing channel opened: {0}", State.ChannelKey);
         }
     }
 
-    private void Pay(PayerChannelCommands.Pay pay, IActorRef sender)
+    protected override void OnHandOff()
     {
-        switch (Decide(pay))
+        var channels = _registry.Get<ActorKeys.PayerChannels>();
+        Drain<PayerChannelCommands.Pay>(channels.Tell);
+        if (!IsIdle)
         {
-            case PayDecision.Issue issue when _isReconciled && _waiting.Count == 0 && !_isOpening && _payer.Spending.TryTake(pay.Price.MicroUnits):
-                PersistAndReply(issue, pay, sender);
-                break;
-            case var decision and (PayDecision.Repeat or PayDecision.Refuse) when _isReconciled || decision is PayDecision.Repeat:
-                PersistAndReply(decision, pay, sender);
-                break;
-            default:
-                if (!_waiting.TryAdd(pay, sender))
-                {
-                    sender.Tell(
-                        new Refusal(
-                            ErrorCodes.RateLimited,
-                            $"Too many payments are queued for this payee (maximum {ChannelLimits.MaxWaiting}). Try again later."
-                        )
-                    );
-                    return;
-                }
-
-                StartSweeping();
-                ProcessQueue();
-                if (State is { Funded: true, IsClosing: true } && _waiting.Count == 1)
-                {
-                    Commit(null, ResumeClosing, _ => { });
-                }
-
-                break;
+            // Restart the entity, because its pending work must continue even if no other message arrives.
+            channels.Tell(new PayerChannelCommands.Get(State.ChannelKey), ActorRefs.NoSender);
         }
     }
 
-    /// <param name="credit">The credit that the payee has just reported, or null if the payee has not been queried.</param>
-    private void ProcessQueue(CreditReceived? credit = null)
+    protected override void ReplyWriteFailed() => RefuseAll(WriteFailedReply);
+
+    protected override void PostStop()
     {
-        ResumeRaises();
-        if (IsReconciliationDue)
-        {
-            if (!TryOpenWithVouchers())
-            {
-                Reconcile();
-            }
-
-            return;
-        }
-
-        while (!_isOpening && _waiting.TryPeek(out var pay, out var sender))
-        {
-            switch (credit is null ? Decide(pay) : State.Decide(pay))
-            {
-                case PayDecision.Wait:
-                    return;
-                case PayDecision.Open:
-                    _isOpening = true;
-                    CallOpen();
-                    return;
-                case PayDecision.QueryCredit when credit is null && MayDeposit && !_payer.Spending.Covers(pay.Price.MicroUnits):
-                    // A payment above the daily limit must not cause a deposit.
-                    RefillSpending(pay);
-                    return;
-                case PayDecision.QueryCredit when credit is null:
-                    QueryFunding(pay.Price.MicroUnits);
-                    return;
-                case PayDecision.QueryCredit when OpenOrTopUp(pay, credit) is { } refusal:
-                    _waiting.TryTake(out _, out _);
-                    sender.Tell(refusal);
-
-                    // The obstacle may not apply to the price of the next payment.
-                    credit = credit.Obstacle is null ? credit : null;
-                    break;
-                case PayDecision.QueryCredit:
-                    return;
-                case PayDecision.Issue when !_payer.Spending.TryTake(pay.Price.MicroUnits):
-                    RefillSpending(pay);
-                    return;
-                case var decision:
-                    _waiting.TryTake(out _, out _);
-                    PersistAndReply(decision, pay, sender);
-                    break;
-            }
-        }
+        var unsigned = new Refusal(ErrorCodes.Internal, "The payment service stopped before the voucher was signed. Try again.");
+        Drain<PayerChannelCommands.Pay>((_, sender) => sender.Tell(unsigned));
+        RefuseAll(new Refusal(ErrorCodes.Internal, "The payment service stopped before it could report the result. Check the channel again shortly."));
+        base.PostStop();
     }
 
-    private void PersistAndReply(PayDecision decision, PayerChannelCommands.Pay pay, IActorRef sender)
-    {
-        switch (decision)
-        {
-            case PayDecision.Issue { Event: var issued }:
-                var terms = State.Terms!;
-                Commit(
-                    issued,
-                    () =>
+    private void RefuseAll(object refusal) =>
+        Drain<object>(
+            (command, sender) =>
+                sender.Tell(
+                    command switch
                     {
-                        sender.Tell(SignVoucher(terms, pay.RequestId, issued.PriceMicro, issued.CumulativeMicro));
-                        _inFlight.TryAdd(
-                            pay.RequestId,
-                            new VoucherTimeout(_payer.Timeouts.MinBackoff)
-                            {
-                                Due =
-                                    _payer.Time.GetTimestamp()
-                                    + ToTimestampTicks(pay.IsStream ? _payer.Timeouts.StreamTimeout : _payer.Timeouts.InFlightTimeout),
-                            }
-                        );
-                        StartSweeping();
-                    },
-                    sender.Tell
-                );
-                break;
-            case PayDecision.Repeat again:
-                var known = State.Terms!;
-                Commit(null, () => sender.Tell(SignVoucher(known, pay.RequestId, again.PriceMicro, again.CumulativeMicro)), sender.Tell);
-                break;
-            case PayDecision.Refuse refuse:
-                sender.Tell(refuse.Refusal);
-                break;
-            default:
-                throw new InvalidOperationException($"Unexpected payment decision: {decision.GetType().Name}.");
+                        PayerChannelCommands.Resolve resolve => new PaymentStatus(resolve.RequestId, PaymentOutcome.Unknown, State.ToAmount(0)),
+                        PayerChannelCommands.ReportOutcome report => new PaymentStatus(report.RequestId, PaymentOutcome.Unknown, State.ToAmount(0)),
+                        PayerChannelCommands.Send => Pending,
+                        _ => refusal,
+                    }
+                )
+        );
+
+    /// <summary>Sends a direct payment. Like any other sender of vouchers, this method uses the machine's commands.</summary>
+    private async Flow<object> SendAsync(PayerChannelCommands.Send send)
+    {
+        if ((await Payer.Outcomes.ReconcileAsync() ?? (State.IsOpenChannel(send.ChannelId) ? null : PayerChannelState.NotOpen)) is { } refusal)
+        {
+            return refusal;
         }
+
+        var (self, terms, known) = (Self, State.Terms!, send.SessionId is null ? null : State.FindVoucher(send.RequestId));
+        if (known is { PriceMicro: var priceMicro } && priceMicro != send.Amount.MicroUnits)
+        {
+            return PayerChannelState.PriceMismatch(send.RequestId);
+        }
+
+        var offer = new PaymentTerms
+        {
+            Payee = terms.Payee,
+            Token = terms.Token,
+            Escrow = terms.Escrow,
+            ChainId = terms.ChainId,
+            Currency = terms.Currency,
+        };
+        var pay = new PayerChannelCommands.Pay(send.ChannelKey, send.RequestId, send.Amount, offer, new(), send.SessionId, send.Memo) { IsDepositOnly = true };
+
+        // A request that already has a voucher is not paid again, so it needs no budget.
+        var sending =
+            send.SessionId is null || known is not null
+                ? SendAsync(self, pay, isRepeat: known is not null)
+                : new ManualChannelPayment(send, _registry, Payer.Context.Time, id => SendAsync(self, pay with { RequestId = id }, isRepeat: false)).RunAsync();
+        return (await AwaitAsync(sending, _ => Pending)).ToMessage();
     }
 
-    private void RefuseWaiting(Refusal refusal)
+    private async Task<Reply<PaymentStatus>> SendAsync(IActorRef self, PayerChannelCommands.Pay pay, bool isRepeat)
     {
-        RefuseRaises(refusal);
-        while (_waiting.TryTake(out _, out var sender))
+        try
         {
-            sender.Tell(refusal);
-        }
-    }
-
-    private void StartSweeping()
-    {
-        if ((_waiting.Count > 0 || _inFlight.Count > 0) && !Timers.IsTimerActive(SweepTimer))
-        {
-            Timers.StartPeriodicTimer(SweepTimer, new Sweep(), _payer.Timeouts.MinBackoff);
-        }
-    }
-
-    private void OnSweep()
-    {
-        foreach (var (pay, sender) in _waiting.TakeExpired())
-        {
-            sender.Tell(
-                State.InFlight.IsEmpty
-                    ? new Refusal(
-                        ErrorCodes.Timeout,
-                        $"The payment for {pay.RequestId} timed out in the queue and was not signed. Try again."
-                            + (State.Funded ? $" {State.Problem ?? "The channel is waiting for a transaction on chain."}" : "")
-                    )
-                    : new Refusal(
-                        ErrorCodes.PaymentPending,
-                        $"The payment for {pay.RequestId} was not signed because {State.InFlight.Count} earlier payments to this payee are still in "
-                            + $"flight. Try again when the payee is reachable."
-                    )
-            );
-        }
-
-        var now = _payer.Time.GetTimestamp();
-        foreach (var (requestId, timeout) in _inFlight)
-        {
-            if (!timeout.IsQuerying && timeout.Due <= now)
+            object sign = isRepeat ? new PayerChannelCommands.GetVoucher(pay.ChannelKey, pay.RequestId) : pay;
+            var signing = await self.AskAsync<object>(sign, Payer.Context.Timeouts.QueueTimeout + ChannelLimits.AskTimeout).ConfigureAwait(false);
+            if (signing is not VoucherSigned signed)
             {
-                QueryPayee(requestId);
+                var cause = $"The channel cannot pay {pay.Price} now. Either its deposit is exhausted, or the channel is busy.";
+                return signing is Refusal { Code: ErrorCodes.DailyLimitExceeded } overLimit
+                    ? overLimit
+                    : new Refusal(ErrorCodes.PaymentOverDeposit, $"{cause} Top up the channel, or try again.");
             }
-        }
 
-        if (_waiting.Count == 0 && _inFlight.Count == 0)
+            var payment = new VoucherPayment
+            {
+                Voucher = signed.Voucher,
+                RequestId = pay.RequestId,
+                AmountMicro = pay.Price.MicroUnits,
+                Memo = pay.Memo ?? "",
+            };
+            var reply = (await _services.CallAsync(pay.ChannelKey, payment).ConfigureAwait(false)).Value as VoucherPaymentReply;
+            var outcome = reply?.Accepted is not null ? PaymentOutcome.Accepted : PaymentOutcome.Unknown;
+            var report = new PayerChannelCommands.ReportOutcome(pay.ChannelKey, pay.RequestId, outcome);
+            return await self.AskAsync<object>(report, ChannelLimits.AskTimeout).ConfigureAwait(false) switch
+            {
+                PaymentStatus { Outcome: PaymentOutcome.Refused } when reply is { RefusedCode.Length: > 0 and <= 64 } => new Refusal(
+                    reply.RefusedCode,
+                    $"The payee rejected the payment: {PayerMachine.Truncate(reply.RefusedMessage)}"
+                ),
+                PaymentStatus known => known,
+                _ => Pending,
+            };
+        }
+        catch (AskTimeoutException)
         {
-            Timers.Cancel(SweepTimer);
+            return Pending;
         }
-    }
-
-    private object GetExistingVoucher(string requestId) =>
-        State.FindVoucher(requestId) is { } known
-            ? SignVoucher(known.Terms, requestId, known.PriceMicro, known.CumulativeMicro)
-            : new Refusal(ErrorCodes.NotFound, $"No payment was found for request {requestId}.");
-
-    private VoucherSigned SignVoucher(ChannelTerms terms, string requestId, ulong priceMicro, ulong cumulativeMicro) =>
-        new(requestId, _signer.Sign(terms, cumulativeMicro), ToAmount(priceMicro)) { Opening = CreateOpening() };
-
-    private Amount ToAmount(ulong micro) => new(micro, State.Terms is { } terms ? Currency.Parse(terms.Currency) : Currency.Usdc);
-
-    /// <summary>Schedules a retry message with exponential backoff.</summary>
-    private void ScheduleRetry(object message)
-    {
-        _retryAfter =
-            _retryAfter == TimeSpan.Zero ? _payer.Timeouts.MinBackoff
-            : _retryAfter * 2 < _payer.Timeouts.MaxBackoff ? _retryAfter * 2
-            : _payer.Timeouts.MaxBackoff;
-        Timers.StartSingleTimer(message.GetType().Name, message, _retryAfter);
-    }
-
-    private long ToTimestampTicks(TimeSpan time) => (long)(time.TotalSeconds * _payer.Time.TimestampFrequency);
-
-    private sealed record Sweep : INotInfluenceReceiveTimeout;
-
-    /// <summary>The schedule for polling the payee about an unconfirmed voucher or a pending refund.</summary>
-    private sealed class VoucherTimeout(TimeSpan backoff)
-    {
-        public long Due { get; set; }
-
-        public TimeSpan Backoff { get; set; } = backoff;
-
-        public bool IsQuerying { get; set; }
     }
 }

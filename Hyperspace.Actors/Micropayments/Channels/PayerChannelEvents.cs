@@ -79,7 +79,8 @@ internal static class PayerChannelEvents
     public sealed record TopUpBegun(ulong DepositMicro, ulong ValidBefore = 0);
 
     /// <summary>A top-up finished, and the channel's deposit is now the specified amount. The deposit is unchanged if the payee refused the top-up.</summary>
-    public sealed record TopUpEnded(ulong DepositMicro, string? TransactionHash = null);
+    /// <remarks><c>Funded</c> means that the escrow now holds the whole deposit of a channel that started on credit.</remarks>
+    public sealed record TopUpEnded(ulong DepositMicro, string? TransactionHash = null, bool Funded = false);
 
     /// <summary>The channel started closing. Only the final voucher can still be signed.</summary>
     public sealed record ClosingBegun;
@@ -141,7 +142,10 @@ internal sealed record EarlierChannel(
         : IsClosed ? SettledMicro
         : DepositMicro;
 
-    /// <inheritdoc cref="PayerChannelState.GetFinalMicro"/>
+    /// <summary>
+    /// Returns the amount of the voucher that closes the channel: the total paid, less any refunds that the payee reports and the payer missed. The payee
+    /// can require a higher amount, but only up to the highest voucher that the payer has already signed.
+    /// </summary>
     public ulong GetFinalMicro(ulong requiredMicro, ulong callRefundsMicro)
     {
         var paid = AcceptedMicro - Math.Min(callRefundsMicro > CallRefundsMicro ? callRefundsMicro - CallRefundsMicro : 0, AcceptedMicro);

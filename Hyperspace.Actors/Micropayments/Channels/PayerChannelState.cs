@@ -1,4 +1,9 @@
 using System.Collections.Immutable;
+using Google.Protobuf;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Identity;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
@@ -11,10 +16,10 @@ namespace Hyperspace.Actors.Micropayments.Channels;
 /// a new voucher covers all confirmed payments, all in-flight requests and the new request. A payee can claim only the highest voucher, so the payer can lose
 /// at most the price of the in-flight requests. This type is immutable and does no I/O.
 /// </summary>
-internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
+internal sealed record PayerChannelState(ChannelKey ChannelKey)
 {
     // One contradiction can result from a disk that was rolled back. Two indicate an untrustworthy payee.
-    private const int MaxContradictions = 1;
+    public const int MaxContradictions = 1;
 
     /// <summary>
     /// The maximum number of vouchers that can await confirmation at the same time. The limit drops to one after the payee reports inconsistent amounts.
@@ -80,9 +85,53 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
 
     public bool IsClosing { get; init; }
 
-    private Currency Currency => Terms is not null ? Currency.Parse(Terms.Currency) : ChannelKey.Currency;
+    /// <summary>Whether the channel runs on the payee's credit until its first deposit, which is the top-up in progress, is final.</summary>
+    public bool IsFunding => !Funded && ToppingUpMicro > 0 && ValidBefore > 0;
+
+    /// <summary>Whether an escrow holds the current channel's deposit, or may soon hold it.</summary>
+    public bool UsesEscrow => Funded || IsFunding;
+
+    public Currency Currency => Terms is not null ? Currency.Parse(Terms.Currency) : ChannelKey.Currency;
 
     private int EffectiveWindow => Contradictions > 0 ? 1 : Window;
+
+    /// <summary>The expiry of the latest deposit's authorization, or 0 if it has none.</summary>
+    public ulong ValidBefore { get; init; }
+
+    /// <summary>The time of the first check after the funded channel's last progress, or 0 if there was no such check yet.</summary>
+    public ulong IdleSince { get; init; }
+
+    /// <summary>Whether the current channel's withdrawal delay has passed.</summary>
+    public bool IsWithdrawalMatured { get; init; }
+
+    /// <summary>The problem that delays a deposit or its return. Not persisted, because the operation is repeated while the problem lasts.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>The part of the current channel's escrow deposit that is free for new vouchers.</summary>
+    public ulong UnspentMicro => UsesEscrow ? DepositMicro - Math.Min(AcceptedMicro + InFlightMicro, DepositMicro) : 0;
+
+    /// <summary>The channels that a newer channel has replaced and that are not closed yet.</summary>
+    public IEnumerable<EarlierChannel> ReplacedChannels => EarlierChannels.Where((_, index) => IsReplaced(index));
+
+    /// <summary>Whether an escrow holds a deposit for this payee, or may soon hold one.</summary>
+    public bool HasDeposit => UsesEscrow || EarlierChannels.Exists(used => used is { Funded: true, IsClosed: false });
+
+    /// <summary>The funded channel to reclaim, or null. Only restored backups have replaced funded channels.</summary>
+    public EarlierChannel? Reclaimable => Funded && IsClosing && ToppingUpMicro == 0 ? CurrentChannel : ReplacedChannels.FirstOrDefault(used => used.Funded);
+
+    // Replacing a channel that is being funded would leave its deposit untracked in the escrow.
+    public Refusal FundingInProgress =>
+        new(ErrorCodes.Conflict, $"Channel {ToView().ChannelId} is being funded with {ToAmount(DepositMicro)}. Try again when it is open.");
+
+    /// <summary>The current channel, converted to the record type that is used for earlier channels.</summary>
+    public EarlierChannel CurrentChannel =>
+        new(Terms!, SignedMicro, AcceptedMicro, Vouchers, DepositMicro, Funded: Funded) { CallRefundsMicro = CallRefundsMicro };
+
+    public static Refusal NotOpen { get; } = new(ErrorCodes.ChannelNotFound, "The channel is not open. List the existing channels, or open a channel first.");
+
+    public bool HasRecoveredRefunds => Requests.OldestFirst.Any(r => r.Value.RefundedMicro > 0 && r.Key.StartsWith(RecoveredPrefix, StringComparison.Ordinal));
+
+    public const string RecoveredPrefix = "recalled-";
 
     public PayerChannelState Apply(object evt) =>
         evt switch
@@ -155,7 +204,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
                 Abandoned = (Abandoned.Count < ChannelLimits.MaxAwaitedRefunds ? Abandoned : Abandoned.RemoveAt(0)).Add(e.RequestId),
             },
             PayerChannelEvents.TopUpBegun e => this with { ToppingUpMicro = e.DepositMicro, ValidBefore = e.ValidBefore, IdleSince = 0 },
-            PayerChannelEvents.TopUpEnded e => this with { ToppingUpMicro = 0, DepositMicro = e.DepositMicro, IdleSince = 0 },
+            PayerChannelEvents.TopUpEnded e => this with { ToppingUpMicro = 0, DepositMicro = e.DepositMicro, Funded = Funded || e.Funded, IdleSince = 0 },
             PayerChannelEvents.ClosingBegun => this with { IsClosing = true, IdleSince = 0 },
             PayerChannelEvents.ClosingRefused => this with { IsClosing = false },
             PayerChannelEvents.Closed e => Retire(isClosed: true, e.SettledMicro) with
@@ -198,7 +247,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             Opening = Terms is not null && !IsOpen,
             ToppingUpTo = ToppingUpMicro > 0 ? ToAmount(ToppingUpMicro) : null,
             OnChain = Funded,
-            Problem = Funded ? Problem : null,
+            Problem = UsesEscrow ? Problem : null,
             ChainId = Terms?.ChainId ?? 0,
             CallRefunds = ToAmount(CallRefundsMicro),
         };
@@ -241,7 +290,7 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
     /// Returns whether the past channel at the specified index has been replaced by a newer channel but is not closed yet. A channel counts as replaced only
     /// once the newer channel is open.
     /// </summary>
-    private bool IsReplaced(int index) => !EarlierChannels[index].IsClosed && !(index == EarlierChannels.Count - 1 && Terms is not null && !IsOpen);
+    public bool IsReplaced(int index) => !EarlierChannels[index].IsClosed && !(index == EarlierChannels.Count - 1 && Terms is not null && !IsOpen);
 
     private ImmutableArray<PayerChannelEvents.RefundAwaited> AppendLastPaid(PayerChannelEvents.RefundAwaited paid) =>
         [.. LastPaid.Length < ChannelLimits.MaxLastPaid ? LastPaid : LastPaid[1..], paid];
@@ -264,5 +313,406 @@ internal sealed partial record PayerChannelState(ChannelKey ChannelKey)
             IsWithdrawalMatured = false,
         };
 
-    private Amount ToAmount(ulong micro) => new(micro, Currency);
+    public Amount ToAmount(ulong micro) => new(micro, Currency);
+
+    /// <summary>
+    /// Creates the event that proposes a new payment channel, backed by credit instead of an escrow. The channel uses the payee's terms and the given deposit.
+    /// Its salt is derived from 32 random bytes.
+    /// </summary>
+    public static PayerChannelEvents.Proposed Propose(PayerChannelCommands.Pay pay, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
+        new(pay.ChannelKey.PayeePeerId, CreateTerms(pay.ChannelKey, pay.Terms, payer, random, depositMicro));
+
+    public PayDecision Decide(PayerChannelCommands.Pay pay)
+    {
+        if (Validate(pay) is { } refusal)
+        {
+            return new PayDecision.Refuse(refusal);
+        }
+
+        if (InFlight.TryGetValue(pay.RequestId, out var inFlight))
+        {
+            return RepeatIfSamePrice(pay, inFlight.PriceMicro, inFlight.CumulativeMicro);
+        }
+
+        // A rejected request was never paid, so its ID can be reused.
+        if (Requests.TryGet(pay.RequestId, out var resolved) && resolved.Accepted)
+        {
+            return resolved.ChannelIndex != EarlierChannels.Count
+                ? Refuse(ErrorCodes.Conflict, $"Request {pay.RequestId} was already paid over an earlier channel. Use a new request ID for a new payment.")
+                : RepeatIfSamePrice(pay, resolved.PriceMicro, resolved.CumulativeMicro);
+        }
+
+        if (Contradictions > MaxContradictions)
+        {
+            return Refuse(
+                ErrorCodes.ChannelRefused,
+                "This payee has repeatedly reported a voucher as rejected and later counted it as paid. "
+                    + "This peer will sign no more vouchers for the payee. Use another provider."
+            );
+        }
+
+        if (IsClosing)
+        {
+            // A funded channel closes without a command, so the payment waits for the next channel.
+            return Funded && !pay.IsDepositOnly
+                ? new PayDecision.Wait()
+                : Refuse(
+                    ErrorCodes.ChannelNotFound,
+                    "The payment channel is closing. Try again after it has closed. A new channel will then be opened automatically."
+                );
+        }
+
+        if (InFlight.Count >= EffectiveWindow)
+        {
+            return new PayDecision.Wait();
+        }
+
+        // A payment carries the payee's credit terms. A funded channel has the terms of an escrow instead.
+        var sameTerms =
+            Terms is not null
+            && Terms.Payee.Equals(pay.Terms.Payee)
+            && (UsesEscrow || (Terms.Token.Equals(pay.Terms.Token) && Terms.Escrow.Equals(pay.Terms.Escrow) && Terms.ChainId == pay.Terms.ChainId));
+        if (IsOpeningWithVouchers)
+        {
+            // A rejected opening is never repeated under the same channel ID, because a delayed voucher would become valid.
+            return InFlight.IsEmpty ? new PayDecision.QueryCredit() : new PayDecision.Wait();
+        }
+
+        if (!IsOpen)
+        {
+            return sameTerms && pay.Price.MicroUnits <= DepositMicro ? new PayDecision.Open()
+                : Funded ? new PayDecision.Refuse(FundingInProgress)
+                : new PayDecision.QueryCredit();
+        }
+
+        if (!sameTerms)
+        {
+            return Refuse(
+                ErrorCodes.ChannelRefused,
+                "The payee's terms (wallet, token, escrow or chain) do not match those of the open channel. Discover the payee again to get its "
+                    + "current terms. If they have changed, close this channel. The next payment will then open a channel with the new terms."
+            );
+        }
+
+        var committed = AcceptedMicro + InFlightMicro;
+        if (committed <= DepositMicro && pay.Price.MicroUnits <= DepositMicro - committed)
+        {
+            return new PayDecision.Issue(
+                new PayerChannelEvents.VoucherIssued(pay.RequestId, pay.Price.MicroUnits, committed + pay.Price.MicroUnits, pay.SessionId, pay.Memo)
+            );
+        }
+
+        return !InFlight.IsEmpty ? new PayDecision.Wait()
+            : pay.IsDepositOnly
+                ? Refuse(
+                    ErrorCodes.PaymentOverDeposit,
+                    $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel."
+                )
+            : new PayDecision.QueryCredit();
+    }
+
+    /// <summary>
+    /// Decides whether the first channel to this payee can be opened together with a payment's voucher. The deposit is capped at the payee's published
+    /// credit limit. The returned voucher is null if the payee must be queried first. The returned proposal is null if the channel is already proposed.
+    /// </summary>
+    /// <param name="pay">The payment.</param>
+    /// <param name="payer">This peer's wallet address.</param>
+    /// <param name="random">32 random bytes for the salt.</param>
+    /// <param name="depositMicro">The preferred deposit.</param>
+    public (PayerChannelEvents.Proposed? Proposed, PayDecision.Issue? Issue) DecideOpeningVoucher(
+        PayerChannelCommands.Pay pay,
+        ReadOnlySpan<byte> payer,
+        ReadOnlySpan<byte> random,
+        ulong depositMicro
+    )
+    {
+        if (!pay.CanCarryOpening || IsOpen || Funded || !EarlierChannels.IsEmpty || Validate(pay) is not null)
+        {
+            return default;
+        }
+
+        var proposed = Terms is null ? Propose(pay, payer, random, Math.Min(Math.Max(depositMicro, pay.Price.MicroUnits), pay.Terms.MaxCreditMicro)) : null;
+        var opened = (proposed is null ? this : Apply(proposed)) with { IsOpen = true };
+        return opened.Decide(pay) is PayDecision.Issue issue ? (proposed, issue) : default;
+    }
+
+    /// <summary>
+    /// Decides how to fund a payment after the payee has reported the available credit. The options are to increase a credit channel's deposit, to propose a
+    /// credit channel, or to close an exhausted funded channel first. Returns either the event to persist or a refusal, or neither during a top-up.
+    /// </summary>
+    /// <param name="pay">The payment to cover.</param>
+    /// <param name="reportedCredit">The credit that the payee reported, or null to estimate the credit from the payee's terms and the payer's records.</param>
+    /// <param name="payer">This peer's wallet address.</param>
+    /// <param name="random">32 random bytes for the salt of a new channel.</param>
+    /// <param name="depositMicro">The minimum amount to add to the deposit, if enough credit is available.</param>
+    public (object? Event, Refusal? Refusal) DecideOpenOrTopUp(
+        PayerChannelCommands.Pay pay,
+        PeerCredit? reportedCredit,
+        ReadOnlySpan<byte> payer,
+        ReadOnlySpan<byte> random,
+        ulong depositMicro
+    )
+    {
+        if (ToppingUpMicro > 0)
+        {
+            return (null, null);
+        }
+
+        if (!IsOpen && Funded)
+        {
+            return (null, FundingInProgress);
+        }
+
+        var credit = reportedCredit ?? new PeerCredit { LimitMicro = pay.Terms.MaxCreditMicro, RoomMicro = EstimateAvailableCredit(pay.Terms) };
+        var isTopUp = IsOpen && !Funded;
+        var missing = isTopUp ? AcceptedMicro + pay.Price.MicroUnits - DepositMicro : pay.Price.MicroUnits;
+        if (missing > credit.RoomMicro)
+        {
+            return (null, InsufficientCredit(pay, credit));
+        }
+
+        var increase = Math.Min(Math.Max(missing, depositMicro), credit.RoomMicro);
+        return Funded ? (new PayerChannelEvents.ClosingBegun(), null)
+            : isTopUp ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + increase, Amount.MaxMicroUnits)), null)
+            : (Propose(pay, payer, random, increase), null);
+    }
+
+    /// <summary>
+    /// Finds the accepted or pending voucher for a request, in the current channel or an earlier one. Returns the channel's terms and the voucher's amounts, or
+    /// null if there is no such voucher.
+    /// </summary>
+    public (ChannelTerms Terms, ulong PriceMicro, ulong CumulativeMicro)? FindVoucher(string requestId) =>
+        InFlight.TryGetValue(requestId, out var inFlight) ? (Terms!, inFlight.PriceMicro, inFlight.CumulativeMicro)
+        : Requests.TryGet(requestId, out var resolved) && resolved.Accepted
+            ? (
+                resolved.ChannelIndex < EarlierChannels.Count ? EarlierChannels[resolved.ChannelIndex].Terms : Terms!,
+                resolved.PriceMicro,
+                resolved.CumulativeMicro
+            )
+        : null;
+
+    /// <summary>Returns the outcome of a request from the payer's records, or null if the payee must be queried.</summary>
+    public PaymentStatus? GetOutcome(string requestId)
+    {
+        if (InFlight.ContainsKey(requestId))
+        {
+            return null;
+        }
+
+        return Requests.TryGet(requestId, out var resolved)
+                ? CreateStatus(requestId, resolved.Accepted, resolved.CostMicro) with
+                {
+                    Refunded = ToAmount(resolved.RefundedMicro),
+                }
+            : Requests.HasEvicted ? null
+            : CreateStatus(requestId, accepted: false, 0);
+    }
+
+    /// <summary>Returns the event that records whether a request's pending voucher was accepted, or null if the request has no pending voucher.</summary>
+    public PayerChannelEvents.Resolved? Resolve(string requestId, bool accepted) =>
+        InFlight.ContainsKey(requestId) ? new PayerChannelEvents.Resolved(requestId, accepted) : null;
+
+    /// <summary>
+    /// Returns the event that records a pending voucher's outcome, based on the payee's report. Returns null if the request has no pending voucher. The payee
+    /// may call the request unpaid, yet claim a higher total than the channel's other payments can explain. The excess is then recorded as paid, up to the
+    /// amount that the payer signed. This ensures that sessions never record less spending than this peer owes.
+    /// </summary>
+    public PayerChannelEvents.Resolved? Resolve(string requestId, ChannelStanding standing)
+    {
+        if (!InFlight.TryGetValue(requestId, out var inFlight))
+        {
+            return null;
+        }
+
+        // Add refunds back on both sides, because each side may have recorded a different refund total.
+        var others = InFlightMicro - inFlight.PriceMicro + CallRefundsMicro;
+        var spent = standing.Known && standing.SpentMicro <= SignedMicro ? standing.SpentMicro + Math.Min(standing.CallRefundsMicro, Amount.MaxMicroUnits) : 0;
+        var held = spent > others ? Math.Min(spent - others, SignedMicro) : 0;
+        var isReportedPaid = standing.Known && standing.RequestPaid;
+        var cost = isReportedPaid && standing.RequestMicro > 0 ? Math.Min(standing.RequestMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
+        var accepted = isReportedPaid || held >= AcceptedMicro + inFlight.PriceMicro;
+        return new PayerChannelEvents.Resolved(
+            requestId,
+            accepted,
+            held > AcceptedMicro + (accepted ? cost : 0) ? held : 0,
+            cost < inFlight.PriceMicro ? cost : 0
+        );
+    }
+
+    /// <summary>Decides whether to increase the payment for a running stream. Returns the event to persist or a refusal.</summary>
+    public (PayerChannelEvents.VoucherRaised? Event, Refusal? Refusal) Decide(MeteringCommands.Raise raise)
+    {
+        if (Terms is null || !InFlight.ContainsKey(raise.RequestId))
+        {
+            return (
+                null,
+                new Refusal(
+                    ErrorCodes.Conflict,
+                    $"The payment for stream {raise.RequestId} cannot be increased, because no such payment is in progress. Start the stream first."
+                )
+            );
+        }
+
+        if (raise.Increment.Currency != Currency || raise.Increment.IsZero)
+        {
+            return (null, new Refusal(ErrorCodes.InvalidAmount, $"The amount added to a stream's payment must be in {Currency} and greater than zero."));
+        }
+
+        if (IsClosing || Contradictions > MaxContradictions)
+        {
+            return (
+                null,
+                new Refusal(
+                    ErrorCodes.ChannelRefused,
+                    "No more vouchers can be signed for this channel, because it is closing or its payee has reported inconsistent amounts."
+                )
+            );
+        }
+
+        var committed = AcceptedMicro + InFlightMicro;
+        return committed > DepositMicro || raise.Increment.MicroUnits > DepositMicro - committed
+            ? (
+                null,
+                new Refusal(
+                    ErrorCodes.PaymentOverDeposit,
+                    $"The stream needs an additional payment of {raise.Increment}, but the payment channel has only "
+                        + $"{ToAmount(DepositMicro - Math.Min(committed, DepositMicro))} in funds remaining. "
+                        + $"Top up the channel before starting a stream of this length."
+                )
+            )
+            : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.Increment.MicroUnits, committed + raise.Increment.MicroUnits), null);
+    }
+
+    /// <summary>Returns the event that records a stream's final cost, or null if the stream has no pending payment.</summary>
+    public PayerChannelEvents.Resolved? Resolve(MeteringCommands.EndStream end) =>
+        InFlight.TryGetValue(end.RequestId, out var inFlight)
+            ? new PayerChannelEvents.Resolved(end.RequestId, !end.Cost.IsZero, 0, end.Cost.MicroUnits < inFlight.PriceMicro ? end.Cost.MicroUnits : 0)
+            : null;
+
+    /// <summary>
+    /// Estimates how much credit this peer has left with the payee, using only local records. Only channels without an escrow use credit. An open channel uses
+    /// its full deposit, and a closed channel uses only its settled amount. The estimate ignores what the payee owes this peer, because only the payee can
+    /// compute the net amount.
+    /// </summary>
+    public ulong EstimateAvailableCredit(PaymentTerms terms)
+    {
+        var taken = EarlierChannels.Aggregate(IsOpen && !Funded ? DepositMicro : 0, (sum, used) => sum + used.CreditMicro);
+        return terms.MaxCreditMicro - Math.Min(taken, terms.MaxCreditMicro);
+    }
+
+    private Refusal InsufficientCredit(PayerChannelCommands.Pay pay, PeerCredit credit)
+    {
+        var remaining = IsOpen && DepositMicro > AcceptedMicro ? DepositMicro - AcceptedMicro : 0;
+        var replaced = EarlierChannels
+            .Where((used, index) => IsReplaced(index) && !used.Funded)
+            .Aggregate(0UL, (sum, used) => sum + used.DepositMicro - Math.Min(used.AcceptedMicro, used.DepositMicro));
+        return new Refusal(
+            ErrorCodes.PaymentOverDeposit,
+            $"Insufficient credit: the request costs {pay.Price}, the open channel has {ToAmount(remaining)} remaining, and "
+                + $"{ToAmount(credit.RoomMicro)} of the payee's {ToAmount(credit.LimitMicro)} credit limit is available. "
+                + (replaced > 0 ? $"Close the replaced channels to release {ToAmount(replaced)} of unused credit. Alternatively, pay" : "Pay")
+                + " the outstanding debt and have the payee record it (ledger received), request a higher limit (ledger limit), or use another provider."
+        );
+    }
+
+    public PaymentStatus CreateStatus(string requestId, bool accepted, ulong priceMicro) =>
+        new(requestId, accepted ? PaymentOutcome.Accepted : PaymentOutcome.Refused, ToAmount(accepted ? priceMicro : 0));
+
+    private static PayDecision RepeatIfSamePrice(PayerChannelCommands.Pay pay, ulong priceMicro, ulong cumulativeMicro) =>
+        pay.Price.MicroUnits == priceMicro ? new PayDecision.Repeat(priceMicro, cumulativeMicro) : new PayDecision.Refuse(PriceMismatch(pay.RequestId));
+
+    /// <summary>Returns the refusal for a payment whose request ID was already used with a different price.</summary>
+    public static Refusal PriceMismatch(string requestId) =>
+        new(ErrorCodes.Conflict, $"Request {requestId} already has a voucher for a different price. Use a new request ID for a new payment.");
+
+    private Refusal? Validate(PayerChannelCommands.Pay pay)
+    {
+        if (pay.RequestId.Length is 0 or > ChannelLimits.MaxRequestIdLength)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.");
+        }
+
+        if (pay.Memo?.Length > ChannelLimits.MaxMemoLength)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemoLength} characters long.");
+        }
+
+        if (pay.Price.IsZero)
+        {
+            return new Refusal(ErrorCodes.InvalidAmount, "The price is zero, so no payment is needed. Call without a voucher.");
+        }
+
+        if (ValidateKey(pay.ChannelKey, pay.Price.Currency) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (pay.Terms.Currency != pay.Price.Currency.Code)
+        {
+            return new Refusal(ErrorCodes.ChannelRefused, $"The payee accepts {pay.Terms.Currency}, not {pay.Price.Currency}.");
+        }
+
+        // The payee of an open channel is fixed, and its binding was already verified.
+        return ValidateTerms(pay.Terms) ?? (IsOpen ? null : ValidateBinding(Payee, pay.Terms, pay.PayeeBinding));
+    }
+
+    public Refusal? ValidateKey(ChannelKey key, Currency currency) =>
+        key != ChannelKey ? new Refusal(ErrorCodes.InvalidParams, $"Channel key mismatch: expected {ChannelKey}, but got {key}.")
+        : currency != key.Currency ? new Refusal(ErrorCodes.InvalidParams, $"The channel uses {key.Currency}, not {currency}.")
+        : null;
+
+    public static Refusal? ValidateTerms(PaymentTerms terms) =>
+        terms.Payee.Length != Secp256k1.AddressSize || terms.Token.Length != Secp256k1.AddressSize || terms.Escrow.Length != Secp256k1.AddressSize
+            ? new Refusal(ErrorCodes.ChannelRefused, "The payee's terms are invalid: each address must be 20 bytes. Discover the peer again.")
+            : null;
+
+    /// <summary>Returns a refusal unless the binding proves that the payee owns the wallet in the terms.</summary>
+    public static Refusal? ValidateBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding) =>
+        IdentityBindings.Verify(binding, out var reason) is { } bound
+        && bound.Peer.ToString() == payeePeerId
+        && bound.Address.Span.SequenceEqual(terms.Payee.Span)
+            ? null
+            : new Refusal(
+                ErrorCodes.ChannelRefused,
+                $"Could not verify that the payee owns the wallet named in its payment terms{(reason.Length > 0 ? ": " + reason : "")}. "
+                    + $"Nothing was signed. Discover the peer again."
+            );
+
+    private static PayDecision.Refuse Refuse(string code, string message) => new(new Refusal(code, message));
+
+    public static ChannelTerms CreateTerms(ChannelKey key, PaymentTerms terms, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro) =>
+        new()
+        {
+            Payer = ByteString.CopyFrom(payer),
+            Payee = terms.Payee,
+            Token = terms.Token,
+            Salt = ByteString.CopyFrom(ChannelIds.CreateSalt(key, random)),
+            AuthorizedSigner = ByteString.CopyFrom(new byte[Secp256k1.AddressSize]),
+            Escrow = terms.Escrow,
+            ChainId = terms.ChainId,
+            DepositMicro = depositMicro,
+            Currency = terms.Currency,
+        };
+
+    private PayerChannelState ApplyRefund(PayerChannelEvents.Refunded refunded, PayerRequest failed)
+    {
+        var (requests, awaited) = (
+            Requests.With(refunded.RequestId, failed with { RefundedMicro = refunded.AmountMicro }),
+            AwaitedRefunds.Remove(refunded.RequestId)
+        );
+        if (failed.ChannelIndex >= EarlierChannels.Count)
+        {
+            return this with
+            {
+                Requests = requests,
+                AwaitedRefunds = awaited,
+                AcceptedMicro = AcceptedMicro - refunded.AmountMicro,
+                CallRefundsMicro = CallRefundsMicro + refunded.AmountMicro,
+            };
+        }
+
+        var used = EarlierChannels[failed.ChannelIndex];
+        used = used with { AcceptedMicro = used.AcceptedMicro - refunded.AmountMicro, CallRefundsMicro = used.CallRefundsMicro + refunded.AmountMicro };
+        return this with { Requests = requests, AwaitedRefunds = awaited, EarlierChannels = EarlierChannels.SetItem(failed.ChannelIndex, used) };
+    }
 }

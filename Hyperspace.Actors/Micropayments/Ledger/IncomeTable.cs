@@ -20,24 +20,27 @@ internal sealed class IncomeTable(LedgerFile file)
 
     private const long DaySeconds = 86_400;
 
+    private readonly Dictionary<(long Day, string Tool, string Buyer, string Currency), (int Calls, long Micro)> _unwritten = [];
+
     /// <summary>Adds an entry's income or refund to the daily totals.</summary>
     public void Add(DateTimeOffset time, Posting posting, Entry entry)
     {
         foreach (var line in entry.Lines.Where(line => line.Account == Account.Income))
         {
             var buyer = entry.Lines.First(other => other.Account.Name.StartsWith(Account.PeerPrefix, StringComparison.Ordinal)).Account.Name;
-            file.Prepared.Execute(
-                """
-                INSERT INTO income VALUES ($0, $1, $2, $3, $4, $5)
-                ON CONFLICT (day, tool, buyer, currency) DO UPDATE SET calls = calls + excluded.calls, micro = micro + excluded.micro
-                """,
-                ToUnixDay(time),
-                posting.Tool ?? "",
-                buyer[Account.PeerPrefix.Length..],
-                line.Currency.Code,
-                posting.Calls,
-                (long)-line.Amount
-            );
+            var key = (ToUnixDay(time), posting.Tool ?? "", buyer[Account.PeerPrefix.Length..], line.Currency.Code);
+            var (calls, micro) = _unwritten.GetValueOrDefault(key);
+            _unwritten[key] = (calls + posting.Calls, micro - (long)line.Amount);
+        }
+    }
+
+    /// <summary>Writes the totals that <see cref="Add"/> collected. Call this method once.</summary>
+    public void Flush()
+    {
+        const string Add = "ON CONFLICT (day, tool, buyer, currency) DO UPDATE SET calls = calls + excluded.calls, micro = micro + excluded.micro";
+        foreach (var ((day, tool, buyer, currency), (calls, micro)) in _unwritten)
+        {
+            file.Prepared.Execute($"INSERT INTO income VALUES ($0, $1, $2, $3, $4, $5) {Add}", day, tool, buyer, currency, calls, micro);
         }
     }
 

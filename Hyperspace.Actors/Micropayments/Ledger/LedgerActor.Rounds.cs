@@ -30,6 +30,11 @@ internal sealed partial class LedgerActor
         var (period, now) = (_services.Options.SettlementPeriod, _services.Time.GetUtcNow());
         var start = ledger.Queries.GetFirstPaymentTimeAfter(_state.Through) is { } first ? _state.GetRoundStart(first, period) : long.MaxValue;
         var isOver = start != long.MaxValue && RoundState.IsDue(start, now, period, early: false);
+        if (start != long.MaxValue && !isOver)
+        {
+            Timers.StartSingleTimer(nameof(RoundState), Tick.Instance, DateTimeOffset.FromUnixTimeMilliseconds(start) + period - now);
+        }
+
         if (!isOver && (request is null || start == long.MaxValue || !RoundState.IsDue(start, now, period, early: true)))
         {
             Publish();
@@ -99,7 +104,7 @@ internal sealed partial class LedgerActor
     {
         if (ended.Failure is not null)
         {
-            // The next tick retries.
+            ScheduleTick();
             _publishing = false;
             Log.Warning("Failed to publish the settlements of round {0}; will retry: {1}", RoundState.FormatName(ended.Event.StartMs), ended.Failure);
             return;

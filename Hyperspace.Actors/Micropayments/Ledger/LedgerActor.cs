@@ -7,6 +7,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
+using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Actors.Persistence.Journal;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
@@ -31,9 +32,9 @@ internal sealed record LedgerServices(
 /// <summary>
 /// Maintains this peer's double-entry ledger, which is derived from the payments journal. The actor reads any new journal events before it answers a query. It
 /// also closes and publishes settlement rounds, which total each period's payments. The only events that the actor persists itself are about these rounds.
-/// Payment processing never calls the ledger, so the ledger does not slow it down. The actor is the only entity in its shard region.
+/// Payment processing never waits for the ledger, so the ledger does not slow it down. The actor is the only entity in its shard region.
 /// </summary>
-internal sealed partial class LedgerActor : JournaledActor
+internal sealed partial class LedgerActor : JournaledActor, IWithTimers
 {
     /// <summary>The entity ID of the single ledger.</summary>
     public const string EntityId = "ledger";
@@ -42,14 +43,13 @@ internal sealed partial class LedgerActor : JournaledActor
     public const int MaxQueuedQueries = 256;
 
     private const int SnapshotEvery = 100;
-    private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(5);
     private readonly LedgerServices _services;
     private readonly IReadOnlyActorRegistry _registry;
     private readonly Queue<(Func<LedgerStore, object?> Answer, IActorRef ReplyTo)> _waiting = new();
     private readonly CancellationTokenSource _stopping = new();
     private RoundState _state = new();
     private LedgerStore? _ledger;
-    private ITimer? _timer;
+    private bool _hasNotice;
     private IActorRef _replyTo = ActorRefs.Nobody;
     private bool _stepping;
     private bool _closing;
@@ -64,11 +64,11 @@ internal sealed partial class LedgerActor : JournaledActor
         Recover<LedgerEvents.RoundPublished>(e => _state = _state.Apply(e));
         Recover<RecoveryCompleted>(_ =>
         {
-            StartTimer();
+            Self.Tell(Tick.Instance);
             StartExchange();
         });
 
-        Command<LedgerCommands.Start>(_ => { });
+        Command<LedgerCommands.Start>(_ => ScheduleTick());
         Command<LedgerCommands.GetBalances>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
         Command<LedgerCommands.GetStatement>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
         Command<LedgerCommands.GetLines>(m => WhenCaughtUp(ledger => LedgerQueryHandlers.Handle(ledger.Queries, m)));
@@ -79,6 +79,11 @@ internal sealed partial class LedgerActor : JournaledActor
         Command<AuditEnded>(_ => _auditing = false);
         Command<Tick>(_ =>
         {
+            if (_hasNotice || _stepping)
+            {
+                ScheduleTick();
+            }
+
             if (!_stepping)
             {
                 WhenCaughtUp(ledger => CloseNextRound(ledger, request: null), ActorRefs.Nobody);
@@ -91,11 +96,12 @@ internal sealed partial class LedgerActor : JournaledActor
         Command<StopEntity>(_ => Context.Stop(Self));
     }
 
+    public ITimerScheduler Timers { get; set; } = null!;
+
     protected override object WriteFailedReply => JournalRefusals.Payments;
 
     protected override void PostStop()
     {
-        _timer?.Dispose();
         _circleSettlements?.Dispose();
         _publicSettlements?.Dispose();
         _connections?.Dispose();
@@ -110,12 +116,17 @@ internal sealed partial class LedgerActor : JournaledActor
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
         (_closing, _publishing) = (false, false);
+        ScheduleTick();
     }
 
-    private void StartTimer()
+    /// <summary>Checks for a due round after a delay. A notice during the delay causes one more check, because it also covers later writes.</summary>
+    private void ScheduleTick()
     {
-        var self = Self;
-        _timer = _services.Time.CreateTimer(_ => self.Tell(Tick.Instance), null, TimeSpan.Zero, TickInterval);
+        _hasNotice = Timers.IsTimerActive(nameof(Tick));
+        if (!_hasNotice)
+        {
+            Timers.StartSingleTimer(nameof(Tick), Tick.Instance, ChannelLimits.LedgerDelay);
+        }
     }
 
     private void WhenCaughtUp(Func<LedgerStore, object?> handler, IActorRef? replyTo = null)
@@ -171,6 +182,7 @@ internal sealed partial class LedgerActor : JournaledActor
             _ledger?.Dispose();
             _ledger = null;
             RefuseWaiting(ToStorageRefusal(e));
+            ScheduleTick();
         }
     }
 

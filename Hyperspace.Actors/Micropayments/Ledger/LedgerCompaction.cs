@@ -82,16 +82,11 @@ internal sealed class LedgerCompaction : IDisposable
     public LedgerCheckpoint CreateCheckpoint(LedgerFile live)
     {
         var firstLine = LedgerPage.GetFirstLineId(_position + 1);
-        using (var command = _totals.CreateCommand($"SELECT DISTINCT account FROM balances WHERE account GLOB 'session:*' AND account <> '{ExpiredSessions}'"))
-        using (var rows = command.ExecuteReader())
-        {
-            _sessions = [];
-            while (rows.Read())
-            {
-                _sessions.Add(rows.GetString(0));
-            }
-        }
-
+        _sessions = _totals.Prepared.Query(
+            "SELECT DISTINCT account FROM balances WHERE account GLOB 'session:*' AND account <> $0",
+            row => row.GetString(0),
+            ExpiredSessions
+        );
         _sessions.RemoveAll(account => live.Prepared.Scalar("SELECT 1 FROM lines WHERE account = $0 AND id >= $1 LIMIT 1", account, firstLine) is not null);
         _lastRoundMs = _totals.QueryInt64("SELECT coalesce(max(start_ms), -1) FROM rounds");
         if (_totals.QueryInt64("SELECT count(*) FROM income") > MaxIncomeRows)

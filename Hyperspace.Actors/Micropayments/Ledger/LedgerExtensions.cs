@@ -56,8 +56,7 @@ public static class LedgerExtensions
         );
 
     /// <summary>
-    /// An actor that keeps the ledger actor running by sending it a message periodically. The ledger can then close settlement rounds and receive other peers'
-    /// settlements even when there are no queries.
+    /// Starts the ledger actor, and forwards the channels' notices of new payments. A cluster polls, because other processes also write payments.
     /// </summary>
     private sealed class LedgerTimer : HandlerActor, IWithTimers
     {
@@ -70,6 +69,14 @@ public static class LedgerExtensions
 
         public ITimerScheduler Timers { get; set; } = null!;
 
-        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(LedgerCommands.Start), new LedgerCommands.Start(), InitialDelay, StartInterval);
+        protected override void PreStart()
+        {
+            Context.System.EventStream.Subscribe(Self, typeof(LedgerCommands.Start));
+            Timers.StartSingleTimer(nameof(InitialDelay), new LedgerCommands.Start(), InitialDelay);
+            if (PeerCluster.For(Context.System) is not null)
+            {
+                Timers.StartPeriodicTimer(nameof(StartInterval), new LedgerCommands.Start(), StartInterval);
+            }
+        }
     }
 }

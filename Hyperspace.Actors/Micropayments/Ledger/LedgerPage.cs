@@ -12,6 +12,7 @@ internal sealed class LedgerPage(LedgerFile file)
 {
     private readonly Dictionary<string, (long SequenceNr, Book? Book)> _books = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Account, string Currency), (Int128 Debits, Int128 Credits)> _balances = [];
+    private readonly IncomeTable _income = new(file);
     private readonly Dictionary<string, long> _skipped = new(StringComparer.Ordinal);
 
     /// <summary>The maximum number of events in one journal row.</summary>
@@ -23,7 +24,7 @@ internal sealed class LedgerPage(LedgerFile file)
         var (sequenceNr, book) = LoadBook(row.PersistenceId);
         if (row.SequenceNr != sequenceNr + 1)
         {
-            file.Execute("INSERT OR IGNORE INTO gaps VALUES ($id, $nr)", ("$id", row.PersistenceId), ("$nr", sequenceNr + 1));
+            file.Prepared.Execute("INSERT OR IGNORE INTO gaps VALUES ($0, $1)", row.PersistenceId, sequenceNr + 1);
         }
 
         _books[row.PersistenceId] = (row.SequenceNr, book);
@@ -54,7 +55,7 @@ internal sealed class LedgerPage(LedgerFile file)
         if (posting.Entry is { } entry)
         {
             Write(row, part, entry, posting.Transaction);
-            new IncomeTable(file).Add(row.Time, posting, entry);
+            _income.Add(row.Time, posting, entry);
         }
 
         return posting;
@@ -63,59 +64,40 @@ internal sealed class LedgerPage(LedgerFile file)
     /// <summary>Stores a settlement round that this peer closed, and updates each counterparty's total net debt.</summary>
     public void AddRound(LedgerEvents.RoundClosed closed, byte[] payload)
     {
-        file.Execute("INSERT OR REPLACE INTO rounds VALUES ($start, $event, 0)", ("$start", closed.StartMs), ("$event", payload));
+        file.Prepared.Execute("INSERT OR REPLACE INTO rounds VALUES ($0, $1, 0)", closed.StartMs, payload);
         foreach (var line in closed.Lines)
         {
-            file.Execute(
-                "INSERT OR REPLACE INTO positions VALUES ($who, $currency, $micro)",
-                ("$who", line.Counterparty),
-                ("$currency", line.Currency),
-                ("$micro", line.PositionMicro)
-            );
+            file.Prepared.Execute("INSERT OR REPLACE INTO positions VALUES ($0, $1, $2)", line.Counterparty, line.Currency, line.PositionMicro);
         }
     }
 
     /// <summary>Marks one of this peer's settlement rounds as published to other peers.</summary>
     public void MarkPublished(LedgerEvents.RoundPublished published) =>
-        file.Execute("UPDATE rounds SET published = 1 WHERE start_ms = $start", ("$start", published.StartMs));
+        file.Prepared.Execute("UPDATE rounds SET published = 1 WHERE start_ms = $0", published.StartMs);
 
     /// <summary>Writes the cached changes to the ledger file: account balances, the state of channels and payments, and the counts of skipped events.</summary>
     public void Flush()
     {
+        _income.Flush();
         foreach (var ((account, currency), (debits, credits)) in _balances)
         {
-            file.Execute(
-                "INSERT OR REPLACE INTO balances VALUES ($account, $currency, $debits, $credits)",
-                ("$account", account),
-                ("$currency", currency),
-                ("$debits", FormatAmount(debits)),
-                ("$credits", FormatAmount(credits))
-            );
+            file.Prepared.Execute("INSERT OR REPLACE INTO balances VALUES ($0, $1, $2, $3)", account, currency, FormatAmount(debits), FormatAmount(credits));
         }
 
         foreach (var (id, (sequenceNr, book)) in _books)
         {
             if (sequenceNr == 0 && book is null)
             {
-                file.Execute("DELETE FROM books WHERE id = $id", ("$id", id));
+                file.Prepared.Execute("DELETE FROM books WHERE id = $0", id);
                 continue;
             }
 
-            file.Execute(
-                "INSERT OR REPLACE INTO books VALUES ($id, $nr, $book)",
-                ("$id", id),
-                ("$nr", sequenceNr),
-                ("$book", book is null ? DBNull.Value : book.ToJson())
-            );
+            file.Prepared.Execute("INSERT OR REPLACE INTO books VALUES ($0, $1, $2)", id, sequenceNr, book?.ToJson());
         }
 
         foreach (var (manifest, count) in _skipped)
         {
-            file.Execute(
-                "INSERT INTO skipped VALUES ($manifest, $count) ON CONFLICT (manifest) DO UPDATE SET count = count + $count",
-                ("$manifest", manifest),
-                ("$count", count)
-            );
+            file.Prepared.Execute("INSERT INTO skipped VALUES ($0, $1) ON CONFLICT (manifest) DO UPDATE SET count = count + $1", manifest, count);
         }
     }
 
@@ -164,12 +146,7 @@ internal sealed class LedgerPage(LedgerFile file)
         var key = (line.Account.Name, line.Currency.Code);
         if (!_balances.TryGetValue(key, out var sums))
         {
-            using var command = file.CreateCommand(
-                "SELECT debits, credits FROM balances WHERE account = $account AND currency = $currency",
-                ("$account", key.Name),
-                ("$currency", key.Code)
-            );
-            using var reader = command.ExecuteReader();
+            using var reader = file.Prepared.Read("SELECT debits, credits FROM balances WHERE account = $0 AND currency = $1", key.Name, key.Code);
             sums = reader.Read() ? (ParseAmount(reader.GetString(0)), ParseAmount(reader.GetString(1))) : default;
         }
 
@@ -185,8 +162,7 @@ internal sealed class LedgerPage(LedgerFile file)
             return known;
         }
 
-        using var command = file.CreateCommand("SELECT sequence_nr, book FROM books WHERE id = $id", ("$id", id));
-        using var reader = command.ExecuteReader();
+        using var reader = file.Prepared.Read("SELECT sequence_nr, book FROM books WHERE id = $0", id);
         return reader.Read() ? (reader.GetInt64(0), reader.IsDBNull(1) ? null : Book.Parse(reader.GetString(1))) : (0, null);
     }
 }

@@ -57,13 +57,13 @@ internal sealed class LedgerProjection(JournalReader journal, LedgerFile file)
 
         page.Flush();
         var end = rows[^1];
-        file.Execute(
-            "UPDATE position SET ordering = $ordering, persistence_id = $id, sequence_nr = $nr, events = events + $events, entries = entries + $entries",
-            ("$ordering", end.Ordering),
-            ("$id", end.PersistenceId),
-            ("$nr", end.SequenceNr),
-            ("$events", rows.Count),
-            ("$entries", entries)
+        file.Prepared.Execute(
+            "UPDATE position SET ordering = $0, persistence_id = $1, sequence_nr = $2, events = events + $3, entries = entries + $4",
+            end.Ordering,
+            end.PersistenceId,
+            end.SequenceNr,
+            rows.Count,
+            entries
         );
         transaction.Commit();
         return rows.Count;

@@ -19,44 +19,25 @@ internal sealed class LedgerQueries(LedgerFile file)
     /// </summary>
     public LedgerBalances GetBalances(string prefix, string after, int limit)
     {
-        using var command = file.CreateCommand(
+        var balances = file.Prepared.Query(
             """
             SELECT account, currency, debits, credits FROM balances WHERE account IN
-              (SELECT DISTINCT account FROM balances WHERE account > $after AND account >= $prefix AND account < $end ORDER BY account LIMIT $limit)
+              (SELECT DISTINCT account FROM balances WHERE account > $0 AND account >= $1 AND account < $2 ORDER BY account LIMIT $3)
             ORDER BY account, currency
             """,
-            ("$after", after),
-            ("$prefix", prefix),
-            ("$end", prefix + MaxCodePoint),
-            ("$limit", limit)
+            ReadBalance,
+            after,
+            prefix,
+            prefix + MaxCodePoint,
+            limit
         );
-        using var reader = command.ExecuteReader();
-        var balances = new List<LedgerBalance>();
-        while (reader.Read())
-        {
-            balances.Add(ReadBalance(reader));
-        }
-
         var accounts = balances.Select(b => b.Account).Distinct(StringComparer.Ordinal).Count();
         return new LedgerBalances(balances, accounts < limit ? null : balances[^1].Account);
     }
 
     /// <summary>Returns an account's balance in each of its currencies.</summary>
-    public IReadOnlyList<LedgerBalance> GetAccountBalances(string account)
-    {
-        using var command = file.CreateCommand(
-            "SELECT account, currency, debits, credits FROM balances WHERE account = $account ORDER BY currency",
-            ("$account", account)
-        );
-        using var reader = command.ExecuteReader();
-        var balances = new List<LedgerBalance>();
-        while (reader.Read())
-        {
-            balances.Add(ReadBalance(reader));
-        }
-
-        return balances;
-    }
+    public IReadOnlyList<LedgerBalance> GetAccountBalances(string account) =>
+        file.Prepared.Query("SELECT account, currency, debits, credits FROM balances WHERE account = $0 ORDER BY currency", ReadBalance, account);
 
     /// <summary>Returns an account's lines after the specified cursor.</summary>
     public LedgerStatement GetStatement(string account, string? currency, long after, int limit)
@@ -150,18 +131,12 @@ internal sealed class LedgerQueries(LedgerFile file)
         file.QueryInt64("SELECT micro FROM positions WHERE counterparty = $who AND currency = $currency", ("$who", counterparty), ("$currency", currency));
 
     /// <summary>Returns the counts of journal events that this version could not interpret.</summary>
-    public IReadOnlyList<SkippedEvents> GetSkippedEvents()
-    {
-        using var command = file.CreateCommand("SELECT manifest, count FROM skipped ORDER BY manifest LIMIT $limit", ("$limit", MaxRows));
-        using var reader = command.ExecuteReader();
-        var skipped = new List<SkippedEvents>();
-        while (reader.Read())
-        {
-            skipped.Add(new SkippedEvents(reader.GetString(0), reader.GetInt64(1)));
-        }
-
-        return skipped;
-    }
+    public IReadOnlyList<SkippedEvents> GetSkippedEvents() =>
+        file.Prepared.Query(
+            "SELECT manifest, count FROM skipped ORDER BY manifest LIMIT $0",
+            reader => new SkippedEvents(reader.GetString(0), reader.GetInt64(1)),
+            MaxRows
+        );
 
     /// <summary>Returns the ledger's state for every channel, keyed by <c>{side}:{channelId}</c>.</summary>
     public IReadOnlyDictionary<string, Book> GetChannelBooks()

@@ -53,6 +53,7 @@ internal static class PayerPostings
             PayerChannelEvents.VoucherRaised e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostRaised(book, inFlight, e) : null,
             PayerChannelEvents.Resolved e => book.Flying.Find(f => f.RequestId == e.RequestId) is { } inFlight ? PostResolved(book, inFlight, e) : null,
             PayerChannelEvents.Refunded e => PostRefunded(book, e),
+            PayerChannelEvents.TopUpEnded { Funded: true } e => FromEvent(book with { Funded = true }, new PayerChannelEvents.Confirmed(e.TransactionHash)),
             PayerChannelEvents.TopUpEnded e => new Posting(
                 book with
                 {

@@ -203,44 +203,26 @@ internal sealed class SettlementTable(LedgerFile file, string self)
             ("$max", MaxStrangerBytes)
         );
 
-    private List<SettlementView> ReadLocal(long? startMs)
-    {
-        using var command = file.CreateCommand(
-            "SELECT event, published FROM rounds WHERE $start < 0 OR start_ms = $start ORDER BY start_ms DESC LIMIT $limit",
-            ("$start", startMs ?? -1),
-            ("$limit", MaxRounds)
+    private List<SettlementView> ReadLocal(long? startMs) =>
+        file.Prepared.Query(
+            "SELECT event, published FROM rounds WHERE $0 < 0 OR start_ms = $0 ORDER BY start_ms DESC LIMIT $1",
+            reader => ToView(self, LedgerJournal.ParseRoundClosed(reader.GetFieldValue<byte[]>(0)), reader.GetInt64(1) > 0),
+            startMs ?? -1,
+            MaxRounds
         );
-        using var reader = command.ExecuteReader();
-        var local = new List<SettlementView>();
-        while (reader.Read())
-        {
-            local.Add(ToView(self, LedgerJournal.ParseRoundClosed(reader.GetFieldValue<byte[]>(0)), reader.GetInt64(1) > 0));
-        }
 
-        return local;
-    }
-
-    private List<SettlementView> ReadReceived(long? startMs, string? peerId)
-    {
-        using var command = file.CreateCommand(
+    private List<SettlementView> ReadReceived(long? startMs, string? peerId) =>
+        file.Prepared.Query(
             """
             SELECT author, settlement FROM heard
-            WHERE ($start < 0 OR start_ms = $start) AND ($peer = '' OR author = $peer OR instr(settlement, CAST($peer AS BLOB)) > 0)
-            ORDER BY known DESC, start_ms DESC, author, part LIMIT $limit
+            WHERE ($0 < 0 OR start_ms = $0) AND ($1 = '' OR author = $1 OR instr(settlement, CAST($1 AS BLOB)) > 0)
+            ORDER BY known DESC, start_ms DESC, author, part LIMIT $2
             """,
-            ("$start", startMs ?? -1),
-            ("$peer", peerId ?? ""),
-            ("$limit", MaxReceivedParts)
+            reader => ToView(reader.GetString(0), Settlement.Parser.ParseFrom(reader.GetFieldValue<byte[]>(1))),
+            startMs ?? -1,
+            peerId ?? "",
+            MaxReceivedParts
         );
-        using var reader = command.ExecuteReader();
-        var received = new List<SettlementView>();
-        while (reader.Read())
-        {
-            received.Add(ToView(reader.GetString(0), Settlement.Parser.ParseFrom(reader.GetFieldValue<byte[]>(1))));
-        }
-
-        return received;
-    }
 
     private static SettlementView ToView(string author, Settlement settlement) =>
         new(

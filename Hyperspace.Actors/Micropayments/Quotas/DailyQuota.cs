@@ -8,12 +8,28 @@ using Hyperspace.Contracts.Money;
 
 namespace Hyperspace.Actors.Micropayments.Quotas;
 
+/// <summary>The operations on a daily quota that never wait.</summary>
+internal interface IQuotaLease
+{
+    /// <summary>Takes units from this process's lease. If the result is false, call <see cref="DailyQuota.RefillAsync"/> and try again.</summary>
+    bool TryTake(ulong units);
+
+    /// <summary>Returns whether this process's lease covers the units, without taking them.</summary>
+    bool Covers(ulong units);
+
+    /// <summary>Returns units to the quota because their payment was refunded or never made.</summary>
+    void Refund(ulong units);
+
+    /// <summary>Counts units that were already paid and can no longer be refused.</summary>
+    void Record(ulong units);
+}
+
 /// <summary>
 /// One process's access to a daily quota. The process leases blocks from <see cref="QuotaActor"/> and takes units from them in memory, so most calls need
 /// neither a write nor a message. The unused part of a lease is at most 1% of the limit, and is returned when the process is idle or stops. This type is
 /// thread-safe.
 /// </summary>
-internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegistry registry, TimeProvider time) : IDisposable
+internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegistry registry, TimeProvider time) : IQuotaLease, IDisposable
 {
     /// <summary>The time without use after which the unused part of a lease is returned.</summary>
     public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(5);
@@ -39,7 +55,6 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
     /// <summary>The limit per day for the whole peer.</summary>
     public ulong Limit => limit;
 
-    /// <summary>Takes units from this process's lease. If the result is false, call <see cref="RefillAsync"/> and try again.</summary>
     public bool TryTake(ulong units)
     {
         lock (_gate)
@@ -54,7 +69,6 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
         }
     }
 
-    /// <summary>Returns whether this process's lease covers the units, without taking them.</summary>
     public bool Covers(ulong units)
     {
         lock (_gate)
@@ -110,20 +124,18 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
         return isOwn || refusal is { Code: ErrorCodes.JournalFailed or ErrorCodes.Timeout } ? refusal : null;
     }
 
-    /// <summary>Returns units to the quota because their payment was refunded or never made.</summary>
     public void Refund(ulong units)
     {
         lock (_gate)
         {
             // A small refund extends the lease, which saves a write. The leader credits any other refund, and never goes below zero.
             var spare = GetSpare();
-            var local = units <= _taken && spare + units <= limit / BlocksPerLimit ? units : 0;
+            var local = _idleTimer is not null && units <= _taken && spare + units <= limit / BlocksPerLimit ? units : 0;
             (_spare, _taken) = (spare + local, _taken - Math.Min(units, _taken));
             Adjust(-(long)(units - local), day: null);
         }
     }
 
-    /// <summary>Counts units that were already paid and can no longer be refused.</summary>
     public void Record(ulong units) => Adjust((long)units, day: null);
 
     /// <summary>Returns the unused part of the lease to the leader.</summary>
@@ -190,6 +202,8 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
             if (!_isActive)
             {
                 ReturnLease();
+                _idleTimer?.Dispose();
+                _idleTimer = null;
             }
 
             _isActive = false;

@@ -146,7 +146,6 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
             var problem = (e as RpcException)?.Status switch
             {
                 RpcStatus.PermissionDenied => "The creditor accepts debt payments only from peers that it trusts. Ask its owner to run 'hyperspace trust'.",
-                RpcStatus.Unimplemented => "The creditor runs a version without debt payments. Ask its owner to upgrade.",
                 RpcStatus.Unavailable or RpcStatus.DeadlineExceeded => "The creditor is offline or unavailable. Both peers must be running.",
                 var status => $"The creditor returned no valid response ({status?.ToString() ?? "malformed"}).",
             };

@@ -11,8 +11,8 @@ internal sealed record ExecutedTransfer(byte[] From, ulong AmountMicro, ulong Bl
 /// <summary>Reads the outcome of EIP-3009 authorizations from a chain. Methods throw <see cref="IOException"/> if the node fails.</summary>
 internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
 {
-    // Public nodes limit the block range of a log query. An authorization expires long before the last page.
-    private const ulong BlocksPerPage = 500;
+    // An authorization expires long before the last page.
+    private const ulong BlocksPerPage = EvmNodeExtensions.LogBlocks;
     private const ulong MaxPages = 40;
     private const int AddressOffset = Keccak256.Size - Secp256k1.AddressSize;
     private static readonly byte[] UsedTopic = Keccak256.Hash("AuthorizationUsed(address,bytes32)"u8);
@@ -36,16 +36,9 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
         ];
         for (var start = first; start <= last && start - first < MaxPages * BlocksPerPage; start += BlocksPerPage)
         {
-            var filter = new
+            if (await node.GetLogsAsync(token, Math.Min(last, start + BlocksPerPage - 1), topics, cancellationToken) is [var log, ..])
             {
-                address = Hex.Encode(token.Span),
-                topics,
-                fromBlock = RpcValue.Format(start),
-                toBlock = RpcValue.Format(Math.Min(last, start + BlocksPerPage - 1)),
-            };
-            if (GetItems(await node.InvokeAsync("eth_getLogs", cancellationToken, filter)) is [var log, ..])
-            {
-                return RpcValue.ReadData(GetMember(log, "transactionHash"), Keccak256.Size);
+                return Hex.Parse(log.Hash);
             }
         }
 
@@ -58,7 +51,7 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
     public async Task<List<ExecutedTransfer>> ReadAsync(byte[] transaction, byte[] nonce, ReadOnlyMemory<byte> to, CancellationToken cancellationToken)
     {
         var receipt = await node.InvokeAsync("eth_getTransactionReceipt", cancellationToken, Hex.Encode(transaction));
-        var logs = GetItems(GetMember(receipt, "logs")).FindAll(log => token.Span.SequenceEqual(RpcValue.ReadData(GetMember(log, "address"))));
+        var logs = receipt.ReadMember("logs").ReadItems().FindAll(log => token.Span.SequenceEqual(RpcValue.ReadData(log.ReadMember("address"))));
 
         // One transaction can make many transfers. Only the event directly after AuthorizationUsed belongs to the nonce.
         var transfers = new List<ExecutedTransfer>();
@@ -72,11 +65,11 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
                 && movedTopic.SequenceEqual(TransferTopic)
                 && sender.SequenceEqual(authorizer)
                 && to.Span.SequenceEqual(recipient.AsSpan(AddressOffset))
-                && new AbiWords(RpcValue.ReadData(GetMember(moved, "data"), Keccak256.Size)).UInt256(0) is var amount
+                && new AbiWords(RpcValue.ReadData(moved.ReadMember("data"), Keccak256.Size)).UInt256(0) is var amount
                 && amount <= Amount.MaxMicroUnits
             )
             {
-                transfers.Add(new(sender[AddressOffset..], (ulong)amount, RpcValue.ReadUInt64(GetMember(receipt, "blockNumber"))));
+                transfers.Add(new(sender[AddressOffset..], (ulong)amount, RpcValue.ReadUInt64(receipt.ReadMember("blockNumber"))));
             }
         }
 
@@ -85,15 +78,8 @@ internal sealed class TransferLogs(IEvmNode node, ReadOnlyMemory<byte> token)
 
     /// <summary>Returns a block's timestamp, in Unix seconds.</summary>
     public async Task<ulong> GetBlockTimeAsync(ulong number, CancellationToken cancellationToken) =>
-        RpcValue.ReadUInt64(GetMember(await node.InvokeAsync("eth_getBlockByNumber", cancellationToken, RpcValue.Format(number), false), "timestamp"));
+        RpcValue.ReadUInt64((await node.InvokeAsync("eth_getBlockByNumber", cancellationToken, RpcValue.Format(number), false)).ReadMember("timestamp"));
 
-    private static List<byte[]> GetTopics(JsonElement log) => GetItems(GetMember(log, "topics")).ConvertAll(topic => RpcValue.ReadData(topic, Keccak256.Size));
-
-    private static List<JsonElement> GetItems(JsonElement json) =>
-        json.ValueKind == JsonValueKind.Array ? [.. json.EnumerateArray()] : throw new IOException("The node returned an invalid value: expected an array.");
-
-    private static JsonElement GetMember(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var member)
-            ? member
-            : throw new IOException($"The node's response is missing '{name}'. The node may be behind.");
+    private static List<byte[]> GetTopics(JsonElement log) =>
+        log.ReadMember("topics").ReadItems().ConvertAll(topic => RpcValue.ReadData(topic, Keccak256.Size));
 }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Akka.Hosting;
+using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Micropayments.Channels;
 using Hyperspace.Contracts.Micropayments;
@@ -11,6 +12,7 @@ namespace Hyperspace.Actors.Micropayments.Watch;
 internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
 {
     private readonly CancellationTokenSource _stopping = new();
+    private bool _isWatching = true;
 
     public ChannelWatchActor(IReadOnlyActorRegistry registry, IEscrows escrows, PayerId self, ChannelClaimPolicy policy, TimeProvider time)
     {
@@ -30,8 +32,20 @@ internal sealed class ChannelWatchActor : HandlerActor, IWithTimers
                 list.Tell(new DepositCommands.ResumeAll(), ActorRefs.NoSender);
             }
 
-            Timers.StartSingleTimer(nameof(Check), new Check(), policy.Interval);
+            _isWatching = false;
+            Schedule();
         });
+        Receive<ChainsChanged>(_ => Schedule());
+        Context.System.EventStream.Subscribe(Self, typeof(ChainsChanged));
+
+        void Schedule()
+        {
+            if (!_isWatching && escrows.All.Count > 0)
+            {
+                _isWatching = true;
+                Timers.StartSingleTimer(nameof(Check), new Check(), policy.Interval);
+            }
+        }
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

@@ -81,7 +81,7 @@ internal sealed class HostilePeer : IAsyncDisposable
         var peer = new HostilePeer(new PeerIdentity(keys, wallet, IdentityBindings.Create(keys, wallet, DateTimeOffset.UtcNow)), network);
         peer._rpc.Handle(RpcMethods.ToolInvoke, peer.ServeToolAsync);
         peer._rpc.Handle(RpcMethods.ChannelOpen, (call, _) => Once(
-                new OpenChannelReply
+                new ChannelReply
                 {
                     Standing = new ChannelStanding
                     {
@@ -155,7 +155,7 @@ internal sealed class HostilePeer : IAsyncDisposable
     public IAsyncEnumerable<ReadOnlyMemory<byte>> StreamAsync(PeerId peer, string method, byte[] payload) => _rpc.CallAsync(peer, method, payload, Timeout);
 
     /// <summary>Opens a channel to a payee on the payee's terms, using a random salt.</summary>
-    public async Task<(ChannelTerms Terms, OpenChannelReply Reply)> OpenAsync(
+    public async Task<(ChannelTerms Terms, ChannelReply Reply)> OpenAsync(
         PeerId payee,
         PaymentTerms payeeTerms,
         ulong depositMicro = 1_000_000,
@@ -166,7 +166,7 @@ internal sealed class HostilePeer : IAsyncDisposable
         var pay = new PayerChannelCommands.Pay(key, "any", Amount.MicroUsdc(1), payeeTerms, new IdentityBinding());
         var terms = PayerChannelState.Propose(pay, Identity.Wallet.Address.Span, RandomNumberGenerator.GetBytes(32), depositMicro).Terms;
         var reply = await CallAsync(payee, RpcMethods.ChannelOpen, new OpenChannel { Terms = terms, Binding = binding ?? Identity.Binding }.ToByteArray());
-        return (terms, OpenChannelReply.Parser.ParseFrom(reply.Span));
+        return (terms, ChannelReply.Parser.ParseFrom(reply.Span));
     }
 
     public Voucher Sign(ChannelTerms terms, ulong cumulativeMicro) => new VoucherSigner(Identity.Wallet).Sign(terms, cumulativeMicro);

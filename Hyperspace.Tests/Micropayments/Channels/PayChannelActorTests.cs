@@ -179,9 +179,9 @@ public sealed class PayChannelActorTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("task.sum", 0)]
-    [InlineData("search", 100)]
-    public async Task Stranger_can_abandon_only_the_work_of_an_agent(string tool, ulong costMicro)
+    [InlineData("task.sum")]
+    [InlineData("search")]
+    public async Task Stranger_is_refunded_for_an_abandoned_call(string tool)
     {
         ((FakePeerDirectory)_payee.Services.GetRequiredService<IPeerDirectory>()).Set(PayerId, PeerRelation.Stranger);
         var accepted = Assert.IsType<VoucherAccepted>(await DeliverAsync(await PayWithOpeningAsync("a", 100), tool));
@@ -192,7 +192,7 @@ public sealed class PayChannelActorTests : IAsyncLifetime
 
         _network.Reachable = true;
         var status = await Eventually.PollAsync(() => ResolveAsync("a"), known => known.Outcome != PaymentOutcome.Unknown);
-        Assert.Equal(costMicro, status.Cost.MicroUnits);
+        Assert.Equal(0UL, status.Cost.MicroUnits);
     }
 
     [Fact]

@@ -43,18 +43,6 @@ public class PayeeBalanceTests
     }
 
     [Fact]
-    public void Repeated_request_is_charged_once_and_cannot_change_its_amount()
-    {
-        var spent = Done(Taken, Taken.Decide(Spend("a", 200)));
-        var again = spent.Decide(Spend("a", 200));
-        Assert.Null(again.Event);
-        Assert.True(((VoucherAccepted)again.Reply).IsDuplicate);
-        Assert.Equal(ErrorCodes.Conflict, ((VoucherRefused)spent.Decide(Spend("a", 1)).Reply).Code);
-        Assert.Equal(ErrorCodes.InvalidAmount, ((VoucherRefused)spent.Decide(Spend("b", 0)).Reply).Code);
-        Assert.Equal(ErrorCodes.InvalidParams, ((VoucherRefused)spent.Decide(Spend("b", 1) with { Memo = new string('m', 257) }).Reply).Code);
-    }
-
-    [Fact]
     public void Credit_channel_settles_the_spent_amount_and_refunds_the_rest_on_close()
     {
         var spent = Done(Taken, Taken.Decide(Spend("a", 200)));
@@ -123,7 +111,10 @@ public class PayeeBalanceTests
         state = Done(state, state.Observe(escrow with { Deposit = 900, CloseRequestedAt = 7 }));
         Assert.Equal(
             ErrorCodes.ChannelNotFound,
-            ((VoucherRefused)state.Decide(new PayeeChannelCommands.Spend(state.ChannelId, state.PayerPeerId, "a", Amount.MicroUsdc(1))).Reply).Code
+            (
+                (VoucherRefused)
+                    state.Decide(new MeteringCommands.Meter(state.ChannelId, state.PayerPeerId, "a", Amount.MicroUsdc(0), Amount.MicroUsdc(1))).Reply
+            ).Code
         );
         state = Done(state, state.Observe(escrow with { Deposit = 900, Settled = 400, Finalized = true }));
         Assert.Equal((ChannelPhase.Closed, 400UL, 500UL), (state.Phase, state.SettledMicro, state.RefundedMicro));
@@ -137,8 +128,8 @@ public class PayeeBalanceTests
 
     private static PayeeChannelCommands.AddToBalance Take(ulong cumulativeMicro) => new(ChannelPair.ChannelId, PayerId, ChannelPair.Voucher(cumulativeMicro));
 
-    private static PayeeChannelCommands.Spend Spend(string requestId, ulong amountMicro) =>
-        new(ChannelPair.ChannelId, PayerId, requestId, Amount.MicroUsdc(amountMicro));
+    private static MeteringCommands.Meter Spend(string requestId, ulong amountMicro) =>
+        new(ChannelPair.ChannelId, PayerId, requestId, Amount.MicroUsdc(0), Amount.MicroUsdc(amountMicro));
 
     private static PayeeChannelCommands.Close Close(ulong finalMicro) => new(ChannelPair.ChannelId, PayerId, ChannelPair.Voucher(finalMicro));
 

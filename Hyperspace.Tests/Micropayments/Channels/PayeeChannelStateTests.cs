@@ -13,9 +13,9 @@ public class PayeeChannelStateTests
     [InlineData(true, false, true)]
     [InlineData(true, true, false)]
     [InlineData(false, false, false)]
-    public void Served_call_is_refunded_only_if_it_was_abandoned_on_credit(bool isAbandoned, bool isOnChain, bool isRefunded)
+    public void Served_call_is_refunded_only_if_it_was_abandoned_and_is_unclaimed(bool isAbandoned, bool isClaimed, bool isRefunded)
     {
-        var open = ChannelPair.OpenPayee with { OnChain = isOnChain, ServedMicro = 1_000 };
+        var open = ChannelPair.OpenPayee with { OnChain = true, SettledMicro = isClaimed ? 100UL : 0, ServedMicro = 1_000 };
         var served = open.Apply(open.Decide(ChannelPair.Accept("r", 100, 100) with { IsForToolRun = true }).Event!)
             .Apply(new PayeeChannelEvents.Delivered("r"));
         var refund = new PayeeChannelCommands.Refund(ChannelPair.ChannelId, ChannelPair.PayerId, "r", Amount.MicroUsdc(100), [1]) { IsAbandoned = isAbandoned };

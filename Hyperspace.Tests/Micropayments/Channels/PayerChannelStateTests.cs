@@ -36,32 +36,6 @@ public class PayerChannelStateTests
     }
 
     [Fact]
-    public void Payments_missing_from_a_restored_journal_count_when_the_payee_proves_them()
-    {
-        // The journal has 100 paid and "b" in flight, but the payee has served calls worth 400.
-        var old = InFlight.Apply(InFlight.Resolve("a", accepted: true)!).Apply(new PayerChannelEvents.VoucherIssued("b", 50, 150));
-        var standing = new ChannelStanding
-        {
-            Known = true,
-            Open = true,
-            DepositMicro = ChannelPair.DepositMicro,
-            AcceptedMicro = 420,
-            SpentMicro = 400,
-        };
-        Assert.Null(old.RecoverMissingPayments(standing, "b"));
-        standing.Highest = new VoucherSigner(ChannelPair.Stranger.Wallet).Sign(ChannelPair.Terms, 420);
-        Assert.Null(old.RecoverMissingPayments(standing, "b"));
-        standing.Highest = new VoucherSigner(ChannelPair.Payer.Wallet).Sign(ChannelPair.Terms, 420);
-        Assert.Null(old.Apply(new PayerChannelEvents.VoucherIssued("c", 50, 200)).RecoverMissingPayments(standing, "b"));
-        var recalled = old.Apply(old.RecoverMissingPayments(standing, "b")!);
-        Assert.Equal((400UL, 420UL), (recalled.AcceptedMicro, recalled.SignedMicro));
-        var resolved = recalled.Apply(recalled.Resolve("b", standing)!);
-        Assert.Equal((400UL, 0, 0UL), (resolved.AcceptedMicro, resolved.Contradictions, resolved.InFlightMicro));
-        Assert.Null(resolved.RecoverMissingPayments(standing, "b"));
-        Assert.Equal(450UL, Assert.IsType<PayDecision.Issue>(resolved.Decide(ChannelPair.Pay("c", 50))).Event.CumulativeMicro);
-    }
-
-    [Fact]
     public void Closed_channel_keeps_its_payee_when_the_next_channel_is_refused()
     {
         var after = ChannelPair
@@ -323,7 +297,7 @@ public class PayerChannelStateTests
         var state = ChannelPair.OpenPayer.Apply(new PayerChannelEvents.VoucherIssued("dear", 300, 300));
         state = state.Apply(state.Resolve("dear", accepted: false)!).Apply(new PayerChannelEvents.VoucherIssued("a", 100, 100));
         state = state.Apply(state.Resolve("a", accepted: true)!);
-        Assert.Equal(finalMicro, state.GetFinalMicro(requiredMicro));
+        Assert.Equal(finalMicro, state.CurrentChannel.GetFinalMicro(requiredMicro, 0));
     }
 
     [Fact]

@@ -306,7 +306,7 @@ internal sealed class TwoPeers
                 var final = new VoucherSigner(_payer.Identity.Wallet).Sign(replaced.Terms, replaced.GetFinalMicro(0, 0));
                 var decision = _payee.Receiving[id].Decide(new PayeeChannelCommands.Close(id, _payer.PayerId, final), _payee.PayerId);
                 PersistEvent(id.Value, decision);
-                PersistEvent(PayerChannelState.DecideClosed(replaced, ChannelRpc.ToStanding((PayeeChannelView)decision.Reply))!);
+                PersistEvent(PayerDepositRules.DecideClosed(replaced, ChannelRpc.ToStanding((PayeeChannelView)decision.Reply))!);
             }
         }
 

@@ -107,19 +107,6 @@ public class MeteringTests
         Assert.Equal(ErrorCodes.Conflict, Assert.IsType<VoucherRefused>(called.Decide(Meter("c", 0, total)).Reply).Code);
     }
 
-    [Fact]
-    public void Balance_wait_completes_when_the_balance_is_reached_or_the_channel_closes()
-    {
-        var wait = new MeteringCommands.AwaitBalance(ChannelPair.ChannelId, PayerId, Amount.MicroUsdc(100), TimeSpan.FromSeconds(1));
-        Assert.Null(Open.Decide(wait));
-        Assert.IsType<VoucherAccepted>(Do(Open, Take(100)).Decide(wait));
-        Assert.Equal(ErrorCodes.ChannelNotFound, Assert.IsType<VoucherRefused>((Open with { Phase = ChannelPhase.Closed }).Decide(wait)).Code);
-        Assert.Equal(
-            (ErrorCodes.PaymentInsufficient, 100UL),
-            (((VoucherRefused)Open.GetTimeoutReply(wait)).Code, ((VoucherRefused)Open.GetTimeoutReply(wait)).Required!.Value.MicroUnits)
-        );
-    }
-
     [Property(MaxTest = 300)]
     public Property Concurrent_streams_spend_the_sum_of_their_totals_and_never_exceed_the_vouchers() =>
         Prop.ForAll(

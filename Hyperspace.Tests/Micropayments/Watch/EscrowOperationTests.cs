@@ -31,7 +31,7 @@ public sealed partial class EscrowOperationTests(BaseChainFixture fixture) : ICl
 
         await RepeatAsync(() => buyer.DepositAsync(channel), 100_000, 0);
         await RepeatAsync(() => seller.Escrow.ClaimAsync([buyer.Sign(channel, 30_000)]), 100_000, 30_000);
-        await RepeatAsync(() => buyer.Escrow.DepositAsync(channel, Deposit, 150_000, NativeEscrow.NoExpiry), 150_000, 30_000);
+        await RepeatAsync(() => buyer.Escrow.DepositAsync(channel, Deposit, 150_000, uint.MaxValue), 150_000, 30_000);
         await RepeatAsync(() => seller.Escrow.CloseAsync(buyer.Sign(channel, 120_000) with { TotalMicro = 110_001 }, 1), 110_001, 110_001);
         await RepeatAsync(() => buyer.DepositAsync(channel), 110_001, 110_001);
         Assert.Equal((byBuyer, bySeller), (await buyer.CountTransactionsAsync(), await seller.CountTransactionsAsync()));
@@ -98,11 +98,7 @@ public sealed partial class EscrowOperationTests(BaseChainFixture fixture) : ICl
             terms.Payer = terms.AuthorizedSigner = ByteString.CopyFrom(stranger.Wallet.Address.Span);
             change?.Invoke(terms);
             await chain.MintAsync(stranger.Wallet.Address, Deposit);
-            var calls = new BatchCalls
-            {
-                Terms = terms,
-                Deposit = new BatchSigner(chain.Options, stranger.Wallet).SignDeposit(terms, 0, micro, NativeEscrow.NoExpiry),
-            };
+            var calls = new BatchCalls { Terms = terms, Deposit = new BatchSigner(chain.Options, stranger.Wallet).SignDeposit(terms, 0, micro, uint.MaxValue) };
             var reply = await _network
                 .Join(stranger.PeerId)
                 .CallUnaryAsync(seller.Identity.PeerId, RpcMethods.EscrowRelay, calls.ToByteArray(), HangGuard.Timeout);
@@ -118,7 +114,7 @@ public sealed partial class EscrowOperationTests(BaseChainFixture fixture) : ICl
         await using var seller = await StartAsync(chain, hasGas: true, configure: c => c with { Confirmations = 3 });
         var channel = await buyer.FundAsync(seller);
         await chain.MineAsync(3);
-        await CompleteAsync(() => buyer.Escrow.DepositAsync(channel, Deposit, Deposit + 1, NativeEscrow.NoExpiry));
+        await CompleteAsync(() => buyer.Escrow.DepositAsync(channel, Deposit, Deposit + 1, uint.MaxValue));
 
         var claim = seller.Escrow.ClaimAsync([buyer.Sign(channel, 30_000)]);
 

@@ -124,7 +124,7 @@ internal sealed class EscrowPeer(LocalChain chain) : IAsyncDisposable
         return EscrowTarget.FromTerms(terms, seller.Id);
     }
 
-    public Task<EscrowResult> DepositAsync(EscrowTarget channel) => Escrow.DepositAsync(channel, 0, Deposit, NativeEscrow.NoExpiry);
+    public Task<EscrowResult> DepositAsync(EscrowTarget channel) => Escrow.DepositAsync(channel, 0, Deposit, uint.MaxValue);
 
     /// <summary>Returns a new, funded channel that the seller's actors do not know.</summary>
     public async Task<EscrowTarget> FundAsync(EscrowPeer seller)

@@ -10,7 +10,7 @@ namespace Hyperspace.Tests.Micropayments.Channels.Model;
 /// </summary>
 public class ConservationTests(ITestOutputHelper output)
 {
-    private static readonly int Histories = Thorough.Of(100_000, 10_000);
+    private static readonly int Histories = Thorough.Of(5_000, 1_000);
 
     [Fact]
     public void Money_is_conserved_in_every_history()
@@ -31,7 +31,7 @@ public class ConservationTests(ITestOutputHelper output)
     {
         try
         {
-            new World(seed).Run(20 + (seed % 40));
+            new World(seed).Run(50 + (seed % 200));
         }
         catch (Exception e)
         {

@@ -10,13 +10,13 @@ internal sealed class Side<TState>(TState first, Func<TState, object, TState> ap
 {
     private readonly TState _first = first;
     private readonly List<object> _pending = [];
-    private readonly List<Action> _after = [];
+    private readonly List<(Action Then, Action? Crashed)> _after = [];
 
     public TState State { get; private set; } = first;
 
     public List<object> Journal { get; } = [];
 
-    public void Commit(object? evt, Action then)
+    public void Commit(object? evt, Action then, Action? crashed = null)
     {
         CommitLater(evt);
         if (_pending.Count == 0)
@@ -25,7 +25,7 @@ internal sealed class Side<TState>(TState first, Func<TState, object, TState> ap
         }
         else
         {
-            _after.Add(then);
+            _after.Add((then, crashed));
         }
     }
 
@@ -47,7 +47,7 @@ internal sealed class Side<TState>(TState first, Func<TState, object, TState> ap
 
         Journal.Add(_pending.Count == 1 ? _pending[0] : new ChannelBatch([.. _pending]));
         _pending.Clear();
-        List<Action> after = [.. _after];
+        List<Action> after = [.. _after.Select(callback => callback.Then)];
         _after.Clear();
         after.ForEach(then => then());
     }
@@ -55,6 +55,7 @@ internal sealed class Side<TState>(TState first, Func<TState, object, TState> ap
     public void Crash()
     {
         _pending.Clear();
+        _after.ForEach(callback => callback.Crashed?.Invoke());
         _after.Clear();
         State = Journal.Aggregate(_first, apply);
     }

@@ -1,164 +1,138 @@
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Tests.Micropayments.Channels.Model;
 
-/// <content>Opening, top-ups, closing, the chain, and the invariants.</content>
+/// <content>The payer's effects, the chain, and the invariants.</content>
 internal sealed partial class World
 {
-    private void Open()
+    /// <summary>Executes an effect at a random later step. The effect or its result can be lost.</summary>
+    private void Execute(PayerEffect effect, Action<object> complete)
     {
-        if (Payer is { IsOpen: false, Terms: not null })
+        void Fail() => complete(Lost);
+        void Return(object? result) => Post(() => complete(result ?? effect), Fail);
+        void Call(object request)
         {
-            _payer.Commit(null, CallOpen);
+            var response = Respond(request);
+            _payee.Commit(null, () => Return(response), Fail);
+            _payee.Commit(null, SubmitClose);
         }
+
+        Post(effect is PayerEffect.Call call ? () => Call(call.Request) : () => Return(Execute(effect)), Fail);
     }
 
-    private void CallOpen()
+    private object? Execute(PayerEffect effect)
     {
-        if (_onChain)
+        _forced |= effect is PayerEffect.Withdraw;
+        return effect switch
         {
-            _chain.Send(new EscrowModel.Transaction("open", EscrowModel.Kind.Open, Payer.DepositMicro));
-            _chain.Mine(_random);
-        }
+            // A history has one channel.
+            PayerEffect.Plan when !Payer.EarlierChannels.IsEmpty => Lost,
+            PayerEffect.Plan { State: { Funded: true } state } => new DepositPlan(_terms, state.DepositMicro, (ulong)_random.Next(200, 400)),
+            PayerEffect.Plan => new DepositPlan(_terms, 0, _terms.DepositMicro, AwaitsConfirmations: _random.Next(2) == 0),
+            PayerEffect.Deposit e => Transact(
+                $"deposit-{e.ToMicro}",
+                e.FromMicro == 0 ? EscrowModel.Kind.Open : EscrowModel.Kind.TopUp,
+                e.ToMicro - e.FromMicro
+            ),
+            PayerEffect.Withdraw e => Transact($"reclaim-{e.IsStart}-{e.Attempt}", e.IsStart ? EscrowModel.Kind.RequestClose : EscrowModel.Kind.Withdraw, 0),
+            PayerEffect.ReadEscrow => _chain.ReadConfirmed(),
+            _ => null,
+        };
+    }
 
-        if (_isBatch)
+    private EscrowResult Transact(string intent, EscrowModel.Kind kind, ulong micro)
+    {
+        _chain.Send(new(intent, kind, micro));
+        if (_isCalm || _random.Next(3) > 0)
         {
+            _chain.Mine(_random);
             _chain.Confirm();
         }
 
-        _network.Add(() =>
+        return _chain.HasReverted(intent) ? EscrowResult.Failed("reverted")
+            : _chain.IsFinal(intent) ? new(null)
+            : EscrowResult.Pending("pending");
+    }
+
+    private object Respond(object request)
+    {
+        switch (_hasVanished ? null : request)
         {
-            object? opened =
-                Payee.Terms is not null ? null
-                : _isBatch
-                    ? _chain.Read() is { } held ? new PayeeChannelEvents.Opened(_payerId, BatchTerms, OnChain: true, (ulong)held.Deposit)
-                        : null
-                : _onChain
-                    ? Payee
-                        .Decide(
-                            new PayeeChannelCommands.OpenOnChain(_channelId, ChannelPair.Terms.ChainId, ChannelDomain.Native),
-                            ChannelPair.PayeeTerms,
-                            _chain.Read()
-                        )
-                        .Event
-                : new PayeeChannelEvents.Opened(_payerId, ChannelPair.Terms);
-            _payee.Commit(opened, () => _network.Add(() =>
+            case ChannelTermsQuery query:
+                OpenWith(query.Channels?.Opening);
+                return new ChannelTermsReply
                 {
-                    if (Payee is { Terms: not null, Phase: ChannelPhase.Open } && Payer is { IsOpen: false, Terms: not null })
-                    {
-                        _payer.Commit(new PayerChannelEvents.Confirmed(), () => { });
-                    }
-                }));
-        });
-    }
-
-    private void TopUp()
-    {
-        var to = Payer.ToppingUpMicro > 0 ? Payer.ToppingUpMicro : Payer.DepositMicro + (ulong)_random.Next(1, 300);
-        if (
-            Payer is { Funded: true, IsOpen: true }
-            && Payer.Decide(new DepositPlan(Payer.Terms!, Payer.DepositMicro, to - Payer.DepositMicro), 0) is { } planned
-        )
-        {
-            _payer.Commit(planned, SendTopUp);
-            return;
-        }
-
-        var (begun, refusal) = Payer.Decide(new PayerChannelCommands.TopUp(ChannelPair.Key, to));
-        if (refusal is null)
-        {
-            _payer.Commit(begun, SendTopUp);
+                    Credit = new() { RoomMicro = _onChain || !Payer.EarlierChannels.IsEmpty ? 0 : Tokens },
+                    Requests = { query.Channels?.Requests.Select(Respond).Cast<ChannelStanding>() ?? [] },
+                };
+            case ChannelQuery { RequestId: var id }:
+                return Standing(id.Length == 0 ? Payee.ToView() : Apply(Payee.Decide(new PayeeChannelCommands.Resolve(_channelId, _payerId, id))));
+            case OpenChannel open:
+                Open(open.Funded);
+                return ToReply(Payee.ToView());
+            case TopUpChannel topUp:
+                Apply(Payee.Observe(_chain.Read()));
+                return ToReply(Apply(Payee.Decide(new PayeeChannelCommands.TopUp(_channelId, _payerId, topUp.DepositMicro))));
+            case CloseChannel close:
+                var command = new PayeeChannelCommands.Close(_channelId, _payerId, close.Voucher) { CallRefundsMicro = close.CallRefundsMicro };
+                return ToReply(Apply(Payee.Decide(command, new("payee"))));
+            default:
+                return Lost;
         }
     }
 
-    private void SendTopUp()
+    private object Apply(PayeeDecision decision)
     {
-        var to = Payer.ToppingUpMicro;
-        if (to == 0)
-        {
-            return;
-        }
+        _payee.CommitLater(decision.Event);
+        return decision.Reply;
+    }
 
-        if (_chain.HasReverted($"top-up-{to}"))
-        {
-            _payer.Commit(new PayerChannelEvents.TopUpEnded(Payer.DepositMicro), () => { });
-            return;
-        }
+    private ChannelReply ToReply(object reply) =>
+        reply is VoucherRefused refused
+            ? new() { RefusedCode = refused.Code, Standing = Standing(refused.Channel!) }
+            : new() { RefusedCode = (reply as Refusal)?.Code ?? "", Standing = Standing(reply) };
 
-        if (_onChain)
-        {
-            _chain.Send(new EscrowModel.Transaction($"top-up-{to}", EscrowModel.Kind.TopUp, to - Payer.DepositMicro));
-        }
+    private void OpenWith(OpenChannel? opening) =>
+        _payee.CommitLater(opening is not null && Payee.Terms is null ? new PayeeChannelEvents.Opened(_payerId, _terms) : null);
 
-        _network.Add(() =>
+    private void Open(bool isFunded) =>
+        _payee.CommitLater(
+            Payee.Terms is null ? new PayeeChannelEvents.Opened(_payerId, _terms, isFunded, _terms.DepositMicro)
+            : Payee.OnChain || !isFunded ? null
+            : Payee.Observe(_chain.Read()).Event
+        );
+
+    private void Close() => _payer.Send(new PayerChannelCommands.Close(ChannelPair.Key));
+
+    /// <summary>Continues the history without the payee, whose transactions can still be mined. The payer keeps crashing, and the chain reorganizes.</summary>
+    private void ReclaimFromVanishedPayee()
+    {
+        _hasVanished = true;
+        DrainPendingWork();
+        for (var round = 0; round < 200 && Payer.HasDeposit; round++)
         {
-            if (_onChain)
+            _chain.Reorganise(_random);
+            _chain.Confirm();
+            _payer.Wait(TimeSpan.FromMinutes(6));
+            Deliver();
+            if (_random.Next(8) == 0)
             {
-                _payee.Commit(Payee.Observe(_chain.Read()).Event, () => { });
+                _payer.Restart(completesWrite: _random.Next(2) == 0);
             }
 
-            var decision = Payee.Decide(new PayeeChannelCommands.TopUp(_channelId, _payerId, to));
-            _payee.Commit(decision.Event, () => _network.Add(() =>
-                {
-                    // On chain, a refusal may reflect the state before the transaction was mined, so the payer retries.
-                    if (Payer.ToppingUpMicro == to && decision.Reply is PayeeChannelView view && view.Deposit.MicroUnits >= to)
-                    {
-                        _payer.Commit(new PayerChannelEvents.TopUpEnded(to), () => { });
-                    }
-                }));
-        });
-    }
-
-    private void Close()
-    {
-        var (begun, refusal) = Payer.Decide(new PayerChannelCommands.Close(ChannelPair.Key));
-        if (refusal is null)
-        {
-            _payer.Commit(begun, () => { });
-            _payer.Commit(null, SendClose);
-        }
-    }
-
-    private void SendClose()
-    {
-        if (Payer is not { IsClosing: true, InFlight.IsEmpty: true })
-        {
-            return;
+            DrainPendingWork();
+            _chain.Confirm();
         }
 
-        var (final, refunds) = (Payer.GetFinalMicro(0), Payer.CallRefundsMicro);
-        _network.Add(() =>
-        {
-            var decision = Payee.Decide(new PayeeChannelCommands.Close(_channelId, _payerId, Signed(final)) { CallRefundsMicro = refunds }, new("payee"));
-            if (decision.Reply is VoucherRefused { Required: { } required, Channel: { } standing })
-            {
-                refunds = standing.CallRefunds.MicroUnits;
-                final = Payer.GetFinalMicro(required.MicroUnits, refunds);
-                decision = Payee.Decide(new PayeeChannelCommands.Close(_channelId, _payerId, Signed(final)) { CallRefundsMicro = refunds }, new("payee"));
-            }
-
-            _payee.Commit(decision.Event, () =>
-            {
-                SubmitClose();
-                if (decision.Reply is PayeeChannelView view)
-                {
-                    _network.Add(() => OnClosed(view));
-                }
-            });
-        });
-    }
-
-    private void OnClosed(PayeeChannelView view)
-    {
-        if (_onChain)
-        {
-            Reclaim(TimeSpan.MaxValue);
-        }
-        else if (Payer is { IsClosing: true, InFlight.IsEmpty: true } && Payer.DecideClosed(Standing(view)) is { } closed)
-        {
-            _payer.Commit(closed, () => { });
-        }
+        var chain = _chain.Now;
+        Assert.False(Payer.HasDeposit, "The deposit is locked for ever");
+        Assert.Equal((Tokens - chain.Settled, chain.Settled, 0UL), (chain.Payer, chain.Payee, chain.Held));
+        Assert.Equal(chain.Opened ? [(chain.Deposited, chain.Settled)] : [], Payer.EarlierChannels.Select(c => (c.DepositMicro, c.SettledMicro)));
+        Assert.True(chain.Settled <= _payer.SignedMicro, "More was settled than signed");
+        Assert.Empty(Payer.InFlight);
     }
 
     private void SubmitClose()
@@ -185,7 +159,7 @@ internal sealed partial class World
             case 5 or 6:
                 Watch();
                 break;
-            case 7 when Payer.IsOpen && _random.Next(4) == 0:
+            case 7 when Payer is { IsOpen: true, Funded: true } && _random.Next(4) == 0:
                 _forced = true;
                 _chain.Send(new EscrowModel.Transaction("request-close", EscrowModel.Kind.RequestClose, 0));
                 break;
@@ -200,7 +174,7 @@ internal sealed partial class World
     /// <summary>Makes the payee poll the escrow. If the payer has requested a close, the payee settles its highest voucher.</summary>
     private void Watch()
     {
-        if (Payee.Terms is null)
+        if (!Payee.OnChain || _hasVanished)
         {
             return;
         }
@@ -224,15 +198,19 @@ internal sealed partial class World
     /// <summary>Delivers all messages, mines all transactions and closes the channel.</summary>
     private void Quiesce()
     {
+        _isCalm = true;
         for (var round = 0; round < 12 && !IsOver; round++)
         {
             DrainPendingWork();
-            Open();
+            _payer.Wait(TimeSpan.FromSeconds(31));
+            if (Payer is { Terms: not null, IsOpen: false })
+            {
+                Pay();
+            }
+
             DrainPendingWork();
-            SendTopUp();
             AskAll();
             DrainPendingWork();
-            SendTopUp();
             while (_running.Count > 0)
             {
                 EndRun();
@@ -243,7 +221,7 @@ internal sealed partial class World
 
             DrainPendingWork();
             Close();
-            SendClose();
+
             DrainPendingWork();
             if (_forced && round > 0)
             {
@@ -265,6 +243,7 @@ internal sealed partial class World
         DrainPendingWork();
         QueryRefunds();
         DrainPendingWork();
+        Assert.True(_forced || _payer.Unanswered == 0, "A command never received a reply");
         Assert.True(
             IsOver || Payee.Terms is null,
             $"The channel did not close: {_chain.Now}, payer {Payer with { Requests = new() }}, payee {Payee with { Requests = new() }}"
@@ -294,12 +273,14 @@ internal sealed partial class World
 
             _payer.Write();
             _payee.Write();
-        } while (_network.Count > 0 || !_chain.IsQuiet);
+        } while (_network.Count > 0 || _payer.IsWriting || !_chain.IsQuiet);
     }
 
     private void Check()
     {
-        Assert.True(Payee.AcceptedMicro <= SignedEver, "The payee holds more than was ever signed");
+        Assert.Equal(0, Payer.Contradictions);
+        Assert.True(_payer.CountedMicro >= (long)_servedMicro, "Spending escaped the daily limit");
+        Assert.True(Payee.AcceptedMicro <= _payer.SignedMicro, "The payee holds more than was ever signed");
         Assert.True(Payee.SpentMicro <= Payee.AcceptedMicro, "More was spent than accepted");
 
         // This must also hold right after a crash, because a payment is journaled before its call is served.
@@ -308,7 +289,7 @@ internal sealed partial class World
         {
             var chain = _chain.Now;
             Assert.Equal(Tokens, chain.Payer + chain.Payee + chain.Held);
-            Assert.True(chain.Settled <= SignedEver, "More was settled than signed");
+            Assert.True(chain.Settled <= _payer.SignedMicro, "More was settled than signed");
             Assert.True(chain.Settled <= chain.Deposit, "More was settled than deposited");
         }
         else
@@ -324,9 +305,6 @@ internal sealed partial class World
             );
         }
     }
-
-    /// <summary>The highest voucher amount that the payer's journal has recorded for this channel.</summary>
-    private ulong SignedEver => Payer.EarlierChannels.IsEmpty ? Payer.SignedMicro : Payer.EarlierChannels[^1].SignedMicro;
 
     private void CheckEnd()
     {
@@ -350,11 +328,11 @@ internal sealed partial class World
             var closed = Assert.Single(Payer.EarlierChannels);
             Assert.Equal((Payee.SpentMicro, Payee.SpentMicro, deposited), (closed.SettledMicro, closed.AcceptedMicro, closed.DepositMicro));
             Assert.Equal(Payee.CallRefundsMicro, closed.CallRefundsMicro);
-            Assert.Equal(Payee.SpentMicro, _resolvedByPayer.Keys.Aggregate(0UL, (sum, requestId) => sum + Payer.GetOutcome(requestId)!.Cost.MicroUnits));
+            Assert.Equal(Payee.SpentMicro, Payer.Requests.OldestFirst.Aggregate(0UL, (sum, paid) => sum + Payer.GetOutcome(paid.Key)!.Cost.MicroUnits));
             Assert.Equal(Payee.SettledMicro, closed.SettledMicro);
-            foreach (var (requestId, accepted) in _resolvedByPayer)
+            foreach (var (requestId, paid) in Payer.Requests.OldestFirst)
             {
-                Assert.Equal(accepted, Payee.Requests.TryGet(requestId, out var request) && !request.IsVoided);
+                Assert.Equal(paid.Accepted, Payee.Requests.TryGet(requestId, out var request) && !request.IsVoided);
             }
         }
     }

@@ -12,58 +12,37 @@ internal sealed partial class World
 {
     private readonly List<StreamAtPayee> _streams = [];
 
-    private void BeginStream()
-    {
-        var price = (ulong)_random.Next(1, 200);
-        if (!Payer.IsOpen || Payer.Decide(ChannelPair.Pay($"s{_requests++}", price)) is not PayDecision.Issue { Event: var issued })
+    private void BeginStream() => SendVoucher(ChannelPair.Pay($"s{_requests++}", (ulong)_random.Next(1, 200)) with { IsStream = true }, (signed, isAccepted) =>
         {
-            return;
-        }
-
-        _payer.Commit(issued, () => _network.Add(() =>
+            var stream = new StreamAtPayee(signed.RequestId) { LimitMicro = signed.Price.MicroUnits };
+            _streams.Add(stream);
+            if (!isAccepted)
             {
-                var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(_channelId, _payerId, Signed(issued.CumulativeMicro)));
-                _payee.Commit(decision.Event, () =>
-                {
-                    if (decision.Reply is VoucherAccepted)
-                    {
-                        _streams.Add(new StreamAtPayee(issued.RequestId) { LimitMicro = price });
-                    }
-                    else
-                    {
-                        _network.Add(() => EndStream(issued.RequestId, 0));
-                    }
-                });
-            }));
-    }
+                End(stream);
+            }
+        });
 
     /// <summary>Makes the payer raise the cost limit of a stream that it is still reading.</summary>
     private void Raise()
     {
-        if (Payer.InFlight.Keys.FirstOrDefault(id => id.StartsWith('s')) is not { } id)
+        var id = Payer.InFlight.Keys.Where(id => id.StartsWith('s')).Min() ?? "none";
+        SendVoucher(new MeteringCommands.Raise(ChannelPair.Key, id, Amount.MicroUsdc((ulong)_random.Next(1, 200))), (signed, isAccepted) =>
         {
-            return;
-        }
-
-        var (raised, _) = Payer.Decide(new MeteringCommands.Raise(ChannelPair.Key, id, Amount.MicroUsdc((ulong)_random.Next(1, 100))));
-        if (raised is null)
-        {
-            return;
-        }
-
-        var limit = Payer.InFlight[id].PriceMicro + raised.ByMicro;
-        _payer.Commit(raised, () => _network.Add(() =>
+            if (isAccepted && _streams.Find(stream => stream.Id == id) is { } running)
             {
-                var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(_channelId, _payerId, Signed(raised.CumulativeMicro)));
-                _payee.Commit(decision.Event, () =>
-                {
-                    if (decision.Reply is VoucherAccepted && _streams.Find(stream => stream.Id == id) is { } running)
-                    {
-                        running.LimitMicro = Math.Max(running.LimitMicro, limit);
-                    }
-                });
-            }));
+                running.LimitMicro = Math.Max(running.LimitMicro, signed.Price.MicroUnits);
+            }
+        });
     }
+
+    private void SendVoucher(IPayerChannelMessage sign, Action<VoucherSigned, bool> atPayee) => _payer.Send(sign, reply => Post(() =>
+            {
+                if (reply is VoucherSigned signed)
+                {
+                    var decision = Payee.Decide(new PayeeChannelCommands.AddToBalance(_channelId, _payerId, signed.Voucher));
+                    _payee.Commit(decision.Event, () => atPayee(signed, decision.Reply is VoucherAccepted));
+                }
+            }));
 
     /// <summary>Delivers a sent voucher without its request, so that the payee's balance grows before the request arrives.</summary>
     private void TakeEarly()
@@ -120,16 +99,7 @@ internal sealed partial class World
     private void End(StreamAtPayee stream)
     {
         _streams.Remove(stream);
-        _network.Add(() => EndStream(stream.Id, stream.CostMicro));
-    }
-
-    private void EndStream(string id, ulong costMicro)
-    {
-        if (Payer.Resolve(new MeteringCommands.EndStream(ChannelPair.Key, id, Amount.MicroUsdc(costMicro))) is { } resolved)
-        {
-            _resolvedByPayer[id] = resolved.Accepted;
-            _payer.CommitLater(resolved);
-        }
+        Post(() => _payer.Send(new MeteringCommands.EndStream(ChannelPair.Key, stream.Id, Amount.MicroUsdc(stream.CostMicro))));
     }
 
     /// <summary>The payee's state for one stream.</summary>

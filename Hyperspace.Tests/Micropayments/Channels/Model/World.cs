@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Wire;
@@ -7,7 +8,8 @@ using Hyperspace.Contracts.Wire;
 namespace Hyperspace.Tests.Micropayments.Channels.Model;
 
 /// <summary>
-/// Simulates a payer, a payee, the network and the chain for the lifetime of one channel. Both sides run the production decision logic. Only signature
+/// Simulates a payer, a payee, the network and the chain for the lifetime of one channel. The payer is the production state machine,
+/// and the payee runs the production decisions. Only signature
 /// verification is replaced, by a cheap check that forged vouchers fail.
 /// </summary>
 internal sealed partial class World
@@ -15,40 +17,67 @@ internal sealed partial class World
     private const ulong Tokens = 10_000;
     private static readonly ByteString Good = ByteString.CopyFromUtf8("signed");
 
+    private static readonly Refusal Lost = new(ErrorCodes.PeerUnreachable, "lost");
+
+    private static readonly ChannelTerms BatchTerms = new(ChannelPair.Terms)
+    {
+        Domain = (uint)ChannelDomain.Batch,
+        Receiver = ChannelPair.Terms.Payee,
+        AuthorizedSigner = ChannelPair.Terms.Payer,
+        WithdrawDelaySeconds = 900,
+    };
+
     private readonly Random _random;
     private readonly bool _onChain;
     private readonly bool _isBatch;
     private readonly ChannelId _channelId;
     private readonly ByteString _id;
-    private readonly PayerId _payerId;
+    private readonly PayerId _payerId = ChannelPair.PayerId;
     private readonly EscrowModel _chain;
-    private readonly List<Action> _network = [];
+    private readonly ChannelTerms _terms;
+    private readonly List<(Action Deliver, Action? Lose)> _network = [];
     private readonly List<PayeeChannelCommands.Accept> _sent = [];
     private readonly HashSet<string> _served = [];
     private readonly List<PayeeChannelCommands.Accept> _running = [];
     private readonly List<CallRefund> _refunds = [];
-    private readonly Dictionary<string, bool> _resolvedByPayer = [];
-    private readonly Side<PayerChannelState> _payer;
+    private readonly SimulatedPayer _payer;
     private readonly Side<PayeeChannelState> _payee;
     private int _requests;
     private ulong _servedMicro;
     private bool _forced;
+    private bool _isCalm;
+    private bool _hasVanished;
 
     public World(int seed)
     {
         _random = new Random(seed);
         _onChain = _random.Next(2) == 0;
         _isBatch = _onChain && _random.Next(2) == 0;
-        var terms = _isBatch ? BatchTerms : ChannelPair.Terms;
+        var terms = _terms = _isBatch ? BatchTerms : ChannelPair.Terms;
         _id = ByteString.CopyFrom(ChannelIds.Compute(terms));
         _channelId = ChannelIds.ToId(_id.Span);
-        _payerId = _onChain && !_isBatch ? ChannelIds.GetPayerId(terms.ChainId, terms.Payer.Span) : ChannelPair.PayerId;
         _chain = new EscrowModel(Tokens, terms.Payer.Memory, ChannelPair.PayeeTerms.Payee.Memory, ChannelPair.PayeeTerms.Token.Memory, _isBatch);
-        _payer = new(new PayerChannelState(ChannelPair.Key) { Window = _random.Next(1, 9) }, (state, e) => state.Apply(e));
         _payee = new(new PayeeChannelState(_channelId, (_, _) => voucher => voucher.Signature.Equals(Good) && voucher.ChannelId.Equals(_id)), (state, e) =>
             state.Apply(e)
         );
-        _payer.Commit(new PayerChannelEvents.Proposed(ChannelPair.Payee.PeerId.ToString(), terms, _onChain), () => { });
+
+        // Proposing verifies a real identity binding, which is slow, so most histories start after it.
+        var first = new PayerChannelState(ChannelPair.Key) { Window = _random.Next(1, 9) };
+        var proposed = first.Apply(new PayerChannelEvents.Proposed(first.Payee, terms, _onChain, _onChain ? 1UL : 0));
+        var (isNew, isOnCredit) = (_random.Next(8) == 0, !_onChain || _random.Next(2) == 0);
+        if (!isNew && isOnCredit)
+        {
+            proposed = proposed.Apply(_onChain ? proposed.DecideStartOnCredit() : new PayerChannelEvents.Confirmed());
+            Open(isFunded: false);
+            _payee.Write();
+        }
+
+        _payer = new(isNew ? first : proposed, _onChain, Signed, Execute);
+        _payer.Restart();
+        if (isNew)
+        {
+            Pay();
+        }
     }
 
     private PayerChannelState Payer => _payer.State;
@@ -76,37 +105,34 @@ internal sealed partial class World
 
     private void Step()
     {
-        switch (_random.Next(34))
+        switch (_random.Next(56))
         {
-            case < 5:
+            case < 5 when Payer.IsOpen:
                 Pay();
                 break;
-            case < 10:
+            case < 10 or >= 42:
                 Deliver();
                 break;
             case 10 when _network.Count > 0:
-                _network.RemoveAt(_random.Next(_network.Count));
+                Deliver(isLost: true);
                 break;
             case 11 when _sent.Count > 0:
                 var again = _sent[_random.Next(_sent.Count)];
-                _network.Add(() => Accept(again));
+                Post(() => Accept(again));
                 break;
             case 12:
                 AskAll();
                 break;
             case 13:
-                _payer.Crash();
-                _network.Clear();
-                Open();
-                AskAll();
+                _payer.Restart(completesWrite: _random.Next(2) == 0);
                 break;
             case 14:
                 CrashPayee();
                 break;
-            case 15 or 16:
+            case 15 or 16 or 34 or 35 or 36 or 37:
                 _payer.Write();
                 break;
-            case 17 or 18:
+            case 17 or 18 or 38 or 39:
                 _payee.Write();
                 break;
             case 19:
@@ -116,7 +142,7 @@ internal sealed partial class World
                 TakeEarly();
                 break;
             case 21 when _random.Next(3) == 0:
-                TopUp();
+                _payer.Send(new PayerChannelCommands.TopUp(ChannelPair.Key, Payer.DepositMicro + (ulong)_random.Next(1, 300)));
                 break;
             case 22 when _random.Next(6) == 0:
                 Close();
@@ -129,12 +155,12 @@ internal sealed partial class World
                 break;
             case 26 when _refunds.Count > 0:
                 var refund = _refunds[_random.Next(_refunds.Count)];
-                _network.Add(() => ApplyRefund(refund));
+                Post(() => ApplyRefund(refund));
                 break;
             case 27:
                 QueryRefunds();
                 break;
-            case 28:
+            case 28 when Payer.IsOpen:
                 BeginStream();
                 break;
             case 29:
@@ -147,41 +173,35 @@ internal sealed partial class World
                 EndStream();
                 break;
             default:
-                Open();
+                _payer.Wait(TimeSpan.FromSeconds(_random.NextDouble() * 8));
                 break;
         }
     }
 
-    private void Pay()
-    {
-        var price = (ulong)_random.Next(1, 200);
-        if (!Payer.IsOpen || Payer.Decide(ChannelPair.Pay($"r{_requests++}", price)) is not PayDecision.Issue issue)
+    private void Pay() => _payer.Send(ChannelPair.Pay($"r{_requests++}", (ulong)_random.Next(1, 200)) with { CanCarryOpening = _random.Next(2) == 0 }, reply =>
         {
-            return;
-        }
-
-        _payer.Commit(issue.Event, () =>
-        {
-            var accept = new PayeeChannelCommands.Accept(
-                _channelId,
-                _payerId,
-                issue.Event.RequestId,
-                Signed(issue.Event.CumulativeMicro),
-                Amount.MicroUsdc(price)
-            );
-            _sent.Add(accept);
-            _network.Add(() => Accept(accept));
+            if (reply is VoucherSigned signed)
+            {
+                var accept = new PayeeChannelCommands.Accept(_channelId, _payerId, signed.RequestId, signed.Voucher, signed.Price);
+                _sent.Add(accept);
+                Post(() =>
+                {
+                    OpenWith(signed.Opening);
+                    Accept(accept);
+                });
+            }
         });
-    }
 
-    private void Deliver()
+    private void Post(Action deliver, Action? lose = null) => _network.Add((deliver, lose));
+
+    private void Deliver(bool isLost = false)
     {
         if (_network.Count > 0)
         {
             var index = _random.Next(_network.Count);
             var message = _network[index];
             _network.RemoveAt(index);
-            message();
+            (isLost ? message.Lose : message.Deliver)?.Invoke();
         }
     }
 
@@ -196,18 +216,14 @@ internal sealed partial class World
                 _running.Add(accept);
             }
 
-            _network.Add(() => Report(accept.RequestId, decision.Reply is VoucherAccepted));
+            Post(() => Report(accept.RequestId, decision.Reply is VoucherAccepted));
         });
     }
 
     private void Report(string requestId, bool accepted)
     {
         // A refusal may refer to an older duplicate of the call, so only the payee's status can resolve the payment as refused.
-        if (accepted && Payer.Resolve(requestId, accepted: true) is { } resolved)
-        {
-            _resolvedByPayer[requestId] = true;
-            _payer.CommitLater(resolved);
-        }
+        _payer.Send(new PayerChannelCommands.ReportOutcome(ChannelPair.Key, requestId, accepted ? PaymentOutcome.Accepted : PaymentOutcome.Unknown));
     }
 
     private void Serve(string requestId, ulong priceMicro)
@@ -216,36 +232,9 @@ internal sealed partial class World
         _servedMicro += priceMicro;
     }
 
-    private void AskAll()
-    {
-        foreach (var requestId in Payer.InFlight.Keys)
-        {
-            _network.Add(() => Ask(requestId));
-        }
-    }
+    private void AskAll() => Payer.InFlight.Keys.Order().ToList().ForEach(Ask);
 
-    private void Ask(string requestId)
-    {
-        var decision = Payee.Decide(new PayeeChannelCommands.Resolve(_channelId, _payerId, requestId));
-        if (decision.Reply is PayeeChannelView view)
-        {
-            _payee.Commit(decision.Event, () => _network.Add(() => OnStatus(requestId, Standing(view))));
-        }
-    }
-
-    private void OnStatus(string requestId, ChannelStanding standing)
-    {
-        if (Payer.Resolve(requestId, standing) is { } resolved)
-        {
-            Assert.Equal(0UL, resolved.HeldMicro);
-            _payer.Commit(resolved, () => _resolvedByPayer[requestId] = resolved.Accepted);
-        }
-
-        if (!standing.RequestRefund.IsEmpty)
-        {
-            ApplyRefund(CallRefund.Parser.ParseFrom(standing.RequestRefund));
-        }
-    }
+    private void Ask(string requestId) => _payer.Send(new PayerChannelCommands.Resolve(ChannelPair.Key, requestId));
 
     /// <summary>Ends a running call, which is either served, or fails and is refunded.</summary>
     private void EndRun()
@@ -277,7 +266,7 @@ internal sealed partial class World
             if (decision.Reply is CallRefunded)
             {
                 _refunds.Add(refund);
-                _network.Add(() => ApplyRefund(refund));
+                Post(() => ApplyRefund(refund));
             }
         });
     }
@@ -290,16 +279,10 @@ internal sealed partial class World
         _streams.Clear();
     }
 
-    private void ApplyRefund(CallRefund refund) => _payer.Commit(Payer.Decide(refund, refund.ToByteString(), null), () => { });
+    private void ApplyRefund(CallRefund refund) => _payer.Send(new PayerChannelCommands.ApplyRefund(ChannelPair.Key, refund.RequestId, refund.ToByteArray()));
 
     /// <summary>Queries the payee for refunds, as sessions do for calls with an unknown outcome.</summary>
-    private void QueryRefunds()
-    {
-        foreach (var requestId in _resolvedByPayer.Keys.Where(Payer.MayBeRefunded).ToList())
-        {
-            _network.Add(() => Ask(requestId));
-        }
-    }
+    private void QueryRefunds() => Payer.Requests.OldestFirst.Select(r => r.Key).Where(Payer.MayBeRefunded).ToList().ForEach(Ask);
 
     /// <summary>Asserts that vouchers that the payer did not sign, or that another peer sends, change nothing.</summary>
     private void Forge()
@@ -318,5 +301,5 @@ internal sealed partial class World
             Signature = Good,
         };
 
-    private static ChannelStanding Standing(PayeeChannelView view) => ChannelRpc.ToStanding(view);
+    private ChannelStanding Standing(object reply) => reply is PayeeChannelView view ? ChannelRpc.ToStanding(view) : new() { ChannelId = _id };
 }

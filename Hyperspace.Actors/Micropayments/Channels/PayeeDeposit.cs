@@ -1,0 +1,286 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Money;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>The deposit of one incoming channel: opening, top-ups, escrow reads, claims, closing and payouts. Runs inside the channel's actor.</summary>
+internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, IReadOnlyActorRegistry registry)
+{
+    private static readonly TimeSpan PayoutWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PayoutPollInterval = TimeSpan.FromSeconds(1);
+
+    private Flow _closing = Flow.Completed;
+    private Flow _closeAttempt = Flow.Completed;
+    private Flow _forwarding = Flow.Completed;
+    private long _startedReads;
+    private (long Number, ulong At, EscrowChannel? Escrow) _newest;
+
+    // Shared by concurrent first vouchers, which all carry the same opening.
+    private Task<Refusal?>? _openingQuota;
+
+    /// <summary>The current time, in Unix seconds.</summary>
+    public ulong Now => (ulong)payee.Time.GetUtcNow().ToUnixTimeSeconds();
+
+    public bool IsIdle => _closeAttempt.IsCompleted && State.Escrow.PayoutDueMicro == 0;
+
+    private ChannelMachine<PayeeChannelState> Machine => actor.Machine;
+
+    private PayeeChannelState State => Machine.State;
+
+    private bool IsCloseDue => State is { Phase: ChannelPhase.Closing, OnChain: true, CloseError: null };
+
+    /// <summary>Starts the background work that the state calls for.</summary>
+    public void Advance()
+    {
+        _closing = _closing.IsCompleted && IsCloseDue ? CloseAsync() : _closing;
+        _forwarding = _forwarding.IsCompleted && State.Escrow.PayoutDueMicro > 0 ? ForwardAsync() : _forwarding;
+    }
+
+    public async Flow<object> OpenAsync(PayeeChannelCommands.Open open)
+    {
+        var isNew = State.Terms is null && ChannelIds.AreWellFormed(open.Terms);
+        var allowance = isNew && open.IsDepositPending ? ChannelListActor.GetStrangerAllowanceAsync(open.PayerPeerId.Value, payee.Quotas, registry) : null;
+        if (allowance is not null && await actor.AwaitAsync(allowance, _ => 0UL) < open.Terms.DepositMicro)
+        {
+            // A stream that started anyway could exhaust the allowance before the deposit is final.
+            return new Refusal(ErrorCodes.ChannelRefused, "Today's credit allowance does not cover the deposit. Open the channel once the deposit is final.");
+        }
+
+        var isAnnounced = open.RequiresEscrow && open.Terms.Equals(State.Terms) && (!State.OnChain || State.DepositMicro < open.Terms.DepositMicro);
+        var reply = await OpenAsync(
+            isNew || isAnnounced ? open.Terms : null,
+            escrow => State.Decide(open, payee.GetMatchingTerms(open.Terms), escrow),
+            open.MustBeFirst
+        );
+        return open.RequiresEscrow && reply is PayeeChannelView { OnChain: false }
+            ? new Refusal(ErrorCodes.ChannelRefused, PayeeChannelState.NotInEscrow)
+            : reply;
+    }
+
+    public async Flow<object> OpenAsync(PayeeChannelCommands.OpenBatch open) =>
+        State.Validate(open, payee.GetMatchingTerms(open.Terms))
+        ?? await OpenAsync(open.Terms, escrow => State.Decide(open, payee.GetMatchingTerms(open.Terms), escrow));
+
+    public async Flow<object> OpenAsync(PayeeChannelCommands.OpenOnChain open)
+    {
+        // A batch channel cannot be opened from its ID alone, because the escrow does not store the channel's configuration.
+        var contract = payee.Escrows.All.FirstOrDefault(e => e.Chain.ChainId == open.ChainId && e.Domain == open.Domain && e.Domain != ChannelDomain.Batch);
+        if (contract is null || !ChannelIds.IsValidId(open.ChannelId.Value))
+        {
+            return new Refusal(ErrorCodes.ChannelRefused, $"This peer does not accept that type of channel on chain {open.ChainId}.");
+        }
+
+        var offer = payee.GetOffer(contract);
+        var terms = new ChannelTerms
+        {
+            ChainId = open.ChainId,
+            Escrow = offer.Escrow,
+            Token = offer.Token,
+            Domain = offer.Domain,
+        };
+        return await OpenAsync(State.Terms is null ? terms : null, escrow => State.Decide(open, offer, escrow));
+    }
+
+    public async Flow<object> TopUpAsync(PayeeChannelCommands.TopUp topUp)
+    {
+        var refusal =
+            State.OnChain && topUp.DepositMicro > State.DepositMicro ? await ObserveAsync(State.Terms)
+            : State.Decide(topUp).Event is not null ? await AdmitAsync(topUp.PayerId, State.ToAmount(topUp.DepositMicro))
+            : null;
+        return refusal ?? await actor.ReplyAsync(State.Decide(topUp));
+    }
+
+    public async Flow<object> RefreshAsync() => await ObserveAsync(State.Terms) ?? await GetAsync();
+
+    public async Flow<object> EndClaimAsync(EarningsCommands.EndClaim end)
+    {
+        if (end.Refusal is null)
+        {
+            return await ObserveAsync(State.Terms, (escrow, at) => State.ObserveClaimed(escrow, end.TransactionHash, at)) ?? await GetAsync();
+        }
+
+        // The error of a pending operation is not persisted, because the operation is repeated for as long as the problem lasts.
+        Update(State.Escrow with { Error = end.Refusal.Message });
+        var hasFailed = end.Refusal.Code == ErrorCodes.ChannelRefused && State.Escrow.Claim is not null;
+        Machine.Append(hasFailed ? new PayeeChannelEvents.ClaimEnded(end.Refusal.Message) : null);
+        return await GetAsync();
+    }
+
+    public async Flow<object> AwaitCloseAsync()
+    {
+        await _closeAttempt;
+        return await GetAsync();
+    }
+
+    /// <summary>Reads the escrow and records its state, by default with <see cref="PayeeDepositRules.Observe"/>. Returns null on success.</summary>
+    public async Flow<Refusal?> ObserveAsync(ChannelTerms? terms, Func<EscrowChannel?, ulong, PayeeDecision>? observe = null)
+    {
+        var (number, at) = (++_startedReads, Now);
+        var (escrow, refusal) = await actor.AwaitAsync(ReadAsync(State, terms), e => (null, new Refusal(ErrorCodes.PeerUnreachable, e.Message)));
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        // Reads can finish out of order, and an older read could restore a deposit that has been refunded.
+        (_, at, escrow) = _newest = _newest.Number > number ? _newest : (number, at, escrow);
+        Update(State.Escrow with { ReadAt = at, HasPayoutAddress = State.OnChain && FindPayoutAddress() is not null });
+
+        // A close in flight ends the channel, because only its result has the transaction hash.
+        var isLeftToClose = observe is null && !_closeAttempt.IsCompleted && escrow is { Finalized: true };
+        _ = Machine.CommitAsync(isLeftToClose ? null : (observe ?? State.Observe)(escrow, at).Event);
+        return null;
+    }
+
+    private Flow<object> GetAsync() => actor.ReplyAsync(State.Decide(new PayeeChannelCommands.Get(State.ChannelId, null)));
+
+    private void Update(PayeeEscrowState escrow) => Machine.State = State with { Escrow = escrow };
+
+    private async Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(PayeeChannelState state, ChannelTerms? terms)
+    {
+        if (terms is null || payee.Escrows.Find(terms) is not { } escrow)
+        {
+            return (null, state.OnChain ? Escrows.NotConfigured(terms!).Refusal : null);
+        }
+
+        // Only a new channel verifies the contract. A check that fails later, for example after the token changes its domain, must not hide a withdrawal.
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, payee.Time);
+        return !state.OnChain && escrow.Domain == ChannelDomain.Batch && await escrow.VerifyAsync(deadline.Token) is { } unverified
+            ? (null, unverified)
+            : await escrow.ReadAsync(new EscrowTarget(state.ChannelId, terms), deadline.Token);
+    }
+
+    /// <summary>Reads the escrow if terms are given, admits a new channel, and then decides again on the current state.</summary>
+    private async Flow<object> OpenAsync(ChannelTerms? terms, Func<EscrowChannel?, PayeeDecision> decide, bool mustBeFirst = false)
+    {
+        var (refusal, escrow) = (terms is null ? null : await ObserveAsync(terms), _newest.Escrow);
+        if (refusal is null && decide(escrow).Event is var evt && (evt is ChannelBatch batch ? batch.Events[0] : evt) is PayeeChannelEvents.Opened opened)
+        {
+            var credit = new Amount(opened.OnChain ? 0 : opened.Terms.DepositMicro, Currency.Parse(opened.Terms.Currency));
+            refusal = await AdmitAsync(opened.PayerPeerId, credit, mustBeFirst);
+        }
+
+        return refusal ?? await actor.ReplyAsync(decide(escrow));
+    }
+
+    /// <summary>Reserves part of the payer's credit at the channel list, which tracks all of the payer's channels. Returns null on success.</summary>
+    private async Flow<Refusal?> AdmitAsync(PayerId payer, Amount credit, bool mustBeFirst = false)
+    {
+        if (!credit.IsZero && payee.Quotas.IsStranger(payer.Value))
+        {
+            // The channel and the channel list each write a row. An opening also counts its large terms and the two rows of the close.
+            var taken =
+                State.Terms is not null ? payee.Quotas.StrangerJournal.TakeAsync(2 * PayeeChannelActor.RowBytes).AsTask()
+                : _openingQuota is { IsCompleted: false } or { IsCompletedSuccessfully: true, Result: null } ? _openingQuota
+                : _openingQuota = payee.Quotas.StrangerJournal.TakeAsync(6 * PayeeChannelActor.RowBytes).AsTask();
+            if (await actor.AwaitAsync(taken) is { } refusal)
+            {
+                return refusal.Code == ErrorCodes.StrangerQuotaExceeded ? new Refusal(ErrorCodes.ChannelRefused, refusal.Message) : refusal;
+            }
+        }
+
+        return await actor.AskListAsync(new ChannelListCommands.AdmitPayee(State.ChannelId, payer.Value, credit) { MustBeFirst = mustBeFirst });
+    }
+
+    private async Flow CloseAsync()
+    {
+        for (var retries = 1; IsCloseDue; retries++)
+        {
+            await (_closeAttempt = SubmitCloseAsync(State));
+
+            // Gas can take days to arrive. The watcher claims earnings at risk regardless of this backoff.
+            var factor = Math.Clamp(retries / 2, 1, ChannelLimits.MaxCloseRetryDelay / ChannelLimits.CloseRetryDelay);
+            await Machine.UntilAsync(() => !IsCloseDue, ChannelLimits.CloseRetryDelay * factor);
+        }
+    }
+
+    /// <summary>Submits the final claim to the escrow. Repeating an attempt does not send a second transaction.</summary>
+    private async Flow SubmitCloseAsync(PayeeChannelState state)
+    {
+        await Machine.CommitAsync();
+
+        // A refund is signed only together with the full claim. If the deposit was misreported as too low, a refund would give away the rest of the earnings.
+        var claim = state.GetFinalClaim();
+        var closing =
+            payee.Escrows.Find(state.Terms!) is not { } escrow ? Task.FromResult(Escrows.NotConfigured(state.Terms!))
+            : claim.TotalMicro < state.FinalMicro ? escrow.ClaimAsync([claim with { Attempt = state.ClosingAttempts }])
+            : escrow.CloseAsync(claim, state.ClosingAttempts);
+        var result = await actor.AwaitAsync(closing, e => EscrowResult.Pending(e.Message));
+        if (result.Refusal is null)
+        {
+            ChannelFaults.Hit(ChannelFaults.PayeeCloseSubmitted);
+            await ObserveAsync(State.Terms, (seen, at) => State.ObserveClosed(seen, result.TransactionHash, at));
+        }
+        else if (result.IsFailed && State.Phase == ChannelPhase.Closing)
+        {
+            // The payer may have withdrawn in the meantime. Reading the escrow detects that case.
+            _ = Machine.CommitAsync(new PayeeChannelEvents.ClosingFailed(result.Refusal.Message));
+            _ = ObserveAsync(State.Terms);
+        }
+        else
+        {
+            Update(State.Escrow with { Error = result.Refusal.Message });
+        }
+    }
+
+    private string? FindPayoutAddress() =>
+        payee.Escrows.Find(State.Terms!)?.Chain.PayoutAddress is { } payout && !payout.Span.SequenceEqual(State.Terms!.Payee.Span)
+            ? Hex.Encode(payout.Span)
+            : null;
+
+    /// <summary>Forwards earnings to the payout address, because our own escrow pays only the wallet. Each transfer has its own persisted ID.</summary>
+    private async Flow ForwardAsync()
+    {
+        while (State.Escrow.PayoutDueMicro is > 0 and var due)
+        {
+            await Machine.CommitAsync(State.Escrow.Payout is null && FindPayoutAddress() is { } to ? new PayeeChannelEvents.PayoutBegun(due, to) : null);
+            var (endedMicro, error) = await actor.AwaitAsync(TransferAsync(State), e => (null, e.Message));
+            Update(State.Escrow with { PayoutError = error });
+            if (endedMicro is { } ended)
+            {
+                ChannelFaults.Hit(ChannelFaults.PayeePayoutSubmitted);
+                await Machine.CommitAsync(new PayeeChannelEvents.PayoutEnded(ended));
+            }
+
+            // Each failed transfer adds journal events and can cost gas.
+            var delay =
+                endedMicro is not null ? ChannelLimits.PayoutRetryDelay
+                : error is null ? PayoutPollInterval
+                : ChannelLimits.CloseRetryDelay;
+            var settledMicro = State.SettledMicro;
+            await Machine.UntilAsync(() => endedMicro > 0 || State.SettledMicro > settledMicro, delay);
+        }
+    }
+
+    /// <summary>Returns the amount that is no longer due, which is null while the transfer is pending.</summary>
+    private async Task<(ulong? EndedMicro, string? Error)> TransferAsync(PayeeChannelState state)
+    {
+        if (state.Escrow.Payout is not var (micro, to))
+        {
+            // If the owner has removed the payout address, the earnings stay in the wallet.
+            return payee.Escrows.Find(state.Terms!) is null
+                ? (null, Escrows.NotConfigured(state.Terms!).Refusal!.Message)
+                : (state.Escrow.PayoutDueMicro, null);
+        }
+
+        var order = new TransferOrder($"payout-{state.ChannelId}-{state.Escrow.Payouts}", state.Terms!.ChainId, Hex.Checksummed(Hex.Parse(to)), micro);
+        var reply = registry.TryGet<ActorKeys.TokenTransfers>(out var transfers)
+            ? await transfers.AskEntityAsync<TokenTransferView>(new TokenTransferCommands.Forward(order), PayoutWait)
+            : new Refusal(ErrorCodes.Timeout, "The peer is still starting.");
+        return reply switch
+        {
+            { Value.Status: TokenTransferStatus.Confirmed } or { Refusal.Code: ErrorCodes.AlreadyServed } => (micro, null),
+            { Value: { Status: TokenTransferStatus.Failed } failed } => (0, failed.Error),
+            _ => (null, reply.Refusal?.Message ?? reply.Value?.Error),
+        };
+    }
+}

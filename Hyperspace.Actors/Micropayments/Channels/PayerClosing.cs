@@ -1,0 +1,276 @@
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>
+/// The part of a <see cref="PayerMachine"/> that closes channels. It also closes an idle funded channel, and withdraws the deposit if the payee does not
+/// return it. The close request is retried during a withdrawal.
+/// </summary>
+internal sealed class PayerClosing(PayerMachine machine)
+{
+    private (ChannelTerms? Terms, Flow<object> Reply) _attempt;
+    private Flow _retrying = Flow.Completed;
+    private Flow _monitoring = Flow.Completed;
+    private Flow _reclaiming = Flow.Completed;
+    private bool _expectsChange;
+    private int _postponedCloses;
+
+    // Not persisted: after a restart, the failed attempts return their recorded results again.
+    private int _withdrawalAttempt = 1;
+
+    /// <summary>The time that the payee has to acknowledge a deposit or to close a channel.</summary>
+    public TimeSpan PayeeTimeout => Min(IdleTimeout, ChannelLimits.MaxPayeeTimeout);
+
+    private TimeSpan IdleTimeout => machine.Context.Options.Deposits.IdleTimeout;
+
+    private PayerChannelState State => machine.State;
+
+    public void Advance()
+    {
+        _retrying = _retrying.IsCompleted && State.IsClosing ? RetryAsync(State.Terms!) : _retrying;
+        _monitoring = _monitoring.IsCompleted && State.HasDeposit ? MonitorAsync() : _monitoring;
+    }
+
+    public async Flow<object> CloseAsync(PayerChannelCommands.Close close)
+    {
+        // A close can complete in the background just before its retry arrives.
+        if (FindView(close.ChannelId) is not { Phase: ChannelPhase.Closed } && await machine.Outcomes.ReconcileAsync() is { } failure)
+        {
+            return failure;
+        }
+
+        if (FindView(close.ChannelId) is { Phase: ChannelPhase.Closed } closed)
+        {
+            return await machine.ReplyAsync(closed);
+        }
+
+        if (close.ChannelId is { } id && State.FindReplaced(id) is { } replaced)
+        {
+            return await AttemptAsync(replaced.Terms);
+        }
+
+        // The caller cannot know of a deposit that runs in the background.
+        await machine.UntilAsync(() => !State.UsesEscrow || !machine.Deposits.IsBusy, machine.Context.Timeouts.QueueTimeout);
+        var (begun, refusal) = State.Decide(close);
+        machine.Append(begun);
+        return refusal ?? await JoinAsync(State.Terms!);
+    }
+
+    /// <summary>Returns whether the payee has stopped accepting vouchers for the funded channel, and if so, starts to reclaim the deposit.</summary>
+    public async Flow<bool> DetectClosureAsync()
+    {
+        var isClosed =
+            State is { Funded: true, IsClosing: false, Terms: { } terms }
+            && (await machine.CallAsync<ChannelStanding>(State.CreateStatusQuery(terms, ""))).Value is { Known: false } or { Closing: true } or { Closed: true }
+            && terms.Equals(State.Terms);
+        machine.Append(isClosed ? DecideClosing() : null);
+        return isClosed;
+    }
+
+    /// <summary>Records a payee's valid report that the current channel is closed. A funded channel keeps closing until the escrow confirms it.</summary>
+    public void RecordClosure(ChannelStanding standing)
+    {
+        if (State is { IsOpen: true, InFlight.IsEmpty: true } && standing.Closed && State.DecideClosed(standing) is { } closed)
+        {
+            machine.Append(DecideClosing());
+            _ = machine.CommitAsync(State.UsesEscrow ? null : closed);
+            Reclaim();
+        }
+    }
+
+    private static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
+
+    private PayerChannelEvents.ClosingBegun? DecideClosing() => State.Decide(new PayerChannelCommands.Close(State.ChannelKey)).Event;
+
+    private PayerChannelView? FindView(ChannelId? id) => State.GetHistory().Channels.FirstOrDefault(channel => channel.ChannelId == id);
+
+    private bool IsClosing(ChannelTerms terms) => State.IsClosing && terms.Equals(State.Terms);
+
+    private Flow<object> JoinAsync(ChannelTerms terms) =>
+        (_attempt = terms.Equals(_attempt.Terms) && !_attempt.Reply.IsCompleted ? _attempt : (terms, AttemptAsync(terms))).Reply;
+
+    private async Flow RetryAsync(ChannelTerms terms)
+    {
+        // The credit channel that a funded channel replaced stayed open, so that its running calls could still be refunded.
+        _expectsChange = true;
+        State.ReplacedChannels.Where(_ => State.Funded).ToList().ForEach(replaced => _ = AttemptAsync(replaced.Terms));
+        for (var retries = 0; IsClosing(terms); retries++)
+        {
+            var attempt = JoinAsync(terms);
+            await machine.UntilAsync(() => attempt.IsCompleted || !IsClosing(terms));
+            if (IsClosing(terms) && await attempt is Refusal { Code: ErrorCodes.PeerUnreachable })
+            {
+                machine.Vouchers.Refuse(new Refusal(ErrorCodes.PeerUnreachable, "Could not reach the payee. Nothing was signed. Try again."));
+            }
+
+            // A new payment waits for the next channel, so it ends the backoff.
+            var wasEmpty = machine.Vouchers.Count == 0;
+            await machine.UntilAsync(() => !IsClosing(terms) || (wasEmpty && machine.Vouchers.Count > 0), machine.GetBackoff(retries));
+        }
+    }
+
+    /// <summary>Makes one attempt to close the current or a replaced channel, once all of its vouchers are resolved. Returns its view or a refusal.</summary>
+    private async Flow<object> AttemptAsync(ChannelTerms terms)
+    {
+        var (id, failure) = (ChannelIds.ToId(ChannelIds.Compute(terms)), await machine.Outcomes.ReconcileAsync());
+        _ = machine.CommitAsync();
+        await machine.UntilAsync(() => failure is not null || State.InFlight.IsEmpty || !IsClosing(terms));
+        failure ??= await ClaimRefundsAsync(terms);
+        if ((IsClosing(terms) ? State.CurrentChannel : State.FindReplaced(id)) is not { } channel)
+        {
+            return await machine.ReplyAsync(FindView(id)!);
+        }
+
+        var response = failure ?? await SendFinalVoucherAsync(channel);
+        ChannelFaults.Hit(ChannelFaults.PayerCloseAnswered);
+        if (response.Value is not { } reply)
+        {
+            var remedy = IsClosing(terms) ? "The request will be retried automatically." : "Try again.";
+            return new Refusal(ErrorCodes.PeerUnreachable, $"Could not reach the payee to close the channel. {remedy} {response.Refusal!.Message}");
+        }
+
+        if (reply.Standing is { } standing)
+        {
+            RecordClosure(standing);
+            machine.Append(State.FindReplaced(id) is { Funded: false } replaced ? PayerDepositRules.DecideClosed(replaced, standing) : null);
+        }
+
+        var (view, reason) = (FindView(id)!, PayerMachine.Truncate(reply.RefusedMessage));
+        if (view.Phase == ChannelPhase.Closed || reply.RefusedCode.Length == 0 || (channel.Funded && IsClosing(terms)))
+        {
+            return await machine.ReplyAsync(view.Phase == ChannelPhase.Closed ? view : view with { Phase = ChannelPhase.Closing });
+        }
+
+        await machine.CommitAsync(IsClosing(terms) ? new PayerChannelEvents.ClosingRefused(reason) : null);
+        return new Refusal(ErrorCodes.ChannelRefused, $"The payee refused to close the channel: {reason}");
+    }
+
+    /// <summary>Queries each awaited refund once, because a payee refunds nothing on a closed channel. A running call does not delay the close.</summary>
+    private async Flow<Refusal?> ClaimRefundsAsync(ChannelTerms terms)
+    {
+        // A response can reveal further refunds that the payer missed.
+        var queried = new HashSet<string>();
+        while (State.AwaitedRefunds.Keys.Where(id => terms.Equals(State.GetTerms(id)) && queried.Add(id)).ToList() is [_, ..] due)
+        {
+            var queries = due.ConvertAll(id => machine.Outcomes.QueryAsync(id));
+            await machine.UntilAsync(() => queries.TrueForAll(query => query.IsCompleted));
+
+            // A payee that is just restarting could fail a query and then accept the close.
+            _postponedCloses = queries.TrueForAll(query => query.GetResult()) ? 0 : _postponedCloses + 1;
+            if (_postponedCloses is > 0 and <= ChannelLimits.MaxPostponedCloses)
+            {
+                return new Refusal(ErrorCodes.PeerUnreachable, "The payee did not respond to a query for a pending refund.");
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Sends the final voucher. If the payee's records show more spending or more refunds, retries once with a corrected amount. The payer agrees to a higher
+    /// amount only if it has already signed a voucher for that much.
+    /// </summary>
+    private async Flow<Reply<ChannelReply>> SendFinalVoucherAsync(EarlierChannel channel)
+    {
+        await machine.CommitAsync();
+
+        // The payee can refund only a deposit that it knows of.
+        if (
+            channel.Funded && await machine.CallAsync<ChannelReply>(machine.Deposits.CreateOpening(channel.Terms, isFunded: true)) is { IsRefused: true } failed
+        )
+        {
+            return failed;
+        }
+
+        var final = channel.GetFinalMicro(0, 0);
+        var response = await SendAsync(final, channel.CallRefundsMicro);
+        return
+            response.Value is { RefusedCode: ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher, Standing: { Known: true } standing }
+            && channel.GetFinalMicro(Math.Max(standing.SpentMicro, standing.SettledMicro), standing.CallRefundsMicro) is var corrected
+            && corrected != final
+            ? await SendAsync(corrected, standing.CallRefundsMicro)
+            : response;
+
+        Flow<Reply<ChannelReply>> SendAsync(ulong micro, ulong refundsMicro) =>
+            machine.CallAsync<ChannelReply>(new CloseChannel { Voucher = machine.Context.Sign(channel.Terms, micro), CallRefundsMicro = refundsMicro });
+    }
+
+    /// <summary>Checks the deposits until none is left. Checks are frequent while a change is expected, and then back off.</summary>
+    private async Flow MonitorAsync()
+    {
+        var (timeouts, vouchers) = (machine.Context.Timeouts, 0L);
+        var interval = Min(IdleTimeout / 4, timeouts.MaxBackoff);
+        for (var delay = State.IdleSince == 0 ? Min(timeouts.MinBackoff, interval) : interval; State.HasDeposit; delay = Min(delay * 1.25, interval))
+        {
+            await machine.UntilAsync(() => _expectsChange, delay);
+            if (_expectsChange)
+            {
+                (delay, _expectsChange) = (timeouts.MinBackoff, false);
+                continue;
+            }
+
+            // An old in-flight voucher must not keep the channel open, because a vanished payee never resolves it.
+            var isBusy = machine.Vouchers.Count > 0 || (!State.InFlight.IsEmpty && State.Vouchers != vouchers);
+            vouchers = State.Vouchers;
+            machine.Append(State is { UsesEscrow: true, IdleSince: 0 } ? new PayerChannelEvents.IdleObserved(machine.Now) : null);
+            machine.Append(State.Funded && !isBusy && State.IsIdleFor(IdleTimeout, machine.Now) ? DecideClosing() : null);
+            Reclaim();
+        }
+    }
+
+    private void Reclaim() => _reclaiming = _reclaiming.IsCompleted && State.Reclaimable is { } channel ? ReclaimAsync(channel.Terms) : _reclaiming;
+
+    /// <summary>Reads the escrow, and takes the next step that returns the deposit.</summary>
+    private async Flow ReclaimAsync(ChannelTerms terms)
+    {
+        var (state, read) = (State, await machine.RunAsync(new PayerEffect.ReadEscrow(terms)));
+        var escrow = read as EscrowChannel;
+        var step = read is Refusal ? ReclaimStep.Wait : state.DecideReclaim(escrow, PayeeTimeout, machine.Now);
+        var hash = step == ReclaimStep.End ? await machine.RunAsync(new PayerEffect.FindTransaction(terms)) as string : null;
+        if (!terms.Equals(State.Reclaimable?.Terms))
+        {
+            return;
+        }
+
+        if (step is ReclaimStep.StartWithdrawal or ReclaimStep.FinishWithdrawal)
+        {
+            await WithdrawAsync(terms, step == ReclaimStep.StartWithdrawal);
+            return;
+        }
+
+        var problem = (read as Refusal)?.Message ?? "The node does not show the deposit. Check rpcUrl in chains.json.";
+        machine.SetProblem(step == ReclaimStep.Wait && escrow is null ? $"The deposit with {State.Payee} cannot be reclaimed yet. {problem}" : null);
+        if (step == ReclaimStep.End)
+        {
+            var ended = State.DecideReclaimed(escrow, hash);
+            await machine.CommitAsync(ended);
+            ended.Events.OfType<PayerChannelEvents.Resolved>().ToList().ForEach(resolved => machine.Outcomes.Forget(resolved.RequestId));
+        }
+        else if (escrow is { CloseRequestedAt: > 0 })
+        {
+            // A request that waited for gas is sent in the background, so a read can be the first to see it.
+            ChannelFaults.Hit(ChannelFaults.PayerWithdrawalStarted);
+        }
+    }
+
+    private async Flow WithdrawAsync(ChannelTerms terms, bool isStart)
+    {
+        await machine.CommitAsync(!isStart && terms.Equals(State.Terms) && !State.IsWithdrawalMatured ? new PayerChannelEvents.WithdrawalMatured() : null);
+        var result = await machine.RunAsync(new PayerEffect.Withdraw(terms, isStart, _withdrawalAttempt));
+        _withdrawalAttempt += result is EscrowResult { IsFailed: true } ? 1 : 0;
+        if ((result as Refusal ?? ((EscrowResult)result).Refusal) is { Message: var cause })
+        {
+            machine.SetProblem($"Seller {State.Payee} has not returned a deposit, which stays in the escrow until this peer can withdraw it. {cause}");
+            return;
+        }
+
+        ChannelFaults.Hit(isStart ? ChannelFaults.PayerWithdrawalStarted : ChannelFaults.PayerWithdrawalFinished);
+        machine.Log($"Withdrawal of the deposit with {State.Payee} {(isStart ? "requested" : "completed")}");
+        machine.SetProblem(null);
+        _expectsChange |= !isStart;
+    }
+}

@@ -1,0 +1,45 @@
+using Google.Protobuf;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>Work that a <see cref="PayerMachine"/> leaves to its driver. The result is a refusal, the documented type, or else any object.</summary>
+internal abstract record PayerEffect
+{
+    /// <summary>The flow that the driver completes with the result.</summary>
+    public Flow<object> Result { get; } = new();
+
+    /// <summary>Calls the payee's <c>channel.*</c> method for a request. Returns the response.</summary>
+    public sealed record Call(IMessage Request) : PayerEffect;
+
+    /// <summary>Sends a command to the channel list.</summary>
+    public sealed record UpdateList(object Command) : PayerEffect;
+
+    /// <summary>Extends the lease on the daily spending limit.</summary>
+    public sealed record Refill(ulong Micro) : PayerEffect;
+
+    /// <summary>Reserves an automatic deposit that raises the unspent balance to a target. Returns a <see cref="DepositPlan"/>.</summary>
+    public sealed record Plan(PayerChannelState State, ChannelTermsReply Offers, ulong PriceMicro, ulong TargetMicro) : PayerEffect;
+
+    /// <summary>Selects the escrow for a manual deposit. Returns a <see cref="DepositPlanner.Source"/>.</summary>
+    public sealed record SelectEscrow(ChannelTermsReply Offers, ulong Micro) : PayerEffect;
+
+    /// <summary>Calls <see cref="IEscrow.DepositAsync"/>. Returns an <see cref="EscrowResult"/>.</summary>
+    public sealed record Deposit(ChannelTerms Terms, ulong FromMicro, ulong ToMicro, ulong ValidBefore) : PayerEffect;
+
+    /// <summary>Starts or finishes a withdrawal. Returns an <see cref="EscrowResult"/>.</summary>
+    public sealed record Withdraw(ChannelTerms Terms, bool IsStart, int Attempt) : PayerEffect;
+
+    /// <summary>Reads a channel's confirmed state. Returns an <see cref="Chain.EscrowChannel"/> if the escrow has a record.</summary>
+    public sealed record ReadEscrow(ChannelTerms Terms) : PayerEffect;
+
+    /// <summary>Returns the hash of a channel's latest transaction as a string, if recent logs show it.</summary>
+    public sealed record FindTransaction(ChannelTerms Terms) : PayerEffect;
+
+    /// <summary>Reports a refund to the session that paid, so that the session need not wait for its next poll.</summary>
+    public sealed record NotifySession(SessionId SessionId, string RequestId) : PayerEffect;
+
+    public sealed record Log(string Message, bool IsWarning = false) : PayerEffect;
+}

@@ -1,0 +1,112 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Google.Protobuf;
+using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Cluster.Sharding;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Evm;
+using Hyperspace.Actors.Micropayments.Quotas;
+using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
+using Hyperspace.Contracts.State;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p;
+using Hyperspace.Libp2p.Rpc;
+
+namespace Hyperspace.Actors.Micropayments.Channels;
+
+/// <summary>Executes the effects of a peer's payer machines. The chains and their nodes are null if the host has no chain services.</summary>
+internal sealed class PayerServices(
+    PayerContext payer,
+    UnaryCall call,
+    IEscrows escrows,
+    IChains? chains,
+    IEvmNodes? nodes,
+    DailyQuota spending,
+    IReadOnlyActorRegistry registry
+)
+{
+    private readonly DepositPlanner _planner = new(payer, escrows, chains, nodes, registry);
+
+    /// <summary>Calls a payee's <c>channel.*</c> method. Returns the response or a refusal.</summary>
+    public static async Task<Reply<IMessage>> CallAsync(UnaryCall call, string payee, IMessage request, TimeSpan timeout)
+    {
+        (string Method, MessageParser Parser) route = request switch
+        {
+            ChannelTermsQuery => (RpcMethods.ChannelTerms, ChannelTermsReply.Parser),
+            ChannelQuery => (RpcMethods.ChannelStatus, ChannelStanding.Parser),
+            VoucherPayment => (RpcMethods.ChannelVoucher, VoucherPaymentReply.Parser),
+            OpenChannel => (RpcMethods.ChannelOpen, ChannelReply.Parser),
+            TopUpChannel => (RpcMethods.ChannelTopUp, ChannelReply.Parser),
+            CloseChannel => (RpcMethods.ChannelClose, ChannelReply.Parser),
+            _ => throw new ArgumentException($"Unexpected request {request.GetType().Name} for a payee.", nameof(request)),
+        };
+        try
+        {
+            // Discard unknown fields, which would otherwise be persisted with the channel's terms.
+            var frame = await call(PeerId.Parse(payee), route.Method, request.ToByteArray(), timeout);
+            return new(route.Parser.WithDiscardUnknownFields(true).ParseFrom(frame.Span));
+        }
+        catch (Exception e) when (e is RpcException or InvalidProtocolBufferException)
+        {
+            return new Refusal(e is RpcException { Status: RpcStatus.PermissionDenied } ? ErrorCodes.OperationDenied : ErrorCodes.PeerUnreachable, e.Message);
+        }
+    }
+
+    /// <summary>Calls a channel's payee with the payer's timeout.</summary>
+    public Task<Reply<IMessage>> CallAsync(ChannelKey key, IMessage request) => CallAsync(call, key.PayeePeerId, request, payer.Timeouts.CallTimeout);
+
+    /// <summary>Executes an effect, and completes it inside the channel's actor.</summary>
+    public async Flow ExecuteAsync(PayerChannelActor actor, ChannelKey key, PayerEffect effect)
+    {
+        if (effect is PayerEffect.NotifySession refund && registry.TryGet<ActorKeys.Sessions>(out var sessions))
+        {
+            sessions.Tell(new SessionCommands.CheckRefund(refund.SessionId, refund.RequestId), ActorRefs.Nobody);
+        }
+
+        var result = effect switch
+        {
+            PayerEffect.Call e => await RunAsync(CallAsync(key, e.Request)),
+            PayerEffect.UpdateList e => await RunAsync(registry.Get<ActorKeys.Channels>().AskEntityAsync<ChannelListed>(e.Command, ChannelLimits.AskTimeout)),
+            PayerEffect.Refill e => await actor.AwaitAsync(spending.RefillAsync(e.Micro), ToRefusal),
+            PayerEffect.Plan e => await RunAsync(_planner.PlanAsync(e.State, e.Offers, e.PriceMicro, e.TargetMicro)),
+            PayerEffect.SelectEscrow e => await RunAsync(_planner.SelectAsync(key, e.Offers, e.Micro)),
+            PayerEffect.Deposit e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.DepositAsync(to, e.FromMicro, e.ToMicro, e.ValidBefore))),
+            PayerEffect.Withdraw { IsStart: true } e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.StartWithdrawalAsync(to, e.Attempt))),
+            PayerEffect.Withdraw e => await RunAsync(SendAsync(e.Terms, (escrow, to) => escrow.FinishWithdrawalAsync(to, e.Attempt))),
+            PayerEffect.ReadEscrow e when await actor.AwaitAsync(ReadAsync(e.Terms), error => (null, ToRefusal(error))) is var read => (object?)read.Refusal
+                ?? read.State,
+
+            // The hash is informational, and some nodes serve no logs.
+            PayerEffect.FindTransaction e when nodes?.FindNode(e.Terms.ChainId) is { } node => await actor.AwaitAsync(FindTransactionAsync(node, e.Terms), _ =>
+                null
+            ),
+            _ => null,
+        };
+        effect.Result.Complete(result ?? effect);
+
+        static Refusal ToRefusal(Exception e) => new(ErrorCodes.Internal, e.Message);
+
+        async Flow<object> RunAsync<T>(Task<Reply<T>> task)
+            where T : class => (await actor.AwaitAsync(task, e => ToRefusal(e))).ToMessage();
+
+        async Task<Reply<EscrowResult>> SendAsync(ChannelTerms terms, Func<IEscrow, EscrowTarget, Task<EscrowResult>> operation) =>
+            escrows.Find(terms) is { } escrow ? await operation(escrow, EscrowTarget.FromTerms(terms, key.PayeePeerId)) : Escrows.NotConfigured(terms).Refusal!;
+    }
+
+    // Both escrows index events by channel ID.
+    private static async Task<string?> FindTransactionAsync(IEvmNode node, ChannelTerms terms)
+    {
+        var block = (await node.Confirmed.GetAsync(CancellationToken.None)).Number;
+        return (await node.GetLogsAsync(terms.Escrow.Memory, block, [null, Hex.Encode(ChannelIds.Compute(terms))])).LastOrDefault().Hash;
+    }
+
+    private async Task<(EscrowChannel? State, Refusal? Refusal)> ReadAsync(ChannelTerms terms)
+    {
+        using var deadline = new CancellationTokenSource(ChannelLimits.ChainTimeout, payer.Time);
+        return escrows.Find(terms) is { } escrow
+            ? await escrow.ReadAsync(EscrowTarget.FromTerms(terms), deadline.Token)
+            : (null, Escrows.NotConfigured(terms).Refusal);
+    }
+}
