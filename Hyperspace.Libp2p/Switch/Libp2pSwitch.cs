@@ -284,6 +284,12 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
             }
             catch (IOException e) when (!retry && !connection.IsUsable)
             {
+                // A silent peer has been redialed for as long as this call waited, so another dial would only double the wait.
+                if (runOnLimited && connection is { WasUnresponsive: true, IsLoopback: false } && !IsBehindRelay(peer) && Table.SelectBest(peer) is null)
+                {
+                    throw;
+                }
+
                 retry = true;
                 Logger.LogDebug("Connection to {Peer} failed while opening a stream: {Reason}", peer, e.Message);
             }
