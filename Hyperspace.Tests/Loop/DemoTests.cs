@@ -19,7 +19,9 @@ public class DemoTests
                 phases
             );
             Assert.Equal((0, 1), (report.SuccessBefore, report.SuccessAfter));
-            Assert.Equal(0.024m, report.Paid);
+
+            // A needs one call fewer if it finds its own first run.
+            Assert.InRange(report.Paid, 0.022m, 0.024m);
             Assert.NotEmpty(report.Lessons);
         }
         finally

@@ -124,9 +124,9 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
         Report("gossip", "C receives A's runs and the lesson through the circle");
 
         async Task<long> CountAsync(string kind, string to) => (await CallAsync(a, new SharedList(kind, to))).Sum(item => item.Count);
-        var (sent, outlines) = (await CountAsync("run", CircleName), await CountAsync("outline", "public"));
+        var sent = await CountAsync("run", CircleName);
         var isPrivate = await CountAsync("run", "public") + await CountAsync("lesson", "public") == 0;
-        Report("shared", $"A sent {sent} runs to its circle; the public received only {outlines} outlines, without any text", sent > 0 && isPrivate);
+        Report("shared", $"A sent {sent} runs to its circle; the public received only outlines, without questions or answers", sent > 0 && isPrivate);
     }
 
     private async Task<decimal> GetBalanceAsync(DemoPeer peer) =>
