@@ -77,6 +77,11 @@ life_cycle() {
     kill -9 "$(peer)"
     eventually is_stopped
     readlink "/proc/$(peer)/exe" | has hyperspace-3
+
+    # After a package manager's upgrade, the peer is older than its files.
+    eventually test ~/.hyperspace/api-url -nt ~/.hyperspace/api.sock
+    touch -d '1 hour ago' ~/.hyperspace/api-url
+    eventually test ~/.hyperspace/api-url -nt setup.log
     hyperspace doctor | has hooks
     hyperspace lessons list --circle all --json | has '"total":1'
 

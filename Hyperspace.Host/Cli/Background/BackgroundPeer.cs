@@ -144,16 +144,25 @@ internal static partial class BackgroundPeer
         }
     }
 
-    /// <summary>Restarts a peer that is set up whenever it has crashed, until a start fails. Hooks cannot, and a service manager may be missing.</summary>
-    public static async Task RestartAfterCrashesAsync(string dataDirectory, CancellationToken cancellationToken)
+    /// <summary>Restarts a peer that is set up after each crash or upgrade, until a start fails. A service manager may be missing.</summary>
+    public static async Task SuperviseAsync(string dataDirectory, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(CrashCheckInterval, RealTime.Clock);
         while (await timer.WaitForNextTickAsync(cancellationToken) && UserService.IsSetUp(dataDirectory))
         {
             // A peer that stops on request deletes this file.
-            if (File.Exists(Path.Combine(dataDirectory, PeerLocation.UrlFileName)))
+            if (
+                GetLastWriteTime(new(Path.Combine(dataDirectory, PeerLocation.UrlFileName))) is { } startedAt
+                && !await StartAsync(dataDirectory, [], isAutomatic: true, cancellationToken)
+                && Directory.GetLastWriteTimeUtc(AppContext.BaseDirectory) is var installedAt
+                && installedAt > startedAt
+                && installedAt < RealTime.Clock.GetUtcNow() - CrashCheckInterval
+                && await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null
+            )
             {
-                await StartAsync(dataDirectory, [], isAutomatic: true, cancellationToken);
+                // A package manager has replaced the files, and does not restart a user's processes.
+                await BackgroundCommands.StopAsync(dataDirectory, cancellationToken);
+                await EnsureRunningAsync(dataDirectory, cancellationToken);
             }
         }
     }

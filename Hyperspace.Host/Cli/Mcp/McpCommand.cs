@@ -39,7 +39,7 @@ internal static class McpCommand
             var warmUp = peer.WarmUpAsync(cli.Token);
 
             // After a failed restart, the next tool call reports the reason.
-            _ = BackgroundPeer.RestartAfterCrashesAsync(cli.Data, cli.Token);
+            _ = BackgroundPeer.SuperviseAsync(cli.Data, cli.Token);
             using var input = new StreamReader(Console.OpenStandardInput(), new UTF8Encoding(false));
             await using var output = Console.OpenStandardOutput();
             await new McpStdioProxy(input, output, peer, RealTime.Clock).RunAsync(cli.Token);
