@@ -43,6 +43,7 @@ life_cycle() {
     fails hyperspace setup </dev/null | has "$HOME/.claude.json"
     [ ! -e ~/.hyperspace ]
     hyperspace setup --yes | tee setup.log | has 'Setup is complete'
+    fails grep '"shown":[1-9]' <(hyperspace lessons stats --json)
     add_lesson
     hyperspace skills add skill
     eventually test -e ~/.claude/skills/skill/SKILL.md

@@ -102,7 +102,9 @@ internal static class ImportCommand
                         ? $"Recorded {previews.Count} runs. Added {added} lessons from instruction files and removed {removed}. See 'hyperspace lessons list'."
                     : found.Files + instructions.Count > 0 ? "Nothing was recorded."
                     : $"No instruction files or transcripts found in {path ?? string.Join(", ", folders)}. Pass a file or folder.",
-                isConfirmed && target == "private" ? "The additions are private. To send them to your team, repeat the command with --share." : null
+                isConfirmed && target == "private"
+                    ? "The additions are private. To send them to your team, run 'hyperspace lessons import' with --share."
+                    : null
             );
         });
     }

@@ -85,11 +85,16 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
         var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
         Console.Out.WriteLine("\nChecking the peer, and sending a test lesson through the hook:");
-        var code = Math.Max(importCode, await InvokeAsync("doctor"));
+        var peer = await api.CallAsync(new NodeDiagnose(), cancellationToken);
+        var diagnosis = await SetupDiagnosis.ExtendAsync(peer, data, isRunning: true, cancellationToken);
+        DoctorCommand.PrintDiagnosis(diagnosis);
+
+        // Repeating setup cannot fix the peer's own findings, such as a missing internet connection.
+        var code = diagnosis.Findings.Except(peer.Findings).Any(Findings.IsBroken) ? 1 : importCode;
         Console.Out.WriteLine(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
         if (circle is { Role: "admin", Members: 1 })
         {
-            await InviteAsync(api, circle.Name, options.JoinsNetwork);
+            await InviteAsync(api, circle.Name, expectsRelay: options.JoinsNetwork && !peer.Findings.Any(Findings.IsBroken));
         }
 
         return code;
@@ -128,7 +133,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         ];
         string[] shared =
         [
-            $"The circle sees the name '{options.DisplayName}', and the lessons, runs and shared notes that your agents record in any project.",
+            $"The circle sees the name '{options.DisplayName}' (--name), and the lessons, runs and shared notes that your agents record in any project.",
             "To keep a project out, run 'hyperspace circle use private --folder DIR'. 'hyperspace shared' lists everything that was sent.",
             options.Share == ShareMode.None ? "Other peers receive no runs."
             : options.Share == ShareMode.Outlines ? "Other peers can receive outlines of runs, without your text. To prevent that, pass --share none."
@@ -207,7 +212,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         return after is [{ IsDefault: true } only] ? only : null;
     }
 
-    private async Task InviteAsync(ApiClient api, string circle, bool joinsNetwork)
+    private async Task InviteAsync(ApiClient api, string circle, bool expectsRelay)
     {
         // A ticket contains the peer's addresses, and a new peer needs a moment to find a relay.
         for (
@@ -216,12 +221,13 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             seconds++
         )
         {
-            if (!joinsNetwork || seconds == MaxRelayWaitSeconds)
+            if (!expectsRelay || seconds == MaxRelayWaitSeconds)
             {
                 await Console.Error.WriteLineAsync(warning);
                 break;
             }
 
+            Console.Out.Write(seconds == 0 ? "Looking for a relay, so that teammates on other networks can join.\n" : "");
             await Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken);
         }
 

@@ -80,7 +80,7 @@ internal static class SetupDiagnosis
         var command = HookCommand.GetArguments(data, McpClientConfiguration.Claude);
         for (var attempt = 0; attempt < MaxHookAttempts; attempt++)
         {
-            (input["session_id"], input["cwd"]) = (Guid.NewGuid(), data);
+            (input["session_id"], input["cwd"]) = (HookResponder.ProbeSession + Guid.NewGuid(), data);
             var result = await ChildProgram.RunAsync(new ProcessStartInfo(command[0], command.Skip(1)), JsonSerializer.Serialize(input), cancellationToken);
             if (result.Text.Contains(expected, StringComparison.Ordinal))
             {

@@ -40,6 +40,9 @@ internal sealed class HookResponder(
     public const string CorrectionRequest =
         "Hyperspace: if the user just corrected you with a rule that holds beyond this task, record it as a lesson with the hyperspace tool report_outcome.";
 
+    /// <summary>The prefix of the session IDs of <c>hyperspace doctor</c>, whose events are not evidence about lessons.</summary>
+    public const string ProbeSession = "hyperspace-probe-";
+
     private const int MaxReasons = 3;
 
     // One helpful rating adds 0.17 to a lesson's score.
@@ -225,7 +228,7 @@ internal sealed class HookResponder(
             }
 
             var session = transition(current ?? new HookSession());
-            session.Observations.ForEach(Record);
+            (input.Session.StartsWith(ProbeSession, StringComparison.Ordinal) ? [] : session.Observations).ForEach(Record);
             return _sessions.Set(
                 input.Context,
                 session with

@@ -4,11 +4,10 @@ using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
-using Hyperspace.Host.Cli.Setup;
 using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Host.Process;
 
-namespace Hyperspace.Host.Cli.Commands;
+namespace Hyperspace.Host.Cli.Setup;
 
 /// <summary>The <c>hyperspace doctor</c> command, which diagnoses a running or stopped peer and suggests a fix for each problem.</summary>
 internal static class DoctorCommand
@@ -45,7 +44,7 @@ internal static class DoctorCommand
         return UserService.IsSetUp(data) ? await SetupDiagnosis.ExtendAsync(peer, data, running is not null, cancellationToken) : peer;
     }
 
-    private static void PrintDiagnosis(Diagnosis diagnosis)
+    public static void PrintDiagnosis(Diagnosis diagnosis)
     {
         foreach (var finding in diagnosis.Findings)
         {
