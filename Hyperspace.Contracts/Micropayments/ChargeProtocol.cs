@@ -86,9 +86,7 @@ public static class ChargeCommands
     /// <summary>Records in the journal that a paid request was served. Replies with <see cref="ChargeView"/>.</summary>
     /// <param name="PayerKey">The key of the payer.</param>
     /// <param name="PaymentId">The <see cref="ChargeAuthorization.PaymentId"/> of the authorization.</param>
-    /// <param name="Status">The HTTP status code of the response.</param>
-    /// <param name="BodyHash">The SHA-256 hash of the response body, as 64 lowercase hex digits.</param>
-    public sealed record Served(PayerKey PayerKey, string PaymentId, int Status, string BodyHash) : IChargeMessage
+    public sealed record Served(PayerKey PayerKey, string PaymentId) : IChargeMessage
     {
         /// <summary>The part of a Permit2 authorization to charge, in micro-units, or null to charge all of it.</summary>
         public ulong? UsedMicro { get; init; }
@@ -105,9 +103,7 @@ public static class ChargeCommands
     /// <param name="PayerKey">The key of the payer.</param>
     /// <param name="PaymentId">The <see cref="ChargeAuthorization.PaymentId"/> of the authorization.</param>
     /// <param name="Reason">The reason for the failure.</param>
-    /// <param name="Status">The HTTP status code of the response to send if the charge is not waived.</param>
-    /// <param name="BodyHash">The SHA-256 hash of the response body, as 64 lowercase hex digits.</param>
-    public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason, int Status, string BodyHash) : IChargeMessage
+    public sealed record Failed(PayerKey PayerKey, string PaymentId, string Reason) : IChargeMessage
     {
         /// <summary>
         /// Whether the payer has already been notified that the failed call is free. This happens when the decision on the charge takes too long. If true,

@@ -52,18 +52,13 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         (_state, _options, _times, _time, _registry, _settler) = (new ChargeState(payerKey), options, times, time, registry, settler);
 
         Recover<SnapshotOffer>(offer => (_state, _snapshotAt) = (((ChargeSnapshot)offer.Snapshot).State, offer.Metadata.SequenceNr));
-        Recover<ChargeEvents.Accepted>(e => _state = _state.Apply(e));
-        Recover<ChargeEvents.Served>(e => _state = _state.Apply(e));
-        Recover<ChargeEvents.Refunded>(e => _state = _state.Apply(e));
-        Recover<ChargeEvents.Settled>(e => _state = _state.Apply(e));
-        Recover<ChargeEvents.Failed>(e => _state = _state.Apply(e));
-        Recover<ChargeEvents.Retried>(e => _state = _state.Apply(e));
         Recover<RecoveryCompleted>(_ =>
         {
             Context.SetReceiveTimeout(IdleTimeout);
             UpdateSettlementTimer();
         });
 
+        Recover<object>(evt => _state = _state.Apply(evt));
         Command<ChargeCommands.Accept>(Accept);
         Command<ChargeCommands.Served>(served => PersistAndReply(_state.Decide(served)));
         Command<ChargeCommands.Failed>(failed => PersistAndReply(_state.Decide(failed, _time.GetUtcNow())));

@@ -14,7 +14,7 @@ internal static class ChargeEvents
     }
 
     /// <summary>This peer has served the request that a payment was made for.</summary>
-    public sealed record Served(string PaymentId, int Status, string BodyHash) : CallEnded
+    public sealed record Served(string PaymentId) : CallEnded
     {
         /// <summary>The part of the authorized amount that is not charged, in micro-units.</summary>
         public ulong UnusedMicro { get; init; }

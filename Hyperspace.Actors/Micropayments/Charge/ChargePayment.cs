@@ -27,10 +27,6 @@ internal sealed record ChargePayment(ChargeAuthorization Authorization, string F
 {
     public bool IsServed { get; init; }
 
-    public int Status { get; init; }
-
-    public string BodyHash { get; init; } = "";
-
     public SettlementStatus Settlement { get; init; }
 
     /// <summary>The number of failed settlement attempts so far. Each attempt uses a separate transaction.</summary>
@@ -45,10 +41,6 @@ internal sealed record ChargePayment(ChargeAuthorization Authorization, string F
     public string IntentId => $"charge-{Authorization.ChainId}-{Authorization.From}-{Authorization.Nonce}" + (Attempt > 0 ? $"-{Attempt}" : "");
 
     /// <summary>Creates the event that charges this payment. Only a Permit2 payment can be charged in part, and the charge is never zero.</summary>
-    public ChargeEvents.Served Serve(int status, string bodyHash, PaidOutcome? outcome, ulong? usedMicro) =>
-        new(Authorization.PaymentId, status, bodyHash)
-        {
-            Outcome = outcome,
-            UnusedMicro = Authorization.Settler is null ? 0 : Micro - Math.Clamp(usedMicro ?? Micro, 1, Micro),
-        };
+    public ChargeEvents.Served Serve(PaidOutcome? outcome, ulong? usedMicro) =>
+        new(Authorization.PaymentId) { Outcome = outcome, UnusedMicro = Authorization.Settler is null ? 0 : Micro - Math.Clamp(usedMicro ?? Micro, 1, Micro) };
 }

@@ -172,7 +172,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
             return new ChargeDecision(null, ToView());
         }
 
-        var evt = payment.Serve(served.Status, served.BodyHash, served.Outcome, served.UsedMicro);
+        var evt = payment.Serve(served.Outcome, served.UsedMicro);
         return new ChargeDecision(evt, Apply(evt).ToView());
     }
 
@@ -193,9 +193,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
             || IsRefundCovered(payment.Micro)
             || UncoveredRefundTimes.Count(at => at > (now - ChannelLimits.RefundWindow).ToUnixTimeMilliseconds()) < ChannelLimits.RefundsPerWindow;
         return new ChargeDecision(
-            isFree
-                ? new ChargeEvents.Refunded(failed.PaymentId, failed.Reason, now)
-                : payment.Serve(failed.Status, failed.BodyHash, failed.Outcome, failed.UsedMicro),
+            isFree ? new ChargeEvents.Refunded(failed.PaymentId, failed.Reason, now) : payment.Serve(failed.Outcome, failed.UsedMicro),
             new ChargeEnded(PayerKey, failed.PaymentId, isFree)
         );
     }
@@ -292,7 +290,7 @@ internal sealed record ChargeState(PayerKey PayerKey)
                     Keys = e.IdempotencyKey is null ? Keys : Keys.With(e.IdempotencyKey, id),
                 };
             case ChargeEvents.Served e:
-                var served = Payments[e.PaymentId] with { IsServed = true, Status = e.Status, BodyHash = e.BodyHash, UnusedMicro = e.UnusedMicro };
+                var served = Payments[e.PaymentId] with { IsServed = true, UnusedMicro = e.UnusedMicro };
                 return (e.UnusedMicro == 0 ? this : RemoveUnsettled(Payments[e.PaymentId]).AddUnsettled(served)) with
                 {
                     Payments = Payments.SetItem(e.PaymentId, served),

@@ -137,7 +137,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         Charged = total;
         var persisted = total.IsZero
             ? WaiveAsync("No output was delivered.")
-            : PersistAsync(new ChargeCommands.Served(_payer, RequestId, 200, "") { Outcome = result, UsedMicro = total.MicroUnits });
+            : PersistAsync(new ChargeCommands.Served(_payer, RequestId) { Outcome = result, UsedMicro = total.MicroUnits });
 
         // Until the write completes, only a cached result prevents a second run.
         await (result is null ? persisted : Task.CompletedTask).ConfigureAwait(false);
@@ -149,11 +149,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         var charged = call.NotRefunded(
             $"you have reached the limit of {ChannelLimits.RefundsPerWindow} refunds per day, and your payments for successful calls do not cover more."
         );
-        var failed = new ChargeCommands.Failed(_payer, RequestId, call.Outcome.Error, 200, "")
-        {
-            Outcome = call.Store(charged),
-            UsedMicro = call.Cost.MicroUnits,
-        };
+        var failed = new ChargeCommands.Failed(_payer, RequestId, call.Outcome.Error) { Outcome = call.Store(charged), UsedMicro = call.Cost.MicroUnits };
         var reply = await AskAsync<ChargeEnded>(failed).ConfigureAwait(false);
         if (reply.IsRefused)
         {
@@ -163,7 +159,7 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         return reply.Value is { IsRefunded: false } ? charged : new ToolOutcome(call.Outcome) { Refund = ByteString.CopyFromUtf8(RequestId) };
     }
 
-    private Task WaiveAsync(string reason) => PersistAsync(new ChargeCommands.Failed(_payer, RequestId, reason, 200, "") { PayerWasNotified = true });
+    private Task WaiveAsync(string reason) => PersistAsync(new ChargeCommands.Failed(_payer, RequestId, reason) { PayerWasNotified = true });
 
     // A request whose outcome is never persisted counts as not served.
     private async Task PersistAsync(IChargeMessage command)

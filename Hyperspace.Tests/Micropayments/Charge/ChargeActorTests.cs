@@ -46,7 +46,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
         await _engine.RestartAsync();
         replies = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => AskAsync(Accept(1, "a"))));
         Assert.All(replies, reply => Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), IsDuplicate: true, WasServed: false), reply));
-        await AskAsync(new ChargeCommands.Served(_payer.Key, Id(1), 200, "h"));
+        await AskAsync(new ChargeCommands.Served(_payer.Key, Id(1)));
 
         await _engine.RestartAsync();
         Assert.Equal(new ChargeAccepted(_payer.Key, Id(1), IsDuplicate: true, WasServed: true), await AskAsync(Accept(1, "a")));
@@ -163,7 +163,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     public async Task Failed_call_stays_refunded_after_a_restart_and_is_never_settled()
     {
         await AskAsync(Accept(1, "a", micro: 300_000));
-        var failed = new ChargeCommands.Failed(_payer.Key, Id(1), "TOOL_FAILED: no", 200, "h");
+        var failed = new ChargeCommands.Failed(_payer.Key, Id(1), "TOOL_FAILED: no");
         Assert.Equal(new ChargeEnded(_payer.Key, Id(1), IsRefunded: true), await AskAsync(failed));
         await _engine.RestartAsync();
         Assert.Equal(new ChargeEnded(_payer.Key, Id(1), IsRefunded: true), await AskAsync(failed));
@@ -177,7 +177,7 @@ public sealed class ChargeActorTests : IAsyncLifetime
     private async Task BuyAsync(int nonce, ulong micro)
     {
         Assert.IsType<ChargeAccepted>(await AskAsync(Accept(nonce, $"{nonce}", micro)));
-        await AskAsync(new ChargeCommands.Served(_payer.Key, Id(nonce), 200, "h"));
+        await AskAsync(new ChargeCommands.Served(_payer.Key, Id(nonce)));
     }
 
     private async Task<ChargeView> ViewAsync() => Assert.IsType<ChargeView>(await AskAsync(new ChargeCommands.Get(_payer.Key)));

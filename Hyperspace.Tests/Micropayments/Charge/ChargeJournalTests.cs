@@ -12,8 +12,6 @@ public class ChargeJournalTests
     private static readonly ChargePayment Payment = new(Authorization, "f", "k", DateTimeOffset.UnixEpoch)
     {
         IsServed = true,
-        Status = 200,
-        BodyHash = "h",
         Settlement = SettlementStatus.Failed,
         Attempt = 1,
     };
@@ -24,7 +22,7 @@ public class ChargeJournalTests
             new ChargeEvents.Accepted(Authorization, "f", "k", DateTimeOffset.UnixEpoch.AddMilliseconds(1)),
             "08051201011a010222010328e807320455534443380640074a01045201055a016662016b6801"
         ),
-        ["charge-served:1"] = (new ChargeEvents.Served("p", 200, "h"), "0a017010c8011a0168"),
+        ["charge-served:1"] = (new ChargeEvents.Served("p"), "0a0170"),
         ["charge-given-back:1"] = (new ChargeEvents.Refunded("p", "r", DateTimeOffset.UnixEpoch.AddMilliseconds(1)), "0a01701201721801"),
         ["charge-settled:1"] = (new ChargeEvents.Settled("p", "0x1", "9"), "0a017012033078311a0139"),
         ["charge-failed:1"] = (new ChargeEvents.Failed("p", "r"), "0a0170120172"),
@@ -42,7 +40,7 @@ public class ChargeJournalTests
                     UncoveredRefundTimes = [6],
                 }
             ),
-            "0a09307830323a5553444312320a2408051201011a010222010328e807320455534443380640074a01045201055a016662016b100118c801220168280230011a060a016b1201702003280430053a0106"
+            "0a09307830323a55534443122c0a2408051201011a010222010328e807320455534443380640074a01045201055a016662016b1001280230011a060a016b1201702003280430053a0106"
         ),
         ["charged-payers-snapshot:1"] = (new ChargedPayersState([new PayerKey("p")]), "0a0170"),
         ["charged-payer-listed:1"] = (new ChargedPayerEvents.Listed(new PayerKey("p")), "0a0170"),
@@ -62,6 +60,10 @@ public class ChargeJournalTests
         Assert.Equal(record.GetType(), back.GetType());
         Assert.Equal(hex, Convert.ToHexStringLower(ChargeJournal.Format.ToBytes(back)));
     }
+
+    [Fact]
+    public void Served_event_with_the_reserved_fields_stays_readable() =>
+        Assert.Equal(new ChargeEvents.Served("p"), ChargeJournal.Format.FromBytes("charge-served:1", Convert.FromHexString("0a017010c8011a0168")));
 
     [Fact]
     public void Every_manifest_has_frozen_bytes() =>

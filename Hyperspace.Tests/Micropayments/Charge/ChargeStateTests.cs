@@ -76,7 +76,7 @@ public class ChargeStateTests
 
         // Reporting the failure again is idempotent, and a late Served command changes nothing.
         Assert.Equal(new ChargeDecision(null, ended.Reply), state.Decide(Failed(1), Now));
-        Assert.Null(state.Decide(new ChargeCommands.Served(Payer.Key, Id(1), 200, "h")).Event);
+        Assert.Null(state.Decide(new ChargeCommands.Served(Payer.Key, Id(1))).Event);
 
         // The same credential gets the same reply. A new credential makes a new payment.
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false) { WasRefunded = true }, state.Decide(Accept(1, "a", "k"), Options, Now).Reply);
@@ -171,7 +171,7 @@ public class ChargeStateTests
     public void Sale_below_the_threshold_checks_only_its_own_payment_for_settlement()
     {
         var state = Served(Accepted(Served(Accepted(new ChargeState(Payer.Key), 1, "a"), 1), 2, "b"), 2);
-        var (sale, later) = (new ChargeEvents.Served(Id(2), 200, "h"), Now + Options.SettleAfter);
+        var (sale, later) = (new ChargeEvents.Served(Id(2)), Now + Options.SettleAfter);
 
         Assert.Empty(state.GetDueAfter([sale], Options, Now));
         Assert.Equal(Id(2), Assert.Single(state.GetDueAfter([sale], Options, later)).Authorization.PaymentId);
@@ -186,7 +186,7 @@ public class ChargeStateTests
         var (state, options) = (new ChargeState(Payer.Key), isImmediate ? Options with { SettleAfter = TimeSpan.Zero } : Options);
         for (var n = 1; n <= 1 + (sales % 5); n++)
         {
-            var (before, sale) = (state.GetDue(options, Now), new ChargeEvents.Served(Id(n), 200, "h"));
+            var (before, sale) = (state.GetDue(options, Now), new ChargeEvents.Served(Id(n)));
             state = Accepted(state, n, $"{n}").Apply(sale);
             var (due, found) = (state.GetDue(options, Now).ToHashSet(), state.GetDueAfter([sale], options, Now).ToHashSet());
 
@@ -211,7 +211,7 @@ public class ChargeStateTests
         var state = Accepted(new ChargeState(Payer.Key), 1, "a", "k");
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, false), state.Decide(Accept(2, "a", "k"), Options, Now).Reply);
         Assert.Equal(ErrorCodes.Conflict, Refused(state, Accept(2, "b", "k")));
-        state = state.Apply(new ChargeEvents.Served(Id(1), 200, "h"));
+        state = state.Apply(new ChargeEvents.Served(Id(1)));
         Assert.Equal(new ChargeAccepted(Payer.Key, Id(1), true, true), state.Decide(Accept(3, "a", "k"), Options, Now).Reply);
         Assert.Single(state.Payments);
     }
@@ -322,7 +322,7 @@ public class ChargeStateTests
 
                     break;
                 case 2:
-                    state = state.Decide(new ChargeCommands.Served(Payer.Key, Id(nonce), 200, "h")).Event is { } served ? state.Apply(served) : state;
+                    state = state.Decide(new ChargeCommands.Served(Payer.Key, Id(nonce))).Event is { } served ? state.Apply(served) : state;
                     break;
                 case 3 or 4 when state.Payments.ContainsKey(Id(nonce)):
                     var status = random.Next(2) == 0 ? ChainIntentStatus.Confirmed : ChainIntentStatus.Reverted;
@@ -360,7 +360,7 @@ public class ChargeStateTests
     {
         var authorization = Payer.Authorization(1, 1000, Now) with { Settler = isPermit ? Payer.Address : null, IsPayout = true };
         var state = new ChargeState(Payer.Key).Apply(new ChargeEvents.Accepted(authorization, "a", null, Now));
-        state = state.Apply(state.Decide(new ChargeCommands.Served(Payer.Key, Id(1), 200, "h") { UsedMicro = used }).Event!);
+        state = state.Apply(state.Decide(new ChargeCommands.Served(Payer.Key, Id(1)) { UsedMicro = used }).Event!);
         var restored = ((ChargeSnapshot)ChargeJournal.Format.FromBytes("charge-snapshot:1", ChargeJournal.Format.ToBytes(new ChargeSnapshot(state)))).State;
         Assert.Equal(state.Payments[Id(1)], restored.Payments[Id(1)]);
         Assert.Equal((charged, charged, charged), (state.UnsettledMicro, restored.UnsettledMicro, state.ServedMicro));
@@ -377,9 +377,9 @@ public class ChargeStateTests
     }
 
     private static ChargeState Served(ChargeState state, int nonce) =>
-        state.Decide(new ChargeCommands.Served(Payer.Key, Id(nonce), 200, "h")).Event is { } served ? state.Apply(served) : state;
+        state.Decide(new ChargeCommands.Served(Payer.Key, Id(nonce))).Event is { } served ? state.Apply(served) : state;
 
-    private static ChargeCommands.Failed Failed(int nonce) => new(Payer.Key, Id(nonce), "TOOL_FAILED: no", 200, "h");
+    private static ChargeCommands.Failed Failed(int nonce) => new(Payer.Key, Id(nonce), "TOOL_FAILED: no");
 
     private static string Refused(ChargeState state, ChargeCommands.Accept accept)
     {

@@ -187,7 +187,7 @@ public class PostingsTests
         var (books, payer) = (new Books(), new Charge.Payer());
         var permit = payer.Authorization(1, 100, DateTimeOffset.UnixEpoch, chainId: 5) with { Settler = payer.Address, IsPayout = true };
         books.Post("charge-0xaaaa:USDC", new ChargeEvents.Accepted(permit, "f", null, DateTimeOffset.UnixEpoch));
-        books.Post("charge-0xaaaa:USDC", new ChargeEvents.Served(permit.PaymentId, 200, "h") { UnusedMicro = 70 });
+        books.Post("charge-0xaaaa:USDC", new ChargeEvents.Served(permit.PaymentId) { UnusedMicro = 70 });
         books.Post("charge-0xaaaa:USDC", new ChargeEvents.Settled(permit.PaymentId, "0xabc", "0"));
         Account[] accounts = [Account.Address(5, Hex.Parse(permit.To)), Account.Peer("eip155:5:" + payer.Address), Account.Income];
         Assert.Equal([30, 0, -30], accounts.Select(account => (int)books.Balance(account)));
@@ -204,7 +204,7 @@ public class PostingsTests
         PersistEvent(new ChargeEvents.Accepted(Signed("0x01", 100), "f", null, DateTimeOffset.UnixEpoch));
         PersistEvent(new ChargeEvents.Accepted(Signed("0x02", 30), "f", null, DateTimeOffset.UnixEpoch));
         PersistEvent(new ChargeEvents.Settled(Signed("0x01", 100).PaymentId, "0xabc", "77"));
-        PersistEvent(new ChargeEvents.Served(Signed("0x01", 100).PaymentId, 200, "h"));
+        PersistEvent(new ChargeEvents.Served(Signed("0x01", 100).PaymentId));
         PersistEvent(new ChargeEvents.Failed(Signed("0x02", 30).PaymentId, "no funds"));
         PersistEvent(new ChargeEvents.Retried(Signed("0x02", 30).PaymentId));
         var payer = Account.Peer("eip155:5:0x" + new string('a', 40));
