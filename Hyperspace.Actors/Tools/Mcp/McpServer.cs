@@ -34,6 +34,8 @@ internal sealed class McpServer(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
+    // Not cached for a login, whose tokens are renewed.
+    private CredentialMask? _mask;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stopping = new();
     private McpConnection? _connection;
@@ -91,7 +93,9 @@ internal sealed class McpServer(
 
     /// <summary>Creates the mask for the server's credentials, including those of its login.</summary>
     public CredentialMask CreateMask() =>
-        spec.CreateMask(spec.Command is null ? login?.Secrets ?? [] : NetworkVariables.GetPasswords(Environment.GetEnvironmentVariable));
+        spec.Command is null && login is not null
+            ? spec.CreateMask(login.Secrets)
+            : _mask ??= spec.CreateMask(spec.Command is null ? [] : NetworkVariables.GetPasswords(Environment.GetEnvironmentVariable));
 
     /// <summary>Masks the server's credentials in text that the server produced.</summary>
     public string Redact(string text) => CreateMask().Apply(text);

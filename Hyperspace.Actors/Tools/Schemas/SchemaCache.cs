@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -10,6 +11,7 @@ namespace Hyperspace.Actors.Tools.Schemas;
 internal sealed class SchemaCache
 {
     private const int Capacity = 1024;
+    private static readonly ConditionalWeakTable<string, string> Hashes = [];
     private readonly Lock _gate = new();
     private readonly Dictionary<string, JsonSchema?> _compiled = new(StringComparer.Ordinal);
 
@@ -68,7 +70,7 @@ internal sealed class SchemaCache
     private JsonSchema? GetOrCompile(string schema)
     {
         // Key long schemas from other peers by hash, so that a key never uses more memory than its compiled schema.
-        var key = schema.Length <= 128 ? schema : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(schema)));
+        var key = schema.Length <= 128 ? schema : Hashes.GetValue(schema, static s => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(s))));
         lock (_gate)
         {
             if (_compiled.TryGetValue(key, out var known))

@@ -40,7 +40,8 @@ public class ChargeJournalTests
                     UncoveredRefundTimes = [6],
                 }
             ),
-            "0a09307830323a55534443122c0a2408051201011a010222010328e807320455534443380640074a01045201055a016662016b1001280230011a060a016b1201702003280430053a0106"
+            "0a09307830323a55534443122c0a2408051201011a010222010328e807320455534443380640074a01045201055a016662016b"
+                + "1001280230011a060a016b1201702003280430053a0106"
         ),
         ["charged-payers-snapshot:1"] = (new ChargedPayersState([new PayerKey("p")]), "0a0170"),
         ["charged-payer-listed:1"] = (new ChargedPayerEvents.Listed(new PayerKey("p")), "0a0170"),
