@@ -100,7 +100,7 @@ internal sealed partial record SessionState
                 Reserved = state.Reserved + reserved.Amount,
                 Open = state.Open.Add(reserved.ReservationId, reserved),
                 IdempotentOperations = reserved.IdempotencyKey is { } key
-                    ? state.IdempotentOperations.Add(key, new IdempotentOperation(reserved))
+                    ? state.IdempotentOperations.SetItem(key, new IdempotentOperation(reserved))
                     : state.IdempotentOperations,
                 Guard = state.Guard.RecordStart(reserved.At),
             },
@@ -209,7 +209,11 @@ internal sealed partial record SessionState
 
         if (Completed.Contains(reserve.ReservationId))
             return new Refusal(ErrorCodes.Conflict, $"Budget reservation '{reserve.ReservationId}' is already completed. Use another id.");
-        if (reserve.IdempotencyKey is { } key && IdempotentOperations.ContainsKey(key))
+        if (
+            reserve.IdempotencyKey is { } key
+            && IdempotentOperations.TryGetValue(key, out var used)
+            && !(used is { Step: not null, Answer: null, Reserved.ChannelKey: null } && used.Reserved.ReservationId == reserve.Replaces)
+        )
             return new Refusal(
                 ErrorCodes.Conflict,
                 $"Idempotency key '{key}' is already in use in this session. Look up the result of the earlier operation, or use a new key."

@@ -45,6 +45,9 @@ public static class SessionCommands
         /// <see cref="LookUpIdempotencyKey"/>.
         /// </summary>
         public string? IdempotencyKey { get; init; }
+
+        /// <summary>The ID of an earlier reservation whose key to take over, or null. It must have ended without a payment or a result.</summary>
+        public string? Replaces { get; init; }
     }
 
     /// <summary>

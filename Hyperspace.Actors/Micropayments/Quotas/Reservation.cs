@@ -29,6 +29,9 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
 
     public string? IdempotencyKey { get; init; }
 
+    /// <inheritdoc cref="SessionCommands.Reserve.Replaces"/>
+    public string? Replaces { get; set; }
+
     public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
 
     /// <summary>The cluster that lists the operation as running, so that a session that moves to another process does not resolve it.</summary>
@@ -75,7 +78,12 @@ internal sealed class Reservation(IReadOnlyActorRegistry registry, TimeProvider 
         return refusal;
 
         ISessionMessage Reserve(SessionId id) =>
-            new SessionCommands.Reserve(id, Id, amount ?? Free, operation, channel, inputHash) { IdempotencyKey = IdempotencyKey, Scope = Scope };
+            new SessionCommands.Reserve(id, Id, amount ?? Free, operation, channel, inputHash)
+            {
+                IdempotencyKey = IdempotencyKey,
+                Replaces = Replaces,
+                Scope = Scope,
+            };
     }
 
     /// <summary>Charges the cost. Returns the session, or null if the session could not record the step.</summary>

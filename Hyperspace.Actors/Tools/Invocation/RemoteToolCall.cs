@@ -197,6 +197,12 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
                 return Append(Explain(purchase.Failure) with { IsUnsent = false }, RetryAdvice);
             case { Refused.Code: ErrorCodes.RateLimited or ErrorCodes.PeerUnreachable }:
                 return new Refusal(ErrorCodes.Timeout, $"The provider is busy or shutting down. {RetryAdvice}");
+            case { PaymentRequired: { } challenge } when earlier.ChannelKey is null:
+                // The earlier call ended before it learned the price, so nothing ran and its key can buy the call now.
+                Reservation.Replaces = Reservation.Id;
+                return Decline(challenge);
+            case { Refused: { } refused } when earlier.ChannelKey is null:
+                return Decline(refused);
             case not null when earlier is { Result: null, Cost.IsZero: false }:
                 Services.TellSession(new SessionCommands.Abandon(Command.SessionId, Command.IdempotencyKey!));
                 return new Refusal(ErrorCodes.AlreadyServed, $"The provider no longer has this call's result. A refund of {earlier.Cost} was requested.");

@@ -233,13 +233,19 @@ internal abstract class ToolCall : IDisposable
             if (found.Value is { ReservationId: { } id, Result: var stored } earlier)
             {
                 Reservation.Id = id;
-                return (stored?.Outcome ?? Services.Results.Find(LocalKey, _fingerprint).Outcome) is { } outcome
+                var repeated = (stored?.Outcome ?? Services.Results.Find(LocalKey, _fingerprint).Outcome) is { } outcome
                     ? CreateResult(ToolRunResult.FromOutcome(outcome), earlier.Cost, stored?.Receipt) with
                     {
                         Duration = TimeSpan.FromMicroseconds(outcome.DurationUs),
                         Refunded = outcome.Ok || stored?.Receipt is null ? default : earlier.Amount - earlier.Cost,
                     }
                     : await FetchAsync(earlier).ConfigureAwait(false);
+                if (Reservation.Replaces != id)
+                {
+                    return repeated;
+                }
+
+                Reservation.Id = Reservation.NewId();
             }
 
             // A concurrent call with the same key may reserve first. The next lookup then waits for its result.

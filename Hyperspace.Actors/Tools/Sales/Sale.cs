@@ -47,8 +47,9 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     /// <summary>The result, after <see cref="StartAsync"/> has succeeded.</summary>
     public Task<Reply<ToolOutcome>> Result => _result.Value;
 
+    public bool IsPaid => !payment.Authorized.IsZero;
+
     private CallKey Key => new(payment.Account, payment.RequestId);
-    private bool IsPaid => !payment.Authorized.IsZero;
     private RegisteredTool Tool => order.Tool!;
     private string Parameters => order.Parameters.Length == 0 ? "{}" : order.Parameters;
     private TimeProvider Time => seller.Peer.Time;

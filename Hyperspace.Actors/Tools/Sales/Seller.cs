@@ -91,6 +91,10 @@ internal sealed class Seller(
     /// <summary>Returns whether this process is running a call or has cached its result.</summary>
     public bool HasCall(CallKey key) => Running.ContainsKey(key) || results.Find(key, fingerprint: "").IsConflict;
 
+    /// <summary>Returns whether this process is running a free call or has cached its result.</summary>
+    public bool HasFreeCall(CallKey key, string fingerprint) =>
+        Running.GetValueOrDefault(key) is { IsPaid: false } || results.Find(key, fingerprint).Outcome is not null;
+
     /// <summary>Returns whether the limits for strangers apply to a caller.</summary>
     public bool IsStranger(string caller) => !peer.Directory.IsTrusted(caller);
 

@@ -75,6 +75,12 @@ internal sealed class ToolRpc(Seller seller)
             KeepsChargedRun = request.KeepIfCharged,
             RequiresCompleteResult = request.CompleteOnly,
         };
+        if (!order.Price.IsZero && request.Voucher is null && seller.HasFreeCall(new(caller.ToString(), request.RequestId), order.Fingerprint))
+        {
+            // The tool was free when this call ran. A challenge would make the buyer run it again.
+            order = order with { Tool = null, Refusal = new(ErrorCodes.AlreadyServed, "The call's result is no longer stored. Make a new call.") };
+        }
+
         if (scope is null || (!order.Price.IsZero && request.Voucher is null))
         {
             yield return scope is null ? Refuse(Seller.ShuttingDown) : new ToolInvocationFrame { PaymentRequired = CreateChallenge(order.Price) }.ToByteArray();
