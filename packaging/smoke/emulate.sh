@@ -36,7 +36,14 @@ case $runtime in
             apt-get "$@" download libssl3:arm64
             dpkg-deb -x libssl3_*.deb .
         fi
-        export QEMU_CPU=cortex-a72 QEMU_LD_PREFIX=/usr/aarch64-linux-gnu QEMU_SET_ENV="LD_LIBRARY_PATH=$tools/usr/lib/aarch64-linux-gnu"
+
+        # ONNX Runtime needs the description of an Arm processor. QEMU looks for each file under its prefix first.
+        mkdir -p proc
+        ln -sfn /usr/aarch64-linux-gnu/lib lib
+        for cpu in $(seq 0 $(($(nproc --all) - 1))); do
+            printf 'processor : %s\nCPU implementer : 0x41\nCPU architecture: 8\nCPU variant : 0x0\nCPU part : 0xd08\nCPU revision : 3\n\n' "$cpu"
+        done >proc/cpuinfo
+        export QEMU_CPU=cortex-a72 QEMU_LD_PREFIX="$tools" QEMU_SET_ENV="LD_LIBRARY_PATH=$tools/usr/lib/aarch64-linux-gnu"
         export DOTNET_GCHeapHardLimit=0x20000000
         isolated 'node "$here/smoke.mjs" qemu-aarch64 "$folder/hyperspace"'
         ;;

@@ -18,7 +18,7 @@ const home = fs.mkdtempSync(path.join(os.tmpdir(), "Zoë & Co "));
 const [alice, bob, restored] = ["a", "b", "r"].map((name) => path.join(home, name));
 const server = fileURLToPath(new URL("server.mjs", import.meta.url));
 const lesson = "Run jest with TZ=UTC, or the “café” snapshot tests fail → 失敗.";
-const timeoutMs = 600_000;
+const timeoutMs = 300_000;
 Object.assign(process.env, { HOME: home, USERPROFILE: home, PATH: home + path.delimiter + process.env.PATH, npm_config_update_notifier: "false" });
 Object.assign(process.env, { HYPERSPACE_DATA: alice, HYPERSPACE_LISTEN: "/ip4/127.0.0.1/tcp/0", HYPERSPACE_API_PORT: "0", HYPERSPACE_SKILLS_HOME: "off" });
 
@@ -88,7 +88,10 @@ let second;
 await check("a second peer joins a circle", async () => {
   second = await startPeer(bob, { HYPERSPACE_ONNXRUNTIME: path.join(home, "missing") });
   await api(alice, "circle.create", { name: "team" });
-  await api(bob, "circle.join", { ticket: (await api(alice, "circle.invite", { name: "team" })).ticket });
+  const { ticket } = await api(alice, "circle.invite", { name: "team" });
+  const join = () => api(bob, "circle.join", { ticket });
+  // Under QEMU, compiling the code of the first attempt can take longer than its deadline.
+  await (cannotStartItself ? join().catch(join) : join());
 });
 
 await check("pipes carry UTF-8", async () => {
