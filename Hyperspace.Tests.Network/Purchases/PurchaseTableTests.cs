@@ -83,7 +83,12 @@ public sealed class PurchaseTableTests : VirtualTimeTest
     public async Task Call_to_a_lost_seller_fails_within_14_round_trips()
     {
         var market = await StartAsync(isRelayed: false);
-        (market.Result, market.Link.Delay) = ("r", TimeSpan.FromMilliseconds(120));
+        (market.Result, market.Link.Delay) = ("r", TimeSpan.FromMilliseconds(160));
+
+        // A new connection measures the round trip, which averages 400 ms with the link's jitter.
+        market.Link.Reset();
+        await Network.PassAsync(TimeSpan.FromSeconds(5));
+        await market.ConnectAsync();
         market.Release();
         var first = await market.BuyAsync(Product.Tool);
         market.Link.Cut();
@@ -91,7 +96,7 @@ public sealed class PurchaseTableTests : VirtualTimeTest
 
         var orders = await Task.WhenAll(Enum.GetValues<Product>().Except([Product.TaskStep]).Select(product => market.BuyAsync(product)));
 
-        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 0, 14 * 0.3);
+        Assert.InRange(Network.Time.GetElapsedTime(started).TotalSeconds, 0, 14 * 0.4);
         market.Link.Reset();
         market.Link.Heal();
         await AssertSettledAsync(market, [first, .. orders]);

@@ -99,7 +99,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     private async IAsyncEnumerable<ChatEvent> RunAsync(ModelJob job, InferenceOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var tools = await runtime.WaitAsync(cancellationToken).ConfigureAwait(false);
-        var failures = new List<(ModelSeller Seller, ModelError Error)>();
+        var failures = new List<(ModelSeller Seller, ModelError Error, bool MayRetry)>();
         while (failures.Count < ModelRequestLimits.MaxAttempts)
         {
             var (sellers, notFound) = await FindSellersAsync(tools, job, options, cancellationToken).ConfigureAwait(false);
@@ -132,7 +132,7 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
 
                         if (firstOutput is null && !call.IsDenied && MayFailOver(error))
                         {
-                            failures.Add((seller, error));
+                            failures.Add((seller, error, MayRetry(error) && !call.IsSellerLost));
                             break;
                         }
                     }
@@ -169,10 +169,10 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
     }
 
     /// <summary>Returns the best seller that was not tried yet, or else the best one whose only failure may be temporary.</summary>
-    private ModelSeller? ChooseSeller(List<ModelSeller> sellers, ModelJob job, List<(ModelSeller Seller, ModelError Error)> failures)
+    private ModelSeller? ChooseSeller(List<ModelSeller> sellers, ModelJob job, List<(ModelSeller Seller, ModelError Error, bool MayRetry)> failures)
     {
         var ranked = _router.Rank(sellers, job);
         return ranked.Find(seller => !failures.Exists(failure => failure.Seller.Key == seller.Key))
-            ?? ranked.Find(seller => failures.FindAll(failure => failure.Seller.Key == seller.Key) is [var only] && MayRetry(only.Error));
+            ?? ranked.Find(seller => failures.FindAll(failure => failure.Seller.Key == seller.Key) is [{ MayRetry: true }]);
     }
 }

@@ -44,6 +44,9 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     /// <summary>Whether the buyer's own limits stopped the attempt, so that no other seller should be tried.</summary>
     public bool IsDenied { get; private set; }
 
+    /// <inheritdoc cref="Purchase.IsSellerLost"/>
+    public bool IsSellerLost { get; private set; }
+
     private ModelPrice Price => seller.Offer.Price;
 
     /// <summary>Runs the job on this peer's own model. Streams output events and one final event.</summary>
@@ -113,6 +116,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
             if (last is null && purchase.Failure is var failure)
             {
                 cancellationToken.ThrowIfCancellationRequested();
+                IsSellerLost = purchase.IsSellerLost;
                 (_isSellerAtFault, _costMicro) = (Purchase.IsSellersFault(failure), failure.IsUnsent ? 0 : null);
                 last = Fail(failure.IsUnsent ? failure with { Message = $"{failure.Message} Nothing was charged. Retry later." } : failure);
             }
