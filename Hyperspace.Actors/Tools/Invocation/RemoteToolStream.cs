@@ -63,7 +63,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
                     AcceptedMicro = _last.AcceptedMicro,
                     SpentMicro = _last.SpentMicro,
                 };
-        return isEmpty && error is not null
+        return isEmpty && error is not null && (offer is null || Declined is not null)
             ? await Reservation.ReleaseAsync(error).ConfigureAwait(false)
             : await CommitAsync(reader.End(error?.ToErrorText()), payment.Cost, receipt).ConfigureAwait(false);
     }
