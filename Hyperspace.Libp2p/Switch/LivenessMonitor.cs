@@ -144,8 +144,8 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
             // The intervals are counted instead of measured, so that a pause of this process is not blamed on the peer. Other protocols can afford to wait.
             var limit = PeerResponsiveness.GetLostTimeout(connection.RoundTrip);
 
-            // On loopback, silence means that the machine is busy, unless the round trips show a tunnel to a distant host.
-            var isLate = runOnLimited && waited >= limit && (!connection.IsLoopback || limit > SwitchLimits.MinLostPeerTimeout);
+            // On the same machine, silence means that the machine is busy.
+            var isLate = runOnLimited && waited >= limit && !connection.IsSameMachine;
             if (isLate && host.GetConnections(connection.RemotePeer).All(c => time.GetElapsedTime(c.LastReceivedAt) >= waited - connection.ProbeDelay))
             {
                 throw PeerResponsiveness.CreateLostException(connection.RemotePeer, waited);

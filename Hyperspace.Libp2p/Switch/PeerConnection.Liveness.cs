@@ -39,7 +39,10 @@ internal sealed partial class PeerConnection
     public bool IsSuspect => _isMarkedSuspect || IsUnansweredFor(ProbeDelay);
 
     /// <summary>Whether nothing has arrived for four round trips after a stream was opened or a probe was sent.</summary>
-    public bool IsUnresponsive => IsUnansweredFor(PeerResponsiveness.GetTimeout(RoundTrip, IsLoopback));
+    public bool IsUnresponsive => IsUnansweredFor(PeerResponsiveness.GetTimeout(RoundTrip, IsSameMachine));
+
+    /// <summary>Whether the connection is on loopback, and its round trips do not show a tunnel to a distant host.</summary>
+    public bool IsSameMachine => IsLoopback && PeerResponsiveness.GetLostTimeout(RoundTrip) == SwitchLimits.MinLostPeerTimeout;
 
     /// <summary>Whether this peer closed the connection while the remote peer was unresponsive.</summary>
     public bool WasUnresponsive { get; private set; }
