@@ -187,7 +187,10 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         if (hasSucceeded is { } ok)
         {
             var receipt = (Receipt is { IsEmpty: false } ? Receipt : _voucherReceipt) is { Length: <= Ratings.MaxBytes } bytes ? bytes.ToByteArray() : null;
-            var paid = payment is { Cost.IsZero: false } ? new PaidCall(payment.Cost, reservation.StartedAt, receipt, isStream) : null;
+
+            // While the cost is unknown, a receipt proves a payment of at most the vouchers.
+            var cost = payment?.Cost ?? (receipt is null ? default : Authorized);
+            var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt, receipt, isStream) : null;
             services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId));
         }
     }
