@@ -7,7 +7,7 @@ namespace Hyperspace.Tests.Interop;
 
 /// <summary>
 /// Sends each kind of content from each kind of provider on a seller through each interface of a buyer. The providers and clients in
-/// <c>Interop/js/content-matrix</c> use the official SDKs. The table in docs/tools.md shows the same matrix.
+/// <c>Interop/js/content-matrix</c> use the official SDKs.
 /// </summary>
 public sealed class ContentMatrixTests(TypeScriptSdk sdk) : RealTimeTest, IClassFixture<TypeScriptSdk>
 {

@@ -3,13 +3,13 @@ using System.Text.RegularExpressions;
 
 namespace Hyperspace.Tests;
 
-/// <summary>Checks that the tests named in docs/payments.md exist.</summary>
+/// <summary>Checks that the tests named in PaymentFailures.md exist.</summary>
 public partial class PaymentsPageTests
 {
     [Fact]
     public void Every_documented_way_to_lose_money_names_existing_tests()
     {
-        var page = File.ReadAllText(Path.Combine(Root(), "docs", "payments.md"));
+        var page = File.ReadAllText(Path.Combine(Root(), "Hyperspace.Tests", "PaymentFailures.md"));
         var rows = page[page.IndexOf("## Known ways to lose money", StringComparison.Ordinal)..]
             .Split('\n')
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal))
