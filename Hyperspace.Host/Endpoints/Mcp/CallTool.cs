@@ -178,7 +178,8 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
         }
 
         // A paid failure may be a response that was lost in transit. Keep the key, so that repeating the call requests that response once more.
-        var mayBeLost = storedKey is null && !result.Ok && result.Cost > 0;
+        // A stored key also starts a new call if the earlier attempt was refused. Only a new call has a step.
+        var mayBeLost = (storedKey is null || result.Step is not null) && !result.Ok && result.Cost > 0;
         if (!mayBeLost)
         {
             run.RemoveIdempotencyKey(call);

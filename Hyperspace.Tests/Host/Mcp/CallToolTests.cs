@@ -45,6 +45,17 @@ public class CallToolTests
     }
 
     [Fact]
+    public async Task Result_that_is_lost_after_an_earlier_refusal_is_not_bought_again()
+    {
+        var lost = Result(ok: false, cost: 0.01m) with { Step = new(0, "tool", "peer/tool", default, 1, 0.01m, false, "Lost.", null, null) };
+        var api = new ScriptedApi(new HyperspaceException("No.", ErrorCodes.PeerUnreachable), lost, Result(ok: true, cost: 0.01m));
+        await Assert.ThrowsAsync<HyperspaceException>(() => CallAsync(api));
+        await CallAsync(api);
+        await CallAsync(api);
+        Assert.Single(api.Keys.Distinct());
+    }
+
+    [Fact]
     public async Task Unreachable_provider_is_reported_with_advice_outside_the_quoted_reason()
     {
         var api = new ScriptedApi(new HyperspaceException("Offline. Nothing was paid.", ErrorCodes.PeerUnreachable));
