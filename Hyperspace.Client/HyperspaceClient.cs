@@ -85,7 +85,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         var key = GetIdempotencyKeyName(type);
         if (key is not null && !parameters.ContainsKey(key))
         {
-            parameters[key] = Guid.CreateVersion7().ToString("N");
+            parameters[key] = request is ToolInvoke ? NewCallKey() : Guid.CreateVersion7().ToString("N");
         }
 
         var isRepeatable = key is not null || type.IsDefined(typeof(RepeatableAttribute));
@@ -129,7 +129,7 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
         var id = tool.Contains('/', StringComparison.Ordinal) ? tool : await FindToolAsync(tool, cancellationToken).ConfigureAwait(false);
         var session = _sessionId ?? await BeginSessionAsync(cancellationToken).ConfigureAwait(false);
         JsonElement? json = parameters is null ? null : JsonSerializer.SerializeToElement(parameters, ApiJson.Options);
-        var invoke = new ToolInvoke(id, session, json, maxPrice, IdempotencyKey: Guid.CreateVersion7().ToString("N"));
+        var invoke = new ToolInvoke(id, session, json, maxPrice, IdempotencyKey: NewCallKey());
         ToolResult result;
         try
         {
@@ -193,6 +193,9 @@ public sealed class HyperspaceClient : IHyperspaceApi, IDisposable, IAsyncDispos
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
+
+    // The prefix tells the peer that the caller did not choose the key, so a lost result is refunded.
+    private static string NewCallKey() => $"sdk-auto-{Guid.CreateVersion7():N}";
 
     /// <summary>Returns the JSON name of the request's idempotency key parameter, or null if the request has no such parameter.</summary>
     private static string? GetIdempotencyKeyName(Type request) =>

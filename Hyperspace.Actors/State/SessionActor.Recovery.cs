@@ -7,6 +7,7 @@ using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tasks;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.State;
 
@@ -40,10 +41,37 @@ internal sealed partial class SessionActor
 
     private void Resolve(SessionEvents.AmountReserved reservation)
     {
+        AbandonIfOrphaned(reservation);
         if (reservation.ChannelKey is null)
             ReleaseRecovered(reservation);
         else
             Self.Tell(new PollPayment(reservation.ReservationId, _options.InitialResolveDelay));
+    }
+
+    /// <summary>
+    /// Claims the refund of a call that ended with an earlier process, unless its caller can fetch the result. A call of this process may still deliver its
+    /// result, because a session also recovers after a failed write. Payees ignore such a claim for a stream.
+    /// </summary>
+    private void AbandonIfOrphaned(SessionEvents.AmountReserved call)
+    {
+        if (
+            call.ChannelKey is not { } channel
+            || call.At > _options.ProcessStartedAt
+            || ToolCommands.IsCallersKey(call.IdempotencyKey)
+            || IsPayment(call)
+            || channel.StartsWith(FetchCommands.ChannelPrefix, StringComparison.Ordinal)
+            || channel.StartsWith(TaskCommands.ChannelPrefix, StringComparison.Ordinal)
+        )
+            return;
+        if (call.IdempotencyKey is not { } key)
+        {
+            if (_registry.TryGet<ActorKeys.PayerChannels>(out var channels))
+                channels.Tell(new PayerChannelCommands.Abandon(ChannelKey.Parse(channel), call.ReservationId, _state!.Begun.Id), ActorRefs.Nobody);
+        }
+        else if (!_pendingRecalls.Exists(waiting => waiting.Recall.IdempotencyKey == key))
+        {
+            Timers.StartSingleTimer(new RetryMissed(key), new RetryMissed(key), ToolCommands.RetryWindow);
+        }
     }
 
     /// <summary>
@@ -194,6 +222,8 @@ internal sealed partial class SessionActor
             null,
             null
         );
+
+    private sealed record RetryMissed(string Key);
 
     private sealed record PollGateway : INotInfluenceReceiveTimeout;
 

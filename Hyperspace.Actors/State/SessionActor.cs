@@ -67,6 +67,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         );
         Command<ISessionMessage>(OnCommand);
         Command<PollPayment>(OnPollPayment);
+        Command<RetryMissed>(missed => Self.Tell(new SessionCommands.Abandon(_state!.Begun.Id, missed.Key), ActorRefs.Nobody));
         Command<PaymentStatus>(OnPaymentStatus);
         Command<Refusal>(refusal => Log.Warning("Payment status query to a payer channel failed: {0} {1}", refusal.Code, refusal.Message));
         Command<ReceiveTimeout>(_ => PassivateIfIdle());
@@ -109,6 +110,7 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
 
         if (command is SessionCommands.LookUpIdempotencyKey recall && _state is not null)
         {
+            Timers.Cancel(new RetryMissed(recall.IdempotencyKey));
             Recall(recall);
             return;
         }

@@ -28,4 +28,7 @@ public sealed record SessionOptions
     /// reserved. This setting applies only in a cluster. Polling is needed only if the paying process has failed.
     /// </summary>
     public TimeSpan PaymentTimeout { get; init; } = TimeSpan.FromSeconds(75);
+
+    /// <summary>The time at which this process began to host sessions.</summary>
+    internal DateTimeOffset ProcessStartedAt { get; init; }
 }

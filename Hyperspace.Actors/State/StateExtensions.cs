@@ -32,8 +32,8 @@ public static class StateExtensions
                 "sessions",
                 (_, registry, services) =>
                 {
-                    var sessionOptions = options ?? new SessionOptions();
                     var time = services.GetService<TimeProvider>();
+                    var sessionOptions = (options ?? new SessionOptions()) with { ProcessStartedAt = time.GetUtcNow() };
                     return id => ActorProps.Create(() => new SessionActor(id, sessionOptions, time, registry));
                 },
                 // Akka drops messages without an entity id, so the sender would never get a reply. Route them to a placeholder session that never begins and

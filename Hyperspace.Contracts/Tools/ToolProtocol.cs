@@ -92,6 +92,12 @@ public static class ToolCommands
     /// <summary>How long a tool keeps running after its client has given up. The call is canceled unless the client repeats it within this time.</summary>
     public static readonly TimeSpan RetryWindow = TimeSpan.FromSeconds(20);
 
+    /// <summary>The prefix of an idempotency key that a client library generated for its own retries.</summary>
+    public const string GeneratedKeyPrefix = "sdk-auto-";
+
+    /// <summary>Returns whether the caller chose a key, and can therefore fetch a lost result later. Any other lost result is refunded.</summary>
+    public static bool IsCallersKey(string? key) => key?.StartsWith(GeneratedKeyPrefix, StringComparison.Ordinal) == false;
+
     /// <summary>
     /// Registers and persists a tool on this peer, replacing any tool with the same name. Replies with <see cref="ToolRegistered"/> or a <see cref="Refusal"/>.
     /// </summary>

@@ -1,3 +1,4 @@
+using Hyperspace.Contracts.Tools;
 using Hyperspace.Host.Common;
 using Hyperspace.Tests.Network;
 
@@ -70,6 +71,35 @@ public class CrashedCallTests : VirtualTimeTest
 
         await Network.PollAsync(payee.SumChannelsAsync, sums => sums.Refunds == Price);
         await Network.PollAsync(payer.SumChannelsAsync, sums => sums.Refunds == Price);
+    }
+
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData(ToolCommands.GeneratedKeyPrefix + "1", false)]
+    [InlineData(ToolCommands.GeneratedKeyPrefix + "1", true)]
+    public async Task Result_lost_in_a_buyer_crash_is_refunded_unless_a_retry_fetches_it(string? key, bool isRetried)
+    {
+        var (payer, payee, tool) = await Network.StartTradeAsync();
+        var session = await payer.BeginAsync(payee);
+        await session.InvokeAsync(1);
+        using var gate = tool.Close();
+        var call = session.InvokeAsync(2, key);
+        await gate.Reached;
+        await payer.KillAsync();
+        await Assert.ThrowsAsync<CommandException>(() => call);
+        gate.Open();
+        await payer.StartAsync();
+        await payer.ReconnectAsync(payee);
+        if (isRetried)
+        {
+            Assert.True((await session.RepeatAsync(2, key!)).Ok);
+            await Network.PassAsync(2 * ToolCommands.RetryWindow);
+        }
+
+        // The session is read last, because reading loads it.
+        var due = isRetried ? 2 * Price : Price;
+        await Network.PollAsync(async () => ((await payer.SumChannelsAsync()).Accepted, (await payee.SumChannelsAsync()).Spent), paid => paid == (due, due));
+        await session.UntilSpentAsync(due);
     }
 
     [ThoroughTheory]

@@ -92,12 +92,12 @@ internal sealed class Market(TestNetwork network)
     public void Release() => _released.TrySetResult();
 
     /// <summary>Buys a product in a new session.</summary>
-    public async Task<Order> BuyAsync(Product product, bool isPaid = true, int? timeoutMs = null)
+    public async Task<Order> BuyAsync(Product product, bool isPaid = true, int? timeoutMs = null, string key = "key")
     {
         var session = await Buyer.BeginAsync(Seller);
         try
         {
-            var (output, error) = await RequestAsync(product, isPaid ? "paid" : "free", session.Id, timeoutMs);
+            var (output, error) = await RequestAsync(product, isPaid ? "paid" : "free", session.Id, timeoutMs, product == Product.KeyedTool ? key : null);
             return new(product, isPaid, session, output ?? "", error);
         }
         catch (CommandException e)
@@ -106,7 +106,7 @@ internal sealed class Market(TestNetwork network)
         }
     }
 
-    private async Task<(string? Output, string? Error)> RequestAsync(Product product, string name, string session, int? timeoutMs)
+    private async Task<(string? Output, string? Error)> RequestAsync(Product product, string name, string session, int? timeoutMs, string? key)
     {
         switch (product)
         {
@@ -123,7 +123,6 @@ internal sealed class Market(TestNetwork network)
                 );
                 return (task.Output?.ToString(), task.Error);
             default:
-                var key = product == Product.KeyedTool ? "key" : null;
                 var call = await Buyer.CallAsync(new ToolInvoke($"{Seller.Id}/{name}-tool", session, MaxPrice: 1, IdempotencyKey: key, TimeoutMs: timeoutMs));
                 return (call.Content, call.Error);
         }

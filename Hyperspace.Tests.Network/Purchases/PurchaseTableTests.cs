@@ -65,6 +65,20 @@ public sealed class PurchaseTableTests : VirtualTimeTest
     }
 
     [Fact]
+    public async Task Lost_result_is_refunded_if_an_SDK_generated_the_key()
+    {
+        var market = await StartAsync(isRelayed: false);
+        (market.Result, market.Link.BytesPerSecond) = (new('r', 500_000), 50_000);
+        market.Release();
+
+        var order = await market.BuyAsync(Product.KeyedTool, timeoutMs: 4_000, key: Contracts.Tools.ToolCommands.GeneratedKeyPrefix + "1");
+
+        Assert.NotNull(order.Error);
+        Assert.DoesNotContain("idempotency", order.Error, StringComparison.Ordinal);
+        await AssertSettledAsync(market, order);
+    }
+
+    [Fact]
     public async Task Call_without_progress_times_out_and_is_refunded()
     {
         var market = await StartAsync(isRelayed: false);

@@ -180,7 +180,7 @@ public sealed class HyperspaceClientTests(PeerProcessFixture peer) : IClassFixtu
         using var hyperspace = new HyperspaceClient(new HyperspaceClientOptions { DataDirectory = data.FullName });
         await Assert.ThrowsAsync<HyperspaceException>(() => hyperspace.CallAsync(new ToolInvoke("a/b", "ses_1")));
         Assert.Equal((3, 1), (arrived.Count, arrived.Distinct().Count()));
-        Assert.NotNull(arrived[0]);
+        Assert.StartsWith(Contracts.Tools.ToolCommands.GeneratedKeyPrefix, arrived[0], StringComparison.Ordinal);
         arrived.Clear();
 
         // The folder that tools read from defaults to the caller's working directory. A call can override it.

@@ -38,7 +38,7 @@ internal abstract record PayerEffect
     /// <summary>Returns the hash of a channel's latest transaction as a string, if recent logs show it.</summary>
     public sealed record FindTransaction(ChannelTerms Terms) : PayerEffect;
 
-    /// <summary>Reports a refund to the session that paid, so that the session need not wait for its next poll.</summary>
+    /// <summary>Loads the session that paid, and makes it check for a refund without waiting for its next poll.</summary>
     public sealed record NotifySession(SessionId SessionId, string RequestId) : PayerEffect;
 
     public sealed record Log(string Message, bool IsWarning = false) : PayerEffect;

@@ -42,6 +42,18 @@ internal sealed class PayerOutcomes(PayerMachine machine)
     {
         IsReconciled = machine.Context.Reconciled.ContainsKey(State.ChannelKey);
 
+        // Only a session knows whether a crash interrupted its call, and nothing else may load that session again.
+        var recent = State.InFlight.Select(sent => (RequestId: sent.Key, sent.Value.SessionId));
+        foreach (
+            var (requestId, sessionId) in recent.Concat(State.LastPaid.Select(paid => (paid.RequestId, paid.SessionId))).DistinctBy(call => call.SessionId)
+        )
+        {
+            if (!IsReconciled && sessionId is { } session)
+            {
+                machine.Effects.Enqueue(new PayerEffect.NotifySession(session, requestId));
+            }
+        }
+
         // The status of the last paid call shows whether earlier calls must be queried too. Without such a call, no refund can have been missed.
         // Checking later would query calls that succeeded, and a payee that has since crashed would refund them as lost.
         var last = State.LastPaid.LastOrDefault(paid => State.MayBeRefunded(paid.RequestId));
@@ -242,6 +254,12 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         }
 
         if (current is not null && AwaitMissedRefunds(new ChannelStanding(current) { RequestRunning = reply.Requests.Any(status => status.RequestRunning) }))
+        {
+            return null;
+        }
+
+        // A call that was abandoned during the query has no final status yet, so the query is repeated.
+        if (query.Requests.Any(request => !request.Abandoned && State.Abandoned.Contains(request.RequestId)))
         {
             return null;
         }

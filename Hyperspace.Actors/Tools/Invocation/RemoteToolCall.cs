@@ -137,16 +137,16 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             )
             .ConfigureAwait(false);
         var error = answer?.Refused is { } refused ? Decline(refused) : Explain(purchase.Failure) with { IsUnsent = isUnsent };
-        IsCanceling = isPaid && answer is null && !hasKey;
+        IsCanceling = isPaid && answer is null && !CallerHasKey;
         var outcome = (IsCanceling ? await SendAsync(purchase).ConfigureAwait(false) : answer)?.Outcome;
         var hasFailed = !Aborted.IsCompleted && (isPaid || outcome is not null || (Declined is null && Purchase.IsSellersFault(error)));
         purchase.Rate(outcome is { Ok: true } || hasFailed ? outcome is { Ok: true } : null, payment);
-        if (!hasKey && (payment is null || (isPaid && outcome is null)))
+        if (!CallerHasKey && (payment is null || (isPaid && outcome is null)))
         {
             await purchase.ClaimRefundAsync().ConfigureAwait(false);
         }
 
-        var advice = hasKey ? RetryAdvice : "A refund was requested.";
+        var advice = CallerHasKey ? RetryAdvice : "A refund was requested.";
         if (payment is null)
         {
             return Append(await purchase.HandOverAsync(error.Message).ConfigureAwait(false), advice);
@@ -155,7 +155,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         if (!isPaid && outcome is null)
         {
             return await Reservation
-                .ReleaseAsync(Declined ?? Append(error, mayHaveRun && hasKey ? advice : "Nothing was paid."), mayHaveRun)
+                .ReleaseAsync(Declined ?? Append(error, mayHaveRun && CallerHasKey ? advice : "Nothing was paid."), mayHaveRun)
                 .ConfigureAwait(false);
         }
 
@@ -193,6 +193,9 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
 
                 await Reservation.RestoreAsync(result.Cost, run.Error, run.Content, Store(run.ToOutcome(result.Duration), _receipt)).ConfigureAwait(false);
                 return result;
+            case null or { Refused: not null } when !CallerHasKey && earlier is { Result: null, Cost.IsZero: false }:
+                Services.TellSession(new SessionCommands.Abandon(Command.SessionId, Command.IdempotencyKey!));
+                return new Refusal(ErrorCodes.AlreadyServed, $"The call's result was lost. A refund of {earlier.Cost} was requested.");
             case null:
                 return Append(Explain(purchase.Failure) with { IsUnsent = false }, RetryAdvice);
             case { Refused.Code: ErrorCodes.RateLimited or ErrorCodes.PeerUnreachable }:

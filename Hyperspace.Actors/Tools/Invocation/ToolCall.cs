@@ -21,7 +21,6 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// </summary>
 internal abstract class ToolCall : IDisposable
 {
-    protected const string RetryAdvice = "Repeat the call with the same idempotencyKey to get its result. It will not be run or charged again.";
     private const int MaxGracePeriods = 8;
 
     // Allows time for the journal writes after a timeout. The tool itself is canceled at the deadline.
@@ -71,6 +70,13 @@ internal abstract class ToolCall : IDisposable
     /// <summary>The time that the call may wait from now without progress.</summary>
     protected TimeSpan Patience => Command.IdleTimeout is { } idle && idle < RemainingTime ? idle : RemainingTime;
 
+    protected bool CallerHasKey => ToolCommands.IsCallersKey(Command.IdempotencyKey);
+
+    protected string RetryAdvice =>
+        CallerHasKey
+            ? "Repeat the call with the same idempotencyKey to get its result. It will not be run or charged again."
+            : "Check the session's trace for the outcome.";
+
     protected CallKey LocalKey => new(Services.Catalog.Self.ToString(), Reservation.Id);
 
     private TimeSpan Elapsed => Services.Peer.Time.GetElapsedTime(_started);
@@ -115,8 +121,7 @@ internal abstract class ToolCall : IDisposable
             await ((Task)run).WaitAsync(GracePeriod, Services.Peer.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var advice = Command.IdempotencyKey is null ? "Check the session's trace for the outcome." : RetryAdvice;
-        var reply = run.IsCompleted ? await run.ConfigureAwait(false) : Append(TimedOut(), advice);
+        var reply = run.IsCompleted ? await run.ConfigureAwait(false) : Append(TimedOut(), RetryAdvice);
         var error = reply.IsRefused ? reply.Refusal.Code : reply.Value.Error;
         PeerTelemetry.End(activity, error);
         PeerTelemetry.Record(PeerTelemetry.ToolCalls, Name, error, Elapsed);

@@ -89,7 +89,8 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             }
 
             // A read-only tool that ran keeps its key. The next key is derived from it, so that a retry arrives at the same one.
-            var key = isHarmless ? "fallback-" + Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(call.IdempotencyKey!))) : call.IdempotencyKey;
+            var prefix = ToolCommands.IsCallersKey(call.IdempotencyKey) ? "fallback-" : ToolCommands.GeneratedKeyPrefix;
+            var key = isHarmless ? prefix + Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(call.IdempotencyKey!))) : call.IdempotencyKey;
             (last, call) = (attempt, call with { ToolId = next.Id, MaxPrice = limit, Timeout = left, IdempotencyKey = key });
         }
 

@@ -20,6 +20,11 @@ def new_id() -> str:
     return uuid.uuid4().hex
 
 
+def new_key(method: str) -> str:
+    """Return a new idempotency key. The prefix tells the peer that the caller did not choose the key, so a lost result is refunded."""
+    return f"sdk-auto-{new_id()}" if method == "tool.invoke" else new_id()
+
+
 def request(method: str, params: Mapping[str, Any]) -> Tuple[str, bytes]:
     """Encode a request and return its ID and JSON body."""
     request_id = new_id()

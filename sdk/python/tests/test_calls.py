@@ -53,13 +53,14 @@ class Calls(WithAsyncClient):
         first, *others = self.peer.params("tool.invoke")
         self.assertEqual([first, first], others)
         self.assertEqual({"toolId": "p/t", "sessionId": "ses_1", "params": {"tool_id": None}}, {k: v for k, v in first.items() if k not in ("idempotencyKey", "folder")})
-        self.assertGreater(len(first["idempotencyKey"]), 16)
+        self.assertRegex(first["idempotencyKey"], "^sdk-auto-.{32}$")
 
     def test_deleted_default_session_is_begun_again_with_the_same_keys(self) -> None:
         deleted = error(-32001, "Deleted.", code="SESSION_NOT_FOUND")
         self.peer.responses.update({"state.begin": SESSION, "state.get": SESSION, "state.end": deleted})
         self.peer.responses["tool.invoke"] = in_sequence(deleted, result({"ok": True}), deleted)
         self.assertTrue(self.wait_for(self.client.tool.call("p/t")).ok)
+        self.assertRegex(self.peer.params("tool.invoke")[0]["idempotencyKey"], "^sdk-auto-")
         for method in ("state.begin", "tool.invoke"):
             first, second = self.peer.params(method)
             self.assertEqual(first, second)

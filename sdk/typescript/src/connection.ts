@@ -13,6 +13,9 @@ const retryDelays = [100, 300, 1000, 3000, 3000]
 
 const protocolErrors: Record<number, string> = { [-32700]: 'REFUSED', [-32600]: 'REFUSED', [-32601]: 'METHOD_NOT_FOUND', [-32602]: 'INVALID_PARAMS' }
 
+/** Returns a key for a tool call. The prefix tells the peer that the caller did not choose the key, so a lost result is refunded. */
+export const newCallKey = (): string => `sdk-auto-${randomUUID()}`
+
 /** A JSON-RPC response or notification. */
 export interface Message {
   id?: string
@@ -166,7 +169,7 @@ class Call {
     const retryPolicy = methods[method]
     this.isRetryable = retryPolicy === true || typeof retryPolicy === 'string'
     const named: Record<string, unknown> = { ...params }
-    if (typeof retryPolicy === 'string') this.#key = String((named[retryPolicy] ??= randomUUID()))
+    if (typeof retryPolicy === 'string') this.#key = String((named[retryPolicy] ??= method === 'tool.invoke' ? newCallKey() : randomUUID()))
     this.body = Buffer.from(replaceUnpairedSurrogates(JSON.stringify({ jsonrpc: '2.0', id: this.id, method, params: named })))
   }
 
@@ -186,7 +189,7 @@ class Call {
     return sent
       ? this.createError(
           'CONNECTION_LOST',
-          `No response from the peer (${reason}). The call may have been executed. ${this.#key ? 'Retry with the same idempotency key.' : 'Check its outcome before you retry.'}`,
+          `No response from the peer (${reason}). The call may have been executed. ${this.#key ? 'Retry with the idempotencyKey of this error.' : 'Check its outcome before you retry.'}`,
           { cause },
         )
       : this.createError('NO_PEER', `Cannot connect to the peer (${reason}). Run 'hyperspace start', or use new Hyperspace({ autostart: true }).`, {

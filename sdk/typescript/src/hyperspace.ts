@@ -24,7 +24,7 @@ import {
   type ToolTokens,
   methods,
 } from './api.js'
-import { Connection } from './connection.js'
+import { Connection, newCallKey } from './connection.js'
 import { HyperspaceError, toolFailed } from './errors.js'
 import { type OfferOptions, type OfferedTool, type ToolFunction, offer } from './offers.js'
 import { type ClientOptions, MicropaymentsClient, type PaymentChannel, channelOf } from './payments.js'
@@ -256,7 +256,7 @@ export class Hyperspace implements AsyncDisposable {
     if (!given) throw new HyperspaceError('INVALID_PARAMS', 'The tool is undefined. Check that the search returned a result.', { method: 'tool.invoke' })
     const toolId = given.includes('/') ? given : await this.#findTool(given, options)
     const sessionId = more.sessionId ?? (await (this.#defaultSession ??= this.#beginDefaultSession())).id
-    const invoke = { ...more, toolId, params, sessionId, idempotencyKey: more.idempotencyKey ?? randomUUID() }
+    const invoke = { ...more, toolId, params, sessionId, idempotencyKey: more.idempotencyKey ?? newCallKey() }
     const result = await this.call('tool.invoke', invoke, options).catch(async (error: unknown) => {
       if (more.sessionId || !isSessionNotFound(error)) throw error
       // The peer deletes idle sessions. Both requests keep their keys, so a false error neither renews the budget nor pays twice.

@@ -64,7 +64,7 @@ class Caller:
     def call_in_default_session(self, method: str, params: Mapping[str, Any], kind: Type[Record]) -> Any:
         """Call a method in the client's default session, and begin the session if needed."""
         session = self._default_session or self._begin_default_session()
-        sent = {**params, "sessionId": session, "idempotencyKey": params.get("idempotencyKey") or rpc.new_id()}
+        sent = {**params, "sessionId": session, "idempotencyKey": params.get("idempotencyKey") or rpc.new_key(method)}
         try:
             return self.call(method, sent, kind)
         except HAPError as error:
@@ -140,7 +140,7 @@ class Caller:
     def _send(self, method: str, params: Dict[str, Any]) -> Any:
         key = IDEMPOTENCY_KEYS.get(method)
         if key is not None:
-            params = {key: rpc.new_id(), **params}
+            params = {key: rpc.new_key(method), **params}
         request_id, body = rpc.request(method, params)
         try:
             result = self.with_retries(lambda address: send_request(address, body, self._timeout), key is not None or method in REPEATABLE)
