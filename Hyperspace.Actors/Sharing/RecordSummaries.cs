@@ -44,7 +44,7 @@ internal static class RecordSummaries
             EnvelopeTypes.Capabilities => [DescribeTools(CapabilityRecord.Parser.ParseFrom(payload))],
             EnvelopeTypes.CapabilityDigest => [new(SharedKinds.Sync, "Digest that renews or announces this peer's tool descriptions")],
             EnvelopeTypes.CapabilityTerms => [new(SharedKinds.Sync, "Hashes of the words in the descriptions of this peer's public tools")],
-            EnvelopeTypes.Outcomes => [new(SharedKinds.Vote, "Outcome counts of a lesson, skill, example or worker")],
+            EnvelopeTypes.Outcomes => [new(SharedKinds.Vote, "Automatic counts of how often a lesson, skill, example or worker was used or helped")],
             EnvelopeTypes.MatrixDelta => [new(SharedKinds.Vote, "Success and failure counts of tools")],
             EnvelopeTypes.Rating => [DescribeRating(Rating.Parser.ParseFrom(payload))],
             EnvelopeTypes.Settlement => [new(SharedKinds.Payment, "Settlement: the net amounts between this peer and its counterparties")],

@@ -7,7 +7,7 @@ namespace Hyperspace.Actors.Sharing;
 /// Adds published gossip messages and subscriptions to the <see cref="SharedLog"/>. Subscriptions are included because they reveal the topic to every
 /// neighbor.
 /// </summary>
-internal sealed class RecordingPubSub(IPubSub inner, SharedLog log) : IPubSub
+internal sealed class RecordingPubSub(IPubSub inner, SharedLog log, Recipient neighbors) : IPubSub
 {
     public IReadOnlyCollection<string> Topics => inner.Topics;
 
@@ -16,7 +16,7 @@ internal sealed class RecordingPubSub(IPubSub inner, SharedLog log) : IPubSub
     public IDisposable Subscribe(string topic, Action<PubSubMessage> handler)
     {
         var subscription = inner.Subscribe(topic, handler);
-        log.Count(new Route(Medium.Subscription, topic, Recipient.Public));
+        log.Count(new Route(Medium.Subscription, topic, neighbors));
         return subscription;
     }
 

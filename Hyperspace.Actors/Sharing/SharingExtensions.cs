@@ -30,9 +30,11 @@ public static class SharingExtensions
             .AddSingleton<IHttpTrafficLog>(s => s.GetRequiredService<SharedLog>())
             .AddSingleton<ISharedListEraser>(s => s.GetRequiredService<SharedLog>())
             .Decorate<IRpc>((inner, log, _) => new RecordingRpc(inner, log))
-            .Decorate<IPubSub>((inner, log, _) => new RecordingPubSub(inner, log))
+            .Decorate<IPubSub>((inner, log, s) => new RecordingPubSub(inner, log, GetNeighbors(s.GetRequiredService<PeerOptions>())))
             .Decorate<IIndex>((inner, log, s) => s.GetRequiredService<DhtIndexRouting>().IsEnabled ? new RecordingIndex(inner, log) : inner)
             .Decorate<RecordExchange>((records, log, s) => LogCircleRecords(records, s.GetRequiredService<IPeerDirectory>(), log));
+
+    private static Recipient GetNeighbors(PeerOptions options) => options.Network == NetworkMode.Circles ? Recipient.ForCircle("members") : Recipient.Public;
 
     private static RecordExchange LogCircleRecords(RecordExchange records, IPeerDirectory directory, SharedLog log)
     {

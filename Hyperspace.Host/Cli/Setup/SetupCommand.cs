@@ -89,12 +89,17 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         var diagnosis = await SetupDiagnosis.ExtendAsync(peer, data, isRunning: true, cancellationToken);
         DoctorCommand.PrintDiagnosis(diagnosis);
 
+        if (peer.Findings.Any(Findings.IsBroken))
+        {
+            Console.Out.WriteLine("Setup continues despite the peer's problems above. Without internet access, teammates can join only from your own network.");
+        }
+
         // Repeating setup cannot fix the peer's own findings, such as a missing internet connection.
         var code = diagnosis.Findings.Except(peer.Findings).Any(Findings.IsBroken) ? 1 : importCode;
         Console.Out.WriteLine(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
         if (circle is { Role: "admin", Members: 1 })
         {
-            await InviteAsync(api, circle.Name, expectsRelay: options.JoinsNetwork && !peer.Findings.Any(Findings.IsBroken));
+            await InviteAsync(api, circle.Name, options, expectsRelay: options.JoinsNetwork && !peer.Findings.Any(Findings.IsBroken));
         }
 
         return code;
@@ -128,17 +133,18 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             isJoining ? "Join the ticket's circle." : "Create a circle, which is your team's private group, unless you are in one.",
             parsed.GetValue(NoSkills) || options.SkillFolders.Installed is []
                 ? null
-                : $"Offer to install the circle's approved skills in {string.Join(" and ", options.SkillFolders.Installed)}.",
-            parsed.GetValue(NoImport) ? null : "Offer to import your instruction files and your agents' transcripts. They stay private.",
+                : $"Install the circle's approved skills (skip with --no-skills) in {string.Join(" and ", options.SkillFolders.Installed)}.",
+            parsed.GetValue(NoImport) ? null : "Import your instruction files and your agents' transcripts (skip with --no-import). They stay private.",
         ];
         string[] shared =
         [
             $"The circle sees the name '{options.DisplayName}' (--name), and the lessons, runs and shared notes that your agents record in any project.",
             "To keep a project out, run 'hyperspace circle use private --folder DIR'. 'hyperspace shared' lists everything that was sent.",
-            options.Share == ShareMode.None ? "Other peers receive no runs."
+            options.Share == ShareMode.None ? "Peers outside the circle receive no runs and no outlines of runs."
             : options.Share == ShareMode.Outlines ? "Other peers can receive outlines of runs, without your text. To prevent that, pass --share none."
             : "Anyone can read the runs and lessons that belong to no circle, because of --share public.",
             .. new NetworkNotice(data).Describe(options.JoinsNetwork ? options.Network : NetworkMode.Off),
+            "The wallet is empty and no tool is public until you change that. Lessons need neither.",
         ];
         Console.Out.WriteLine($"Setup will:\n  - {string.Join("\n  - ", changes.OfType<string>())}\n\nSharing:\n  {string.Join("\n  ", shared)}");
         Console.Out.WriteLine("\n'hyperspace uninstall' undoes the changes and keeps the data.\n");
@@ -212,7 +218,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         return after is [{ IsDefault: true } only] ? only : null;
     }
 
-    private async Task InviteAsync(ApiClient api, string circle, bool expectsRelay)
+    private async Task InviteAsync(ApiClient api, string circle, PeerOptions options, bool expectsRelay)
     {
         // A ticket contains the peer's addresses, and a new peer needs a moment to find a relay.
         for (
@@ -231,10 +237,13 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             await Task.Delay(TimeSpan.FromSeconds(1), RealTime.Clock, cancellationToken);
         }
 
+        // The teammate's peer would otherwise disclose more than this user chose to.
+        var privacy = (options.Network == NetworkMode.Circles ? " --network circles" : "") + (options.Share == ShareMode.None ? " --share none" : "");
         var invitation = await api.CallAsync(new CircleInvite(circle), cancellationToken);
         Console.Out.WriteLine(
-            $"Send this command privately to a teammate, and stay online until they have run it:\n\n  hyperspace setup {invitation.Ticket}\n"
+            $"Send this command privately to a teammate, and stay online until they have run it:\n\n  hyperspace setup {invitation.Ticket}{privacy}\n"
         );
+        Console.Out.WriteLine("If a recovery key is shown above, move it to a password manager now.");
         Console.Out.WriteLine($"The ticket admits one machine within 24 hours. For another ticket, run: hyperspace circle invite {circle}");
     }
 
