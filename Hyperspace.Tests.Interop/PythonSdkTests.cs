@@ -51,7 +51,10 @@ public class PythonSdkTests
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        start.Environment["HYPERSPACE_PROGRAM"] = Path.ChangeExtension(typeof(ChildPeer).Assembly.Location, OperatingSystem.IsWindows() ? ".exe" : null);
+        start.Environment["HYPERSPACE_PROGRAM"] = Path.ChangeExtension(
+            typeof(Hyperspace.Host.Process.PeerProcess).Assembly.Location,
+            OperatingSystem.IsWindows() ? ".exe" : null
+        );
         start.Environment["PYTHONDONTWRITEBYTECODE"] = "1";
         using var process = Process.Start(start)!;
         using var timeout = new CancellationTokenSource(Timeout);

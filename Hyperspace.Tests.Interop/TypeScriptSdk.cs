@@ -93,7 +93,10 @@ public sealed class TypeScriptSdk : IAsyncLifetime
             RedirectStandardError = true,
         };
         start.Environment["HYPERSPACE_DATA"] = data;
-        start.Environment["HYPERSPACE_PROGRAM"] = Path.ChangeExtension(typeof(ChildPeer).Assembly.Location, OperatingSystem.IsWindows() ? ".exe" : null);
+        start.Environment["HYPERSPACE_PROGRAM"] = Path.ChangeExtension(
+            typeof(Hyperspace.Host.Process.PeerProcess).Assembly.Location,
+            OperatingSystem.IsWindows() ? ".exe" : null
+        );
         using var process = Process.Start(start)!;
         using var timeout = new CancellationTokenSource(Timeout);
         var (output, errors) = (process.StandardOutput.ReadToEndAsync(CancellationToken.None), process.StandardError.ReadToEndAsync(CancellationToken.None));

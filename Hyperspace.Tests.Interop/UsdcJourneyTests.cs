@@ -101,7 +101,7 @@ public sealed class UsdcJourneyTests : IDisposable
 
     private async Task CallThroughMcpAsync(string toolId)
     {
-        string[] arguments = [typeof(ChildPeer).Assembly.Location, "mcp", "--data", GetData("buyer"), "--budget", "2"];
+        string[] arguments = [typeof(Hyperspace.Host.Process.PeerProcess).Assembly.Location, "mcp", "--data", GetData("buyer"), "--budget", "2"];
         await using var client = await McpClient.CreateAsync(new StdioClientTransport(new() { Command = "dotnet", Arguments = arguments }));
         await Eventually.TrueAsync(async () =>
             (await CallAsync("find_tools", new() { ["task"] = "count calls" })).Contains("0.0013", StringComparison.Ordinal)

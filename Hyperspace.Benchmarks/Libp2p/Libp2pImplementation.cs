@@ -15,7 +15,7 @@ internal sealed record Libp2pImplementation(string Name, Func<Task<JsonLinesPeer
         new("Hyperspace", () =>
             JsonLinesPeer.StartAsync(
                 "hyperspace net",
-                new ProcessStartInfo("dotnet", [typeof(ChildPeer).Assembly.Location, "net", "--listen", "/ip4/127.0.0.1/tcp/0"])
+                new ProcessStartInfo("dotnet", [typeof(Hyperspace.Host.Process.PeerProcess).Assembly.Location, "net", "--listen", "/ip4/127.0.0.1/tcp/0"])
             )
         );
 
