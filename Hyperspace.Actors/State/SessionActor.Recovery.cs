@@ -170,7 +170,9 @@ internal sealed partial class SessionActor
 
         var step = CreateRecoveredStep(
             reservation,
-            payment.Refunded.IsZero ? "the payment was accepted, but the operation's result was lost" : "the operation failed and its price was refunded"
+            payment.Refunded.IsZero ? "the payment was accepted, but the operation's result was lost"
+                : payment.Cost.IsZero ? "the operation failed and its price was refunded"
+                : "the stream broke, and its lost output was refunded"
         );
         if (step.Kind == StepKinds.Payment)
             step = step with { Ok = true, Error = null };

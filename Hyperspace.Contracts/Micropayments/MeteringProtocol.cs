@@ -25,6 +25,12 @@ public static class MeteringCommands
     public sealed record EndStream(ChannelKey ChannelKey, string RequestId, Amount Cost) : IPayerChannelMessage;
 
     /// <summary>
+    /// Records the cost of the output that arrived before a stream broke. Status queries for the stream then request a refund of any higher charge. Replies
+    /// with <see cref="PayerChannelView"/> once the change is persisted.
+    /// </summary>
+    public sealed record AbandonStream(ChannelKey ChannelKey, string RequestId, Amount Received) : IPayerChannelMessage;
+
+    /// <summary>
     /// Raises the total charged for a stream to <paramref name="Total"/>. The increase is deducted from the channel's unspent balance. Nothing is charged if
     /// the total has not increased. The charge is persisted before the reply is sent, so deliver tokens only after the reply. Replies with
     /// <see cref="VoucherAccepted"/> on success. If the balance is too low, replies with <see cref="VoucherRefused"/> and the code PAYMENT_INSUFFICIENT. That
@@ -39,5 +45,8 @@ public static class MeteringCommands
     {
         /// <summary>The streaming tool, or null if unknown.</summary>
         public string? Tool { get; init; }
+
+        /// <summary>The maximum refund for output that is lost in transit, in micro-units.</summary>
+        public ulong MaxRefundMicro { get; init; }
     }
 }

@@ -98,7 +98,7 @@ public static class PayeeChannelCommands
     /// <param name="ChannelId">The channel ID.</param>
     /// <param name="PayerId">The payer's ID.</param>
     /// <param name="RequestId">The ID of the request, which must not have been marked as delivered.</param>
-    /// <param name="Amount">The amount paid for the request.</param>
+    /// <param name="Amount">The amount paid for the request, or the part of it that a broken stream lost.</param>
     /// <param name="Record">The signed envelope with a <see cref="CallRefund"/> to send to the payer. Empty if the payer receives no record.</param>
     public sealed record Refund(ChannelId ChannelId, PayerId PayerId, string RequestId, Amount Amount, byte[] Record) : IPayeeChannelMessage
     {
@@ -304,6 +304,9 @@ public sealed record PayeeChannelView(
 
     /// <summary>The signed refund for the request whose ID was given in the query, or null if that request was not refunded.</summary>
     public byte[]? RequestRefund { get; init; }
+
+    /// <summary>The maximum refund for the queried stream's lost output, in micro-units. The value is 0 for other requests.</summary>
+    public ulong RequestMaxRefundMicro { get; init; }
 
     /// <summary>Whether the tool call that the query asked about is still running. If so, the call can still fail.</summary>
     public bool RequestRunning { get; init; }

@@ -1,4 +1,9 @@
+using Google.Protobuf;
 using Hyperspace.Actors.Inference.Common;
+using Hyperspace.Actors.Micropayments.Channels;
+using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Wire;
+using Hyperspace.Libp2p.Rpc;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
 
@@ -7,7 +12,7 @@ namespace Hyperspace.Tests.Purchases;
 /// <summary>The purchase table: product × payment × path × failure point. Each row buys every product concurrently, free and with vouchers.</summary>
 public sealed class PurchaseTableTests : VirtualTimeTest
 {
-    private const int TokensAhead = 64;
+    private bool _hasSellerCrashed;
 
     public enum Failure
     {
@@ -116,6 +121,60 @@ public sealed class PurchaseTableTests : VirtualTimeTest
         await AssertSettledAsync(market, [first, .. orders]);
     }
 
+    [Fact]
+    public async Task Tokens_lost_in_transit_are_refunded_after_both_peers_restart()
+    {
+        var market = await StartAsync(isRelayed: false);
+        var buying = Task.WhenAll(market.BuyAsync(Product.Stream), market.BuyAsync(Product.Model));
+        await Network.UntilAsync(() => market.Started == 2);
+        await Network.PassAsync(TimeSpan.FromSeconds(2));
+        market.Link.Cut();
+        market.Release();
+        var orders = await buying;
+        await Network.PassAsync(TimeSpan.FromMinutes(1));
+        var delivered = orders.Sum(order => order.Output.Length) * Market.TokenPrice;
+        await Network.PollAsync(market.Seller.SumChannelsAsync, sums => sums.Spent > delivered);
+
+        await market.Buyer.RestartAsync();
+        await market.Seller.RestartAsync();
+        market.Link.Reset();
+        market.Link.Heal();
+
+        await AssertSettledAsync(market, orders);
+        Assert.Equal([1L, 1L], (await market.Seller.CallAsync(new LedgerIncome())).Select(income => income.Calls));
+    }
+
+    [Fact]
+    public async Task False_claims_of_lost_tokens_are_limited_per_stream_and_per_day()
+    {
+        var (buyer, seller, _) = await Network.StartTradeAsync();
+        await seller.SellTokensAsync(buyer);
+        var session = await buyer.BeginAsync(seller);
+        var refunds = new List<ulong>();
+        for (var n = 0; n <= ChannelLimits.RefundsPerWindow; n++)
+        {
+            var receipt = (await session.StreamAsync(ChannelLimits.MaxRefundedTokens + 10 + n, ahead: 1000, perVoucher: 1000)).Receipt!;
+            var claim = new ChannelQuery
+            {
+                ChannelId = ByteString.CopyFrom(ChannelIds.ToBytes(new(receipt.ChannelId))),
+                RequestId = receipt.RequestId,
+                ReceivedMicro = 0,
+            };
+            refunds.Add(await ClaimAsync(claim));
+            Assert.Equal(refunds[n], await ClaimAsync(claim));
+        }
+
+        // Two tokens cost three micro-units.
+        const ulong MaxRefund = ChannelLimits.MaxRefundedTokens * 3 / 2;
+        Assert.Equal((MaxRefund, MaxRefund * ChannelLimits.RefundsPerWindow), (refunds[0], refunds[^1]));
+
+        async Task<ulong> ClaimAsync(ChannelQuery query)
+        {
+            var reply = buyer.Get<IRpc>().CallUnaryAsync(seller.PeerId, Contracts.RpcMethods.ChannelStatus, query.ToByteArray(), TimeSpan.FromSeconds(30));
+            return ChannelStanding.Parser.ParseFrom((await Network.RunAsync(reply)).Span).CallRefundsMicro;
+        }
+    }
+
     private async Task<Market> StartAsync(bool isRelayed)
     {
         var market = new Market(Network);
@@ -132,6 +191,7 @@ public sealed class PurchaseTableTests : VirtualTimeTest
 
         if (failure == Failure.SellerCrashDuringWork)
         {
+            _hasSellerCrashed = true;
             await market.Seller.KillAsync();
             await market.Seller.StartAsync();
         }
@@ -151,7 +211,7 @@ public sealed class PurchaseTableTests : VirtualTimeTest
         }
     }
 
-    /// <summary>Waits until each order costs what was delivered, and both ledgers agree. A broken stream may also cost the prepaid tokens in transit.</summary>
+    /// <summary>Waits until each order costs what was delivered, and both ledgers agree.</summary>
     private async Task AssertSettledAsync(Market market, params Order[] orders)
     {
         var total = 0m;
@@ -159,18 +219,18 @@ public sealed class PurchaseTableTests : VirtualTimeTest
         {
             var isMetered = order.Product is Product.Stream or Product.Model;
             Assert.True(order.Error is not null || order.Output == (isMetered ? new string('t', Market.Tokens) : market.Result), $"{order}");
-            var inTransit =
-                order.Error is null ? 0
-                : order.Product == Product.Model ? ModelRequestLimits.BatchTokens
-                : TokensAhead;
+
+            // A seller that crashes may have charged only a model's complete batches.
+            var uncharged =
+                _hasSellerCrashed && order is { Product: Product.Model, Error: not null } ? order.Output.Length % ModelRequestLimits.BatchTokens : 0;
             var due =
                 !order.IsPaid ? 0
-                : isMetered ? (order.Output.Length + inTransit) * Market.TokenPrice
+                : isMetered ? order.Output.Length * Market.TokenPrice
                 : order.Error is null ? Trading.Price
                 : 0;
             var (spent, _) = await Network.PollAsync(
                 order.Session.GetBudgetAsync,
-                budget => budget.Reserved == 0 && (order.Error is null ? budget.Spent == due : budget.Spent <= due),
+                budget => budget.Reserved == 0 && (budget.Spent == due || budget.Spent == due - (uncharged * Market.TokenPrice)),
                 TimeSpan.FromMinutes(4),
                 $"{order} costs {due}"
             );

@@ -60,6 +60,7 @@ public static class EntityAskExtensions
                 or PayerChannelCommands.ReportOutcome
                 or PayerChannelCommands.Resolve
                 or PayerChannelCommands.ApplyRefund
+                or MeteringCommands.AbandonStream
                 or MeteringCommands.EndStream;
 
     private static async Task<Reply<T>> AskWithRetryAsync<T>(

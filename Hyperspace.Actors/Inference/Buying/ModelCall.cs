@@ -49,6 +49,8 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
 
     private ModelPrice Price => seller.Offer.Price;
 
+    private TokenUsage ReceivedUsage => _usage == default ? default : job.Estimate(_usage);
+
     /// <summary>Runs the job on this peer's own model. Streams output events and one final event.</summary>
     public async IAsyncEnumerable<ChatEvent> RunOwnAsync(ModelHost host, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -227,10 +229,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
         var isComplete =
             ended is { Failure: null, FinishReason: "stop" or "length" or "tool_calls" or "content_filter" }
             && _vectors == ((job as EmbeddingJob)?.Request.Inputs.Count ?? 0);
-        var usage =
-            isComplete ? job.Clamp(ModelFrames.FromWire(ended.Usage), seller.Offer)
-            : _usage == default ? default
-            : job.Estimate(_usage);
+        var usage = isComplete ? job.Clamp(ModelFrames.FromWire(ended.Usage), seller.Offer) : ReceivedUsage;
 
         // A seller that claims more than the price of the usage is paid that price, and loses reputation.
         var dueMicro = Math.Min(Price.GetCost(usage).MicroUnits, purchase.Authorized.MicroUnits);
@@ -265,7 +264,7 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     // The final event is null if the client canceled.
     private async Task SettleAsync(Purchase purchase, ChatEvent? last)
     {
-        var payment = await purchase.SettleStreamAsync(_costMicro).ConfigureAwait(false);
+        var payment = await purchase.SettleStreamAsync(_costMicro, last is null ? null : Price.GetCost(ReceivedUsage)).ConfigureAwait(false);
         purchase.Rate(_isSellerAtFault || last is ChatEvent.Finished ? !_isSellerAtFault : null, payment);
         if (payment is null)
         {

@@ -49,7 +49,8 @@ internal sealed class ModelRpc(Seller seller, IModelHost host)
             yield break;
         }
 
-        var meter = new Meter(stream, model!.Offer.Price.GetCost, ModelSales.CreateReport(seller, model.Offer, job, stream))
+        stream.MaxRefundMicro = model!.Offer.Price.GetCost(new TokenUsage(job.EstimatedInputTokens, 0, ChannelLimits.MaxRefundedTokens)).MicroUnits;
+        var meter = new Meter(stream, model.Offer.Price.GetCost, ModelSales.CreateReport(seller, model.Offer, job, stream))
         {
             BatchTokens = ModelRequestLimits.BatchTokens,
             Prompt = (job.EstimatedInputTokens, job.EstimatedInputTokens),

@@ -58,6 +58,9 @@ internal static class ChannelLimits
     /// </summary>
     public const int RefundsPerWindow = 20;
 
+    /// <summary>The maximum number of a broken stream's tokens that are refunded as lost in transit. The payee cannot verify the loss.</summary>
+    public const int MaxRefundedTokens = 512;
+
     /// <summary>The time window for <see cref="RefundsPerWindow"/>.</summary>
     public static readonly TimeSpan RefundWindow = TimeSpan.FromDays(1);
 

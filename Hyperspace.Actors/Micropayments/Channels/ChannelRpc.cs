@@ -155,18 +155,26 @@ internal sealed partial class ChannelRpc(
     }
 
     private static bool IsAbandoned(PayeeChannelView view, ChannelQuery query) =>
-        query.Abandoned && view is { RequestPaid: true, RequestRunning: false, RequestRefund: null };
+        (view.RequestMaxRefundMicro > 0 ? query.HasReceivedMicro : query.Abandoned)
+        && view is { RequestPaid: true, RequestRunning: false, RequestRefund: null }
+        && !GetRefund(view, query).IsZero;
+
+    private static Amount GetRefund(PayeeChannelView view, ChannelQuery query) =>
+        query.HasReceivedMicro
+            ? new(Math.Min(PayeeChannelState.Subtract(view.RequestCost.MicroUnits, query.ReceivedMicro), view.RequestMaxRefundMicro), view.RequestCost.Currency)
+            : view.RequestCost;
 
     /// <summary>
     /// Refunds a paid call that the payer abandoned, or that was interrupted when this peer's process stopped. The payer's status query triggers the
-    /// refund. A payer sends that query only if it received no result, so the call is treated as failed.
+    /// refund. A payer sends that query only if it received no result, so the call is treated as failed. A broken stream is refunded in part.
     /// </summary>
     private async Task<Reply<ChannelStanding>> RefundLostCallAsync(PayeeChannelView view, ChannelQuery query, CancellationToken cancellationToken)
     {
         var now = new HybridTime((ulong)time.GetUtcNow().ToUnixTimeMilliseconds(), 0);
-        var record = RefundRecords.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, view.RequestCost, receipt: null, now);
+        var amount = GetRefund(view, query);
+        var record = RefundRecords.Seal(identity, PeerId.Parse(view.PayerPeerId.Value), query.ChannelId, query.RequestId, amount, receipt: null, now);
         var refund = await AskAsync<CallRefunded>(
-                new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, view.RequestCost, record.Bytes.ToArray())
+                new PayeeChannelCommands.Refund(view.ChannelId, view.PayerPeerId, query.RequestId, amount, record.Bytes.ToArray())
                 {
                     IsAbandoned = !view.RequestLost,
                 },

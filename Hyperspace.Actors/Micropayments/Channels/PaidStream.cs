@@ -39,6 +39,9 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
     /// <summary>Whether the stream is charged after delivery, so that the balance must be reserved for it.</summary>
     public bool IsInArrears { get; init; }
 
+    /// <inheritdoc cref="MeteringCommands.Meter.MaxRefundMicro"/>
+    public ulong MaxRefundMicro { get; set; }
+
     /// <summary>Signs a peer's receipt for an amount. Null in an MPP session.</summary>
     public Func<Amount, ByteString>? SignReceipt { get; init; }
 
@@ -200,7 +203,9 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
     private async Task<Refusal?> MeterAsync(Amount total)
     {
         var reply = await streams
-            .AskChannelAsync<IVoucherReply>(new MeteringCommands.Meter(channelId, Payer, RequestId, Charged, total) { Tool = product })
+            .AskChannelAsync<IVoucherReply>(
+                new MeteringCommands.Meter(channelId, Payer, RequestId, Charged, total) { Tool = product, MaxRefundMicro = MaxRefundMicro }
+            )
             .ConfigureAwait(false);
         var refusal = PaidStreams.ToRefusal(reply);
         lock (streams.Gate)

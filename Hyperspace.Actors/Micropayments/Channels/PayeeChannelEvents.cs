@@ -48,7 +48,8 @@ internal static class PayeeChannelEvents
     /// <param name="AmountMicro">The amount spent by this event.</param>
     /// <param name="TotalMicro">The total cost of the stream so far.</param>
     /// <param name="Tool">The tool that produces the stream, or null if unknown.</param>
-    public sealed record Metered(string StreamId, ulong AmountMicro, ulong TotalMicro, string? Tool = null);
+    /// <param name="MaxRefundMicro">The maximum refund for output that is lost in transit.</param>
+    public sealed record Metered(string StreamId, ulong AmountMicro, ulong TotalMicro, string? Tool = null, ulong MaxRefundMicro = 0);
 
     /// <summary>The payee reported a stream's total cost to the payer. The cost can no longer change.</summary>
     /// <param name="StreamId">The stream's request ID.</param>
@@ -63,6 +64,9 @@ internal static class PayeeChannelEvents
     {
         /// <summary>Whether the payer canceled the call, or abandoned it after it was served. This value is not persisted.</summary>
         public bool WasServed { get; init; }
+
+        /// <summary>Whether the request is a broken stream whose delivered output stays paid.</summary>
+        public bool IsPartial { get; init; }
     }
 
     /// <summary>A paid request was served.</summary>
@@ -147,6 +151,12 @@ internal sealed record PayeeRequest(ulong PriceMicro, ulong CumulativeMicro, boo
 
     /// <summary>Whether the request is a stream that is charged as it runs, and whose cost can still increase.</summary>
     public bool IsMetering { get; init; }
+
+    /// <summary>The maximum refund for a stream's lost output, or 0 for other requests.</summary>
+    public ulong MaxRefundMicro { get; init; }
+
+    /// <summary>The tool or model whose earnings a stream's refund reduces, or null for other requests.</summary>
+    public string? Tool { get; init; }
 
     /// <summary>The signed refund record, or null if the request was not refunded.</summary>
     public ByteString? Refund { get; init; }

@@ -166,7 +166,16 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             {
                 SpentMicro = SpentMicro + e.AmountMicro,
                 ServedMicro = ServedMicro + e.AmountMicro,
-                Requests = Requests.With(e.StreamId, new PayeeRequest(e.TotalMicro, AcceptedMicro, IsDelivered: false) { IsMetering = true }, isActive: true),
+                Requests = Requests.With(
+                    e.StreamId,
+                    new PayeeRequest(e.TotalMicro, AcceptedMicro, IsDelivered: false)
+                    {
+                        IsMetering = true,
+                        MaxRefundMicro = e.MaxRefundMicro,
+                        Tool = e.Tool,
+                    },
+                    isActive: true
+                ),
             },
             PayeeChannelEvents.MeteringEnded e => Requests.TryGet(e.StreamId, out var stream)
                 ? this with
@@ -185,7 +194,13 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             {
                 SpentMicro = SpentMicro - e.AmountMicro,
                 CallRefundsMicro = CallRefundsMicro + e.AmountMicro,
-                ServedMicro = ServedMicro - (Requests.TryGet(e.RequestId, out var served) && served.IsDelivered ? Math.Min(e.AmountMicro, ServedMicro) : 0),
+                ServedMicro =
+                    ServedMicro
+                    - (
+                        Requests.TryGet(e.RequestId, out var served) && (served.IsDelivered || served.MaxRefundMicro > 0)
+                            ? Math.Min(e.AmountMicro, ServedMicro)
+                            : 0
+                    ),
                 Requests = Requests.TryGet(e.RequestId, out var failed)
                     ? Requests.With(e.RequestId, failed with { IsDelivered = true, Refund = e.Record })
                     : Requests,
@@ -265,6 +280,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             TransactionHash = Escrow.TransactionHash,
             CallRefunds = ToAmount(CallRefundsMicro),
             RequestRefund = paid?.Refund?.ToByteArray(),
+            RequestMaxRefundMicro = paid?.MaxRefundMicro ?? 0,
             RequestRunning = isRunning,
             RequestLost = paid is { ForRun: true, IsDelivered: false } && !isRunning,
         };
@@ -549,7 +565,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             );
         }
 
-        var evt = new PayeeChannelEvents.Metered(meter.StreamId, amount, meter.Total.MicroUnits, meter.Tool);
+        var evt = new PayeeChannelEvents.Metered(meter.StreamId, amount, meter.Total.MicroUnits, meter.Tool, meter.MaxRefundMicro);
         return new PayeeDecision(evt, CreateChargedReply(meter.StreamId, 0, amount));
     }
 
@@ -560,7 +576,13 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             return NotFound();
         }
 
-        if (!Requests.TryGet(refund.RequestId, out var request) || request.IsVoided || refund.Amount != ToAmount(request.PriceMicro) || refund.Amount.IsZero)
+        var micro = refund.Amount.MicroUnits;
+        var isLostOutput =
+            Requests.TryGet(refund.RequestId, out var request)
+            && refund.IsAbandoned
+            && !request.IsMetering
+            && micro <= Math.Min(request.MaxRefundMicro, request.PriceMicro);
+        if (request is null || request.IsVoided || refund.Amount != ToAmount(isLostOutput ? micro : request.PriceMicro) || refund.Amount.IsZero)
         {
             return Refuse(ErrorCodes.Conflict, "No payment of that amount was found for the call.");
         }
@@ -572,8 +594,8 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
 
         // The payer may have the result. The actor limits that risk with quotas. An amount that was claimed on chain cannot be refunded.
         // Streams and manual payments are never marked as delivered, so they must be excluded explicitly.
-        var isClaimed = SpentMicro < request.PriceMicro + Math.Max(SettledMicro, Escrow.Claim?.TotalMicro ?? 0);
-        if (refund.IsAbandoned ? !request.ForRun || isClaimed : request.IsDelivered)
+        var isClaimed = SpentMicro < micro + Math.Max(SettledMicro, Escrow.Claim?.TotalMicro ?? 0);
+        if (refund.IsAbandoned ? !(request.ForRun || isLostOutput) || isClaimed : request.IsDelivered)
         {
             return Refuse(ErrorCodes.AlreadyServed, "The call was already served.");
         }
@@ -581,10 +603,11 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         return Phase != ChannelPhase.Open || CloseRequestedAt > 0
             ? Refuse(ErrorCodes.ChannelNotFound, "The channel was closed while the call was running.")
             : new PayeeDecision(
-                new PayeeChannelEvents.Refunded(refund.RequestId, refund.Amount.MicroUnits, ByteString.CopyFrom(refund.Record), refund.Tool)
+                new PayeeChannelEvents.Refunded(refund.RequestId, micro, ByteString.CopyFrom(refund.Record), refund.Tool ?? request.Tool)
                 {
                     Outcome = refund.Outcome,
-                    WasServed = request.IsDelivered || refund.IsCanceled,
+                    WasServed = request.IsDelivered || refund.IsCanceled || isLostOutput,
+                    IsPartial = micro < request.PriceMicro,
                 },
                 new CallRefunded(ChannelId, refund.RequestId, refund.Amount, refund.Record)
             );

@@ -34,7 +34,11 @@ internal static class PayerChannelEvents
     /// <param name="CumulativeMicro">The voucher's cumulative amount: the amount already paid, plus all in-flight payments, plus this price.</param>
     /// <param name="SessionId">The session that makes the payment, if any.</param>
     /// <param name="Memo">The purpose of the payment, if specified.</param>
-    public sealed record VoucherIssued(string RequestId, ulong PriceMicro, ulong CumulativeMicro, SessionId? SessionId = null, string? Memo = null);
+    public sealed record VoucherIssued(string RequestId, ulong PriceMicro, ulong CumulativeMicro, SessionId? SessionId = null, string? Memo = null)
+    {
+        /// <summary>The cost of the output that arrived before the stream broke, or null. It is set by <see cref="Abandoned"/>.</summary>
+        public ulong? ReceivedMicro { get; init; }
+    }
 
     /// <summary>The payer increased its payment for a running stream. The voucher for the higher amount can be sent once this event is persisted.</summary>
     /// <param name="RequestId">The stream's request ID.</param>
@@ -67,7 +71,9 @@ internal static class PayerChannelEvents
     public sealed record RefundAwaited(string RequestId, SessionId? SessionId = null);
 
     /// <summary>The payer stopped waiting for a call's result. Its status queries for that call now request a refund.</summary>
-    public sealed record Abandoned(string RequestId);
+    /// <param name="RequestId">The request ID of the call or stream.</param>
+    /// <param name="ReceivedMicro">The cost of the output that arrived before a stream broke, or null for a call.</param>
+    public sealed record Abandoned(string RequestId, ulong? ReceivedMicro = null);
 
     /// <summary>The payee denied a refund that the payer was waiting for (see <see cref="RefundAwaited"/>).</summary>
     public sealed record RefundDenied(string RequestId);

@@ -199,6 +199,10 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             PayerChannelEvents.Refunded e when Requests.TryGet(e.RequestId, out var failed) => ApplyRefund(e, failed),
             PayerChannelEvents.RefundAwaited e => this with { AwaitedRefunds = AwaitedRefunds.SetItem(e.RequestId, e.SessionId) },
             PayerChannelEvents.RefundDenied e => this with { AwaitedRefunds = AwaitedRefunds.Remove(e.RequestId) },
+            PayerChannelEvents.Abandoned { ReceivedMicro: not null } e => this with
+            {
+                InFlight = InFlight.SetItem(e.RequestId, InFlight[e.RequestId] with { ReceivedMicro = e.ReceivedMicro }),
+            },
             PayerChannelEvents.Abandoned e => this with
             {
                 Abandoned = (Abandoned.Count < ChannelLimits.MaxAwaitedRefunds ? Abandoned : Abandoned.RemoveAt(0)).Add(e.RequestId),
@@ -582,6 +586,10 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             )
             : (new PayerChannelEvents.VoucherRaised(raise.RequestId, raise.Increment.MicroUnits, committed + raise.Increment.MicroUnits), null);
     }
+
+    /// <summary>Returns the event that records what a broken stream delivered, or null if the stream has no pending payment.</summary>
+    public PayerChannelEvents.Abandoned? Decide(MeteringCommands.AbandonStream abandon) =>
+        InFlight.ContainsKey(abandon.RequestId) ? new(abandon.RequestId, abandon.Received.MicroUnits) : null;
 
     /// <summary>Returns the event that records a stream's final cost, or null if the stream has no pending payment.</summary>
     public PayerChannelEvents.Resolved? Resolve(MeteringCommands.EndStream end) =>

@@ -63,6 +63,7 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
             PayerChannelCommands.ReportOutcome report => Outcomes.ReportAsync(report),
             MeteringCommands.Raise raise => Vouchers.RaiseAsync(raise),
             MeteringCommands.EndStream end => Outcomes.EndAsync(end.RequestId, State.Resolve(end)),
+            MeteringCommands.AbandonStream abandon => ReplyAsync(State.ToView(), State.Decide(abandon)),
             PayerChannelCommands.GetVoucher get => Vouchers.GetAsync(get.RequestId),
             PayerChannelCommands.Resolve resolve => Outcomes.GetAsync(resolve.RequestId, resolve.SessionId, includesRefunds: true),
             PayerChannelCommands.ApplyRefund refund => Outcomes.ApplyAsync(refund),

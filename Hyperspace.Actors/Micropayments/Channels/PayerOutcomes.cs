@@ -312,8 +312,9 @@ internal sealed class PayerOutcomes(PayerMachine machine)
             ConfirmOpening(id);
         }
 
-        // A query that did not request the refund of an abandoned call has no final response.
-        if (standing is null || (!query.Abandoned && State.Abandoned.Contains(id)))
+        // A query that did not request the refund of an abandoned call or stream has no final response.
+        var omitsReceived = !query.HasReceivedMicro && State.InFlight.GetValueOrDefault(id)?.ReceivedMicro is not null;
+        if (standing is null || omitsReceived || (!query.Abandoned && State.Abandoned.Contains(id)))
         {
             Reply(GetStatus(id) with { MayBeRefunded = State.MayBeRefunded(id) });
             return;

@@ -119,13 +119,16 @@ internal static class PayerRecoveryRules
     }
 
     /// <summary>Creates the query for the status of a request that was paid over the channel with the specified terms.</summary>
-    public static ChannelQuery CreateStatusQuery(this PayerChannelState state, ChannelTerms terms, string requestId) =>
-        new()
+    public static ChannelQuery CreateStatusQuery(this PayerChannelState state, ChannelTerms terms, string requestId)
+    {
+        var query = new ChannelQuery
         {
             ChannelId = ByteString.CopyFrom(ChannelIds.Compute(terms)),
             RequestId = requestId,
             Abandoned = state.Abandoned.Contains(requestId),
         };
+        return state.InFlight.GetValueOrDefault(requestId)?.ReceivedMicro is { } received ? new(query) { ReceivedMicro = received } : query;
+    }
 
     /// <summary>
     /// Returns whether the payee's report about a channel must be verified on chain. Verification is required if the channel is missing from the journal. It is

@@ -69,7 +69,7 @@ internal static class PayeePostings
             PayeeChannelEvents.Refunded e => PostChange(book, book with { SpentMicro = book.SpentMicro - e.AmountMicro }, "given back: " + e.RequestId) with
             {
                 Tool = e.Tool,
-                Calls = -1,
+                Calls = e.IsPartial ? 0 : -1,
             },
             PayeeChannelEvents.EscrowObserved e => PostChange(
                     book,

@@ -155,8 +155,15 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         : AskAsync(new PayerChannelCommands.ReportOutcome(Channel, reservation.Id, outcome));
 
     /// <summary>Records the cost of a stream, or queries the seller if the cost is null. Returns null if the cost stays unknown.</summary>
-    public async Task<PaymentStatus?> SettleStreamAsync(ulong? costMicro)
+    /// <param name="costMicro">The cost from the seller's final frame, or null.</param>
+    /// <param name="received">The cost of the output that arrived. Null if the client canceled, which must not use up the refund allowance.</param>
+    public async Task<PaymentStatus?> SettleStreamAsync(ulong? costMicro, Amount? received)
     {
+        if (First is not null && costMicro is null && !Failure.IsUnsent && received is { } due)
+        {
+            await services.AskChannelAsync<PayerChannelView>(new MeteringCommands.AbandonStream(Channel, reservation.Id, due)).ConfigureAwait(false);
+        }
+
         await WaitForVouchersAsync().ConfigureAwait(false);
         return First is not null && costMicro is { } micro
             ? await AskAsync(new MeteringCommands.EndStream(Channel, reservation.Id, new(Math.Min(micro, Authorized.MicroUnits), currency)))
@@ -190,6 +197,9 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
 
             // While the cost is unknown, a receipt proves a payment of at most the vouchers.
             var cost = payment?.Cost ?? (receipt is null ? default : Authorized);
+
+            // A stream's receipt can include output that was lost and refunded.
+            cost = isStream && payment is { Refunded.IsZero: false } ? cost + payment.Refunded : cost;
             var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt, receipt, isStream) : null;
             services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId));
         }

@@ -42,7 +42,8 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
 
         var (error, chargedMicro) = await ReadAsync(purchase, tool!).ConfigureAwait(false);
         var received = tool!.GetCost(reader.Count);
-        var payment = await purchase.SettleStreamAsync(chargedMicro is { } charged ? Math.Max(charged, received.MicroUnits) : null).ConfigureAwait(false);
+        ulong? costMicro = chargedMicro is { } charged ? Math.Max(charged, received.MicroUnits) : null;
+        var payment = await purchase.SettleStreamAsync(costMicro, error == TokenReader.Gone ? null : received).ConfigureAwait(false);
         var isEmpty = reader.Count == 0 && payment is { Cost.IsZero: true };
         var hasFailed = (error != TokenReader.Gone && Purchase.IsSellersFault(error)) || (reader.Count == 0 && !isEmpty);
         purchase.Rate(hasFailed || !isEmpty || error is null ? !hasFailed : null, payment);

@@ -139,6 +139,8 @@ internal sealed class ToolRpc(Seller seller)
             yield break;
         }
 
+        var maxPricedTokens = (long)(Amount.MaxMicroUnits / Math.Max(1, tool!.Price.MicroUnits));
+        stream.MaxRefundMicro = tool.GetCost(Math.Min(ChannelLimits.MaxRefundedTokens, maxPricedTokens)).MicroUnits;
         var (started, total) = (seller.Peer.Time.GetTimestamp(), 0UL);
         await foreach (var next in new Sale(seller, order, stream).StreamAsync(stop).ConfigureAwait(false))
         {
