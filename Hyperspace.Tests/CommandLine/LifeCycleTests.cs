@@ -18,6 +18,19 @@ public sealed class LifeCycleTests : IDisposable
     [ThoroughFact]
     public Task CI_job_and_rebuilt_dev_container_receive_the_lessons() => RunAsync("recipes");
 
+    [ThoroughFact]
+    public Task Bad_input_unusable_clients_and_a_failed_restart_do_no_lasting_harm() => RunAsync("mishaps");
+
+    [Fact]
+    public void Service_is_out_of_date_with_another_program_but_not_with_other_variables()
+    {
+        var file = Path.Combine(_directory.FullName, "unit");
+        File.WriteAllText(file, UserService.Systemd([Program], new() { ["PATH"] = "/bin" }, "/log").Definition);
+
+        Assert.True((UserService.Systemd([Program], [], "/log") with { DefinitionFile = file }).IsCurrent);
+        Assert.False((UserService.Systemd(["/moved"], [], "/log") with { DefinitionFile = file }).IsCurrent);
+    }
+
     [Fact]
     public void Service_definitions_escape_paths()
     {

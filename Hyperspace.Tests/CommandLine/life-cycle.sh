@@ -1,6 +1,6 @@
 #!/bin/bash
 # The life cycle of an installation, and the recipes in examples/. LifeCycleTests runs it as an ordinary user in new network and PID namespaces.
-# Usage, in an empty folder: life-cycle.sh BUILD REPOSITORY RUNTIME life_cycle|recipes
+# Usage, in an empty folder: life-cycle.sh BUILD REPOSITORY RUNTIME life_cycle|recipes|mishaps
 set -Eeu
 root=$PWD build=$1 repository=$2 runtime=$3
 trap 'echo "Line $LINENO failed: $BASH_COMMAND" >&2' ERR
@@ -106,6 +106,7 @@ recipes() {
 
     login job
     HYPERSPACE_TICKET=$guest bash -ec "$(sed -n 's/^ *- run: //p' "$repository/examples/ci/workflow.yml")"
+    tr '\0' '\n' <"/proc/$(peer)/environ" | fails grep hscircle1
     eventually is_stopped
     kill -9 "$(peer)"
 
@@ -121,6 +122,45 @@ recipes() {
         kill -9 "$(peer)" $admin
         admin=
     done
+}
+
+mishaps() {
+    login user
+    mkdir ~/.codex ~/.cursor ~/.gemini worktree
+    echo '{ invalid' >~/.gemini/settings.json
+    echo '{ "mcpServers": { "hyperspace": { "url": "http://localhost/mcp" } } }' >~/.cursor/mcp.json
+    touch ~/.codex/config.toml
+    chmod a-w ~/.codex
+    before=$(files)
+    install
+    fails hyperspace join hscircle1Ck-g_K 2>&1 | has "'hscircle1***'"
+    fails hyperspace setup --yes hscircle1CkgK 2>&1 | has 'Copy the whole ticket'
+    HYPERSPACE_WALLET_PASSWORD_FILE=$root/release/SHA256SUMS fails hyperspace setup --yes 2>&1 | has 'with --wallet-password-file'
+    [ ! -e ~/.hyperspace ]
+
+    fails hyperspace setup --yes --no-import 2>&1 | tee setup.log | has 'Cannot connect Codex'
+    grep 'Created circle' setup.log
+    add_lesson
+
+    # The peer does not depend on the agent's folder. The first restart after a crash fails.
+    hyperspace stop
+    sleep infinity | env -C worktree ~/.local/bin/hyperspace mcp 2>mcp.log &
+    eventually is_stopped
+    eventually test -e ~/.hyperspace/api-url
+    eventually hyperspace circle list
+    [ "/proc/$(peer)/cwd" -ef ~ ]
+    chmod 0 ~/.hyperspace/identity.key
+    kill -9 "$(peer)"
+    eventually grep 'Cannot restart' mcp.log
+    chmod 600 ~/.hyperspace/identity.key
+    eventually is_stopped
+
+    install --uninstall
+    diff <(echo "$before") <(files)
+
+    "$build/hyperspace" mcp install claude --yes
+    "$build/hyperspace" uninstall --yes --data other
+    grep hyperspace ~/.claude.json
 }
 
 release 1

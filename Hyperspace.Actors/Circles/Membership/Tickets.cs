@@ -9,7 +9,7 @@ using Hyperspace.Libp2p.Multiformats;
 namespace Hyperspace.Actors.Circles.Membership;
 
 /// <summary>Converts tickets to and from text: a prefix, then the base64url form of the protobuf message and a checksum.</summary>
-internal static class Tickets
+public static class Tickets
 {
     /// <summary>The size of a ticket's secret, in bytes.</summary>
     public const int SecretBytes = 16;
@@ -19,6 +19,9 @@ internal static class Tickets
 
     /// <summary>The number of bytes of the circle's ID that a ticket contains.</summary>
     public const int CircleIdBytes = 16;
+
+    /// <summary>The error message for a text that is not a valid ticket.</summary>
+    public const string Damaged = "The ticket is damaged or incomplete. Copy the whole ticket, which starts with 'hscircle1'.";
 
     private const string RecoveryPrefix = "hsrecovery1";
     private const string Prefix = "hscircle1";

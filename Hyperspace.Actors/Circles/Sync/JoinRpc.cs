@@ -59,7 +59,7 @@ internal sealed class JoinRpc(
             || ParseContacts(ticket.Contacts) is not [var inviter, ..] contacts
         )
         {
-            return new Refusal(ErrorCodes.InvalidParams, "The ticket is damaged or incomplete. Copy the whole ticket, which starts with 'hscircle1'.");
+            return new Refusal(ErrorCodes.InvalidParams, Tickets.Damaged);
         }
 
         if (inviter.Peer == network.LocalPeer)

@@ -38,6 +38,7 @@ internal static partial class BackgroundPeer
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan CrashCheckInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxRestartInterval = TimeSpan.FromMinutes(5);
 
     /// <summary>Whether this process is a background peer, whose output goes to the log file.</summary>
     public static bool IsCurrentProcess => Environment.GetEnvironmentVariable(BackgroundVariable) is not null;
@@ -67,12 +68,8 @@ internal static partial class BackgroundPeer
         }
 
         // The service uses only saved settings. If it fails, the direct start below reports the reason.
-        if (
-            UserService.IsSetUp(dataDirectory)
-            && WalletPassword.Inherited is null
-            && !new Settings(dataDirectory, options, isAutomatic).HasUnsavedValues
-            && UserService.For(dataDirectory).Start is [_, ..] service
-        )
+        var isAsSetUp = UserService.IsSetUp(dataDirectory) && !new Settings(dataDirectory, options, isAutomatic).HasUnsavedValues;
+        if (isAsSetUp && WalletPassword.Inherited is null && UserService.For(dataDirectory).Start is [_, ..] service)
         {
             for (
                 var i = 0;
@@ -94,6 +91,9 @@ internal static partial class BackgroundPeer
         var secrets = options.Where(option => option.Key.IsDeployment && option.Value.Length > 0).ToList();
         var arguments = options.Except(secrets).SelectMany(option => (string[])[option.Key.Option, option.Value]);
         var start = CreateStartInfo(["start", $"{AutostartOption}={isAutomatic}", .. arguments], dataDirectory, log);
+
+        // The peer outlives the agent's folder, which may be a temporary worktree. Relative paths in options still need that folder.
+        start.WorkingDirectory = isAsSetUp && options.Count == 0 ? PeerLocation.HomeDirectory : "";
 
         // These values can contain credentials, and other users can read the peer's command line for as long as it runs.
         foreach (var (setting, value) in secrets)
@@ -144,11 +144,26 @@ internal static partial class BackgroundPeer
         }
     }
 
-    /// <summary>Restarts a peer that is set up after each crash or upgrade, until a start fails. A service manager may be missing.</summary>
+    /// <summary>Restarts a peer that is set up after each crash or upgrade. A service manager may be missing.</summary>
     public static async Task SuperviseAsync(string dataDirectory, CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(CrashCheckInterval, RealTime.Clock);
         while (await timer.WaitForNextTickAsync(cancellationToken) && UserService.IsSetUp(dataDirectory))
+        {
+            try
+            {
+                await (timer.Period == CrashCheckInterval ? RestartIfNeededAsync() : EnsureRunningAsync(dataDirectory, cancellationToken));
+                timer.Period = CrashCheckInterval;
+            }
+            catch (Exception e) when (e is CommandException or IOException)
+            {
+                // The cause may pass, such as a full disk or another agent's restart of the same peer.
+                timer.Period = timer.Period * 2 < MaxRestartInterval ? timer.Period * 2 : MaxRestartInterval;
+                await Console.Error.WriteLineAsync($"Cannot restart the peer yet. {e.Message}");
+            }
+        }
+
+        async Task RestartIfNeededAsync()
         {
             // A peer that stops on request deletes this file.
             if (

@@ -37,10 +37,15 @@ internal sealed record UserService(
     public static string SetupFile => Path.Combine(PeerLocation.HomeDirectory, ".config", Name, "data-directory");
 
     /// <summary>The data directory of the last <c>hyperspace setup</c>, or null if this user has none.</summary>
-    public static string? DataDirectory => File.Exists(SetupFile) ? File.ReadAllText(SetupFile).TrimEnd('\r', '\n') : null;
+    public static string? DataDirectory => File.Exists(SetupFile) && File.ReadAllText(SetupFile).TrimEnd('\r', '\n') is { Length: > 0 } saved ? saved : null;
+
+    /// <summary>Whether the installed file starts this program on this data directory. The variables are ignored, because they differ between shells.</summary>
+    public bool IsCurrent =>
+        File.Exists(DefinitionFile)
+        && Definition.Split('\n').Except(File.ReadAllText(DefinitionFile).Split('\n')).All(line => line.Contains("Environment", StringComparison.Ordinal));
 
     /// <summary>Returns whether this user has set up a data directory.</summary>
-    public static bool IsSetUp(string data) => DataDirectory is { Length: > 0 } saved && Path.GetRelativePath(saved, data) == ".";
+    public static bool IsSetUp(string data) => DataDirectory is { } saved && Path.GetRelativePath(saved, data) == ".";
 
     /// <summary>Returns this operating system's service for a data directory.</summary>
     public static UserService For(string data)

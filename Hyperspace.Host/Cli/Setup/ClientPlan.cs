@@ -1,3 +1,5 @@
+using Hyperspace.Client;
+using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Common;
 
@@ -27,13 +29,36 @@ internal sealed record ClientPlan(
         : Changes is [] ? $"Keep {Client.Title} connected."
         : $"Connect {Client.Title} by editing:{string.Concat(Changes.Select(change => $"\n      {change.Path}"))}";
 
-    /// <summary>Writes the changes.</summary>
-    public void Apply()
+    /// <summary>Writes the changes. If that fails, prints the reason and returns false.</summary>
+    public bool TryApply()
     {
-        if (Changes is not [])
+        try
         {
-            new ClientInstaller(Client, Server!.DataDirectory!).Install(Server);
-            Console.Out.WriteLine($"Connected {Client.Title}.");
+            if (Changes is not [])
+            {
+                new ClientInstaller(Client, Server!.DataDirectory!).Install(Server);
+                Console.Out.WriteLine($"Connected {Client.Title}.");
+            }
+
+            return true;
+        }
+        catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)
+        {
+            Console.Error.WriteLine($"Cannot connect {Client.Title}: {e.Message} Check that its files and their folders are writable.");
+            return false;
+        }
+    }
+
+    /// <summary>Removes what setup wrote. The invalid files of a client that it never connected are no obstacle.</summary>
+    public void Remove(string data)
+    {
+        if (
+            IsConnected
+            || File.Exists(Client.SkillFile)
+            || Client.Files.Where(File.Exists).Any(file => File.ReadAllText(file).Contains("hyperspace", StringComparison.Ordinal))
+        )
+        {
+            new ClientInstaller(Client, data) { KeepsHttpEntry = true }.Uninstall();
         }
     }
 
@@ -42,8 +67,9 @@ internal sealed record ClientPlan(
         try
         {
             var (installer, current) = (new ClientInstaller(client, data), ServerEntryFeature.ReadCommand(client, SelfProcess.GetInstalledCommand()));
-            var isOurs = Path.GetRelativePath(current.DataDirectory ?? data, data) == ".";
-            var server = current.WithDataDirectory(isOurs ? current.DataDirectory ?? data : data);
+            var used = current.DataDirectory is { Length: > 0 } named ? named : UserService.DataDirectory ?? PeerLocation.DefaultDataDirectory;
+            var isOurs = Path.GetRelativePath(used, data) == ".";
+            var server = current.WithDataDirectory(isOurs ? Path.GetFullPath(used) : data);
             return new(client, server, isOurs && installer.PlanUninstall().Changed.Count > 0, installer.PlanInstall(server).Changed);
         }
         catch (Exception e) when (e is CommandException or IOException or UnauthorizedAccessException)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Hyperspace.Actors.Circles.Membership;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
@@ -59,7 +60,8 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
 
         // --circle names the circle to create, so it cannot be the scope of the calls.
         ApiClient.UseProject(null);
-        var ticket = parsed.GetValue(Ticket) ?? (Environment.GetEnvironmentVariable("HYPERSPACE_TICKET") is { Length: > 0 } variable ? variable : null);
+        var ticket = TakeTicket();
+        CheckUnsavedVariables(Settings.For(parsed));
         var (options, service, clients) = (ReadUnattended(Settings.For(parsed)), UserService.For(data), ClientPlan.ForDetected(data));
         var hasManager = await UserService.RunAsync(service.Probe, cancellationToken) is null;
         PrintPlan(options, hasManager ? service : null, clients, isJoining: ticket is not null);
@@ -69,7 +71,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         }
 
         await StartAsync(hasManager ? service : null);
-        clients.ForEach(client => client.Apply());
+        var failedClients = clients.FindAll(client => !client.TryApply());
         using var api = ApiClient.ForDataDirectory(data);
         var circle = await EnterCircleAsync(api, ticket);
         if (
@@ -95,7 +97,7 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         }
 
         // Repeating setup cannot fix the peer's own findings, such as a missing internet connection.
-        var code = diagnosis.Findings.Except(peer.Findings).Any(Findings.IsBroken) ? 1 : importCode;
+        var code = failedClients.Count > 0 || diagnosis.Findings.Except(peer.Findings).Any(Findings.IsBroken) ? 1 : importCode;
         Console.Out.WriteLine(code == 0 ? "\nSetup is complete. Restart your coding agents." : "\nFix the problems above, then run 'hyperspace setup' again.");
         if (circle is { Role: "admin", Members: 1 })
         {
@@ -110,9 +112,35 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
         ReadUnattended(new Settings(data, isAutomatic: true));
         await StopIfAsync(isChanged: false);
         await BackgroundPeer.EnsureRunningAsync(data, cancellationToken);
-        ClientPlan.ForDetected(data).FindAll(client => client.IsConnected).ForEach(client => client.Apply());
+        var failedClients = ClientPlan.ForDetected(data).FindAll(client => client.IsConnected && !client.TryApply());
         Console.Out.WriteLine("The peer is running this version.");
-        return 0;
+        return failedClients.Count > 0 ? 1 : 0;
+    }
+
+    private string? TakeTicket()
+    {
+        const string Variable = "HYPERSPACE_TICKET";
+        var ticket = parsed.GetValue(Ticket) ?? (Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } value ? value : null);
+
+        // The later steps of a CI job, including its agent, can read the environment that the peer inherits.
+        Environment.SetEnvironmentVariable(Variable, null);
+        return ticket is not null && Tickets.Parse(ticket) is null ? throw CommandException.Usage($"{Tickets.Damaged} Nothing was changed.") : ticket;
+    }
+
+    private static void CheckUnsavedVariables(Settings settings)
+    {
+        foreach (
+            var setting in PeerSettings.All.Where(s => s.IsDeployment && settings[s].Source == s.Variable && settings[s].Text != settings.File.Get(s).Text)
+        )
+        {
+            var problem = $"{setting.Variable} is not saved, so the peer would lack it after a reboot. To save it, run setup with {setting.Option}.";
+            if (setting == PeerSettings.PasswordFile || setting == PeerSettings.Database)
+            {
+                throw CommandException.Usage(problem);
+            }
+
+            Console.Error.WriteLine($"Warning: {problem}");
+        }
     }
 
     private PeerOptions ReadUnattended(Settings settings) =>

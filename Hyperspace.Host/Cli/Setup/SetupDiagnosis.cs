@@ -51,9 +51,10 @@ internal static class SetupDiagnosis
 
         if (await UserService.RunAsync(service.Probe, cancellationToken) is null)
         {
-            checks["service"] = await UserService.RunAsync(service.Query, cancellationToken) is null
-                ? null
-                : Findings.Warning("service", $"The {service.Title} is missing or disabled, so the peer does not start at login.", Repair);
+            checks["service"] =
+                service.IsCurrent && await UserService.RunAsync(service.Query, cancellationToken) is null
+                    ? null
+                    : Findings.Warning("service", $"The {service.Title} is missing, disabled or out of date, so the peer may not start at login.", Repair);
         }
 
         if (isRunning)
@@ -99,6 +100,11 @@ internal static class SetupDiagnosis
             { Problem: { } problem } => Findings.FromMessage(plan.Client.Name, problem, Repair),
             { IsConnected: false } => Findings.Warning(plan.Client.Name, $"{plan.Client.Title} is not connected to this peer.", Repair),
             { Changes: [var first, ..] } => Findings.Broken(plan.Client.Name, $"The Hyperspace entries in {first.Path} are missing or out of date.", Repair),
+            _ when ServerEntryFeature.FindDisablingFile(plan.Client) is { } file => Findings.Warning(
+                plan.Client.Name,
+                $"{plan.Client.Title} does not start the MCP server.",
+                $"Enable the 'hyperspace' entry in {file}."
+            ),
             _ => HookFeature.FindRemainingStep(plan.Client) is { } step
                 ? Findings.Warning(plan.Client.Name, $"{plan.Client.Title} does not run the hooks.", step)
                 : null,

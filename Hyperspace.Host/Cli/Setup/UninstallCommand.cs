@@ -3,7 +3,6 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli.Background;
 using Hyperspace.Host.Cli.Common;
-using Hyperspace.Host.Cli.Mcp.Install;
 using Hyperspace.Host.Common;
 
 namespace Hyperspace.Host.Cli.Setup;
@@ -50,7 +49,7 @@ internal static class UninstallCommand
     {
         foreach (var plan in ClientPlan.ForDetected(data).Where(plan => plan.IsConnected || plan.Problem is not null))
         {
-            yield return ($"Remove Hyperspace from {plan.Client.Title}.", () => Task.Run(new ClientInstaller(plan.Client, data).Uninstall, cancellationToken));
+            yield return ($"Remove Hyperspace from {plan.Client.Title}.", () => Task.Run(() => plan.Remove(data), cancellationToken));
         }
 
         if (DataDirectoryLock.IsHeld(data) || (UserService.IsSetUp(data) && Directory.Exists(data)))

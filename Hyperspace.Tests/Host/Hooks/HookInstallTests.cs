@@ -106,11 +106,36 @@ public sealed class HookInstallTests : IDisposable
         Assert.DoesNotContain(changes.Changed, change => change.After!.Contains("trusted", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(1, "", false)]
+    [InlineData(0, "", true)]
+    [InlineData(1, "enabled = false", true)]
+    [InlineData(1, "[features]\nhooks = false", true)]
+    public void Codex_must_trust_and_enable_each_of_our_hooks(int trustedGroup, string extra, bool hasStep)
+    {
+        var hooks = Path.GetFullPath(WriteFile(".codex/hooks.json", UserHooks));
+        string[] trusted = [$"user_prompt_submit:{trustedGroup}", "session_start:0", "pre_tool_use:0", "post_tool_use:0"];
+        WriteFile(".codex/config.toml", string.Concat(trusted.Select(hook => $"[hooks.state.'{hooks}:{hook}:0']\ntrusted_hash = 'x'\n")) + extra);
+        CreateInstaller("codex").Install(GetServer("data"));
+
+        Assert.Equal(hasStep, HookFeature.FindRemainingStep(GetClient("codex")) is not null);
+        Assert.Null(ServerEntryFeature.FindDisablingFile(GetClient("codex")));
+    }
+
+    [Fact]
+    public void Hooks_and_servers_that_the_user_turned_off_are_reported()
+    {
+        WriteFile(".gemini/settings.json", """{ "hooksConfig": { "enabled": false } }""");
+        WriteFile(".codex/config.toml", "[mcp_servers.hyperspace]\nenabled = false");
+
+        Assert.NotNull(HookFeature.FindRemainingStep(GetClient("gemini")));
+        Assert.NotNull(ServerEntryFeature.FindDisablingFile(GetClient("codex")));
+    }
+
+    private McpClientConfiguration GetClient(string name) => McpClientConfiguration.Locate(Home, _ => null).Single(known => known.Name == name);
+
     private ClientInstaller CreateInstaller(string client, bool? withHooks = null) =>
-        new(McpClientConfiguration.Locate(Home, _ => null).Single(known => known.Name == client), Path.Combine(_root.FullName, "patches"))
-        {
-            WithHooks = withHooks,
-        };
+        new(GetClient(client), Path.Combine(_root.FullName, "patches")) { WithHooks = withHooks };
 
     private ServerCommand GetServer(string data) => new ServerCommand(["hyperspace"], []).WithDataDirectory(Path.Combine(_root.FullName, data));
 

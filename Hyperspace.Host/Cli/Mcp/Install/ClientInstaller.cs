@@ -8,6 +8,9 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     /// <summary>Whether to install the hooks and the skill. If false, installing removes them. If null, the earlier install's choice applies.</summary>
     public bool? WithHooks { get; init; }
 
+    /// <summary>Whether uninstalling keeps an entry that connects over HTTP, which only the user can have written.</summary>
+    public bool KeepsHttpEntry { get; init; }
+
     /// <summary>Returns the changes that <see cref="Install"/> would make.</summary>
     public FileChanges PlanInstall(ServerCommand server)
     {
@@ -83,7 +86,7 @@ internal sealed class ClientInstaller(McpClientConfiguration client, string data
     private FileChanges RemoveFeatures(FileChanges? basis)
     {
         var changes = new FileChanges(basis);
-        ServerEntryFeature.Uninstall(client, changes);
+        ServerEntryFeature.Uninstall(client, changes, KeepsHttpEntry);
         HookFeature.Uninstall(client, changes);
         ManagedFile.Delete(client.SkillFile, changes);
         ManagedFile.Delete(client.NoHooksFile, changes);

@@ -19,7 +19,9 @@ internal static class HookFeature
         client.Name switch
         {
             _ when File.Exists(client.NoHooksFile) => null,
-            McpClientConfiguration.Codex when new FileChanges().Edit(client.Files[0]).Get("hooks", "state") is null => CodexTrust,
+            McpClientConfiguration.Codex when IsOff(client, "features", "hooks") => $"Remove features.hooks from {client.Files[0]}.",
+            McpClientConfiguration.Codex when !IsTrustedByCodex(client) => CodexTrust,
+            McpClientConfiguration.Gemini when IsOff(client, "hooksConfig", "enabled") => $"Remove hooksConfig.enabled from {client.Files[0]}.",
             McpClientConfiguration.Claude when Locate(client) is var (file, _) && new FileChanges().Edit(file).Get("disableAllHooks")?.ToString() == "true" =>
                 $"Remove disableAllHooks from {file}.",
             _ => null,
@@ -110,6 +112,25 @@ internal static class HookFeature
             McpClientConfiguration.OpenCode => (Path.Combine(client.Folder, "plugins", "hyperspace.js"), []),
             _ => null,
         };
+
+    private static JsonObject ReadSection(string file, string name) => new FileChanges().Edit(file).Get(name) as JsonObject ?? [];
+
+    private static bool IsOff(McpClientConfiguration client, string section, string name) => ReadSection(client.Files[0], section)[name]?.ToString() == "false";
+
+    // Codex records its trust for each hook, as FILE:event:GROUP:HANDLER. It may have resolved the links in the file's path.
+    private static bool IsTrustedByCodex(McpClientConfiguration client)
+    {
+        var (file, states) = (Locate(client)!.Value.File, ReadSection(client.Files[0], "hooks")["state"] as JsonObject ?? []);
+        var resolved = Path.Combine(FilePaths.ResolveLinks(client.Folder), Path.GetFileName(file));
+        var ours =
+            from hook in ReadSection(file, "hooks")
+            from entry in (hook.Value as JsonArray ?? []).Index()
+            from handler in GetHandlers(entry.Item).Index()
+            where IsOurs(handler.Item)
+            let position = $":{JsonNamingPolicy.SnakeCaseLower.ConvertName(hook.Key)}:{entry.Index}:{handler.Index}"
+            select (states[file + position] ?? states[resolved + position]) as JsonObject;
+        return ours.All(state => state?["trusted_hash"] is not null && state["enabled"]?.ToString() != "false");
+    }
 
     private static (string, string?)[] All(params string[] events) => [.. events.Select(name => (name, (string?)null))];
 

@@ -41,7 +41,7 @@ internal static class ServerEntryFeature
         var state = changes.Read(file) is null ? "new" : "existing";
         var editor = changes.Edit(file);
         var (current, before) = (editor.Get(path) as JsonObject, editor.Text);
-        if (current is not null && (current["url"] ?? current["httpUrl"] ?? current["serverUrl"]) is not null)
+        if (IsHttp(current))
         {
             throw new CommandException(
                 $"The '{ServerName}' entry in {file} connects over HTTP, and replacing it would discard its settings. Nothing was written. "
@@ -66,13 +66,23 @@ internal static class ServerEntryFeature
     }
 
     /// <summary>Removes the entry.</summary>
-    public static void Uninstall(McpClientConfiguration client, FileChanges changes)
+    public static void Uninstall(McpClientConfiguration client, FileChanges changes, bool keepsHttpEntry)
     {
-        foreach (var file in client.Files)
+        foreach (var file in client.Files.Where(file => !keepsHttpEntry || !IsHttp(changes.Edit(file).Get(GetPath(client)) as JsonObject)))
         {
             changes.Edit(file).Remove(GetPath(client));
         }
     }
+
+    /// <summary>Returns the file in which the user has turned the entry off, or null.</summary>
+    public static string? FindDisablingFile(McpClientConfiguration client) =>
+        FindFile(client, new()) is var file
+        && new FileChanges().Edit(file).Get(GetPath(client)) is JsonObject entry
+        && (entry["enabled"]?.ToString() == "false" || entry["disabled"]?.ToString() == "true")
+            ? file
+            : null;
+
+    private static bool IsHttp(JsonObject? entry) => (entry?["url"] ?? entry?["httpUrl"] ?? entry?["serverUrl"]) is not null;
 
     private static string[] GetPath(McpClientConfiguration client) => [client.ServersProperty, ServerName];
 
