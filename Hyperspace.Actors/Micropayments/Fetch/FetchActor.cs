@@ -73,13 +73,13 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 
     protected override void PostStop()
     {
-        foreach (var replyTo in _running.Values.SelectMany(running => running.Callers))
+        foreach (var (key, replyTo) in _running.SelectMany(running => running.Value.Callers.Select(caller => (running.Key, caller))))
         {
             replyTo.Tell(
                 new Refusal(
                     ErrorCodes.PaymentPending,
                     "The peer's fetch service stopped before it could return the response. The request itself is still running. "
-                        + "Retry with the same idempotency key. You will not be charged twice."
+                        + $"Retry with idempotency key '{key}'. You will not be charged twice."
                 )
             );
         }
@@ -162,7 +162,7 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
                 key,
                 new Refusal(
                     ErrorCodes.Internal,
-                    "The HTTP request failed because of an internal error. See the log for details. Retry with the same idempotency key."
+                    $"The HTTP request failed because of an internal error. See the log for details. Retry with idempotency key '{key}'."
                 ),
                 e
             )
