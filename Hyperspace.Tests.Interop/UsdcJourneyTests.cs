@@ -20,7 +20,7 @@ public sealed class UsdcJourneyTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [ThoroughFact]
-    public async Task Thousand_MCP_calls_pay_the_exact_sum_to_the_payout_address_in_at_most_five_transactions()
+    public async Task Thousand_MCP_calls_pay_the_exact_sum_to_the_payout_address_in_a_few_transactions()
     {
         await using var chain = await LocalChain.StartBaseAsync();
         await using var facilitator = await Facilitator.StartAsync(chain);
@@ -61,7 +61,9 @@ public sealed class UsdcJourneyTests : IDisposable
         }
 
         Assert.Equal((Calls, Calls * PriceMicro), (tool.Served, (ulong)await chain.TokensOfAsync(Payout)));
-        Assert.InRange(await CountTransactionsAsync(chain, firstBlock), 3, 5);
+
+        // The deposit starts at 20 calls and grows with use, which takes up to four additional top-ups.
+        Assert.InRange(await CountTransactionsAsync(chain, firstBlock), 3, 5 + 4);
     }
 
     // The default configuration waits for confirmations, so the chain must keep producing blocks.
