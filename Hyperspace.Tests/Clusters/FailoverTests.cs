@@ -39,7 +39,13 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
         {
             var data = $"{pair.PayeeData}-{i}";
             await SucceedsAsync("cluster", "import", keys, "--data", data);
-            var options = new ChildPeerOptions($"payee {i}", data, Bootstrap: pair.Payer.Listen) { Environment = shared };
+
+            // A follower is ready only when it takes over, so its wait spans the rest of the test.
+            var options = new ChildPeerOptions($"payee {i}", data, Bootstrap: pair.Payer.Listen)
+            {
+                Environment = shared,
+                StartTimeout = TimeSpan.FromMinutes(10),
+            };
             standing.Add(ChildPeer.StartAsync(options, CancellationToken.None));
             await Eventually.PollAsync(() => LocalPostgres.ListProcessesAsync(url), members => members.Count == i + 1);
         }

@@ -196,6 +196,10 @@ public sealed class InstallTests : IAsyncLifetime
     private Task PackAsync(string folder)
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "packaging/release.sh requires GNU tar.");
-        return Shell.OutputAsync($"{Root()}/packaging/release.sh {folder} {RuntimeInformation.RuntimeIdentifier} {Released} {Url}", _environment);
+        return Shell.OutputAsync(
+            $"{Root()}/packaging/release.sh {folder} {RuntimeInformation.RuntimeIdentifier} {Released} {Url}",
+            _environment,
+            TimeSpan.FromMinutes(5)
+        );
     }
 }
