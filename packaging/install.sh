@@ -114,7 +114,13 @@ profile() {
             profile=$HOME/.config/fish/config.fish
             line="fish_add_path \"\$HOME/.local/bin\" # hyperspace"
             ;;
-        bash) if [ "$(uname -s)" = Darwin ]; then profile=$HOME/.bash_profile; else profile=$HOME/.bashrc; fi ;;
+        bash)
+            profile=$HOME/.bashrc
+            # Terminal starts a login shell, which reads only the first of these files that exists.
+            if [ "$(uname -s)" = Darwin ]; then
+                for profile in "$HOME/.bash_profile" "$HOME/.bash_login" "$HOME/.profile"; do [ ! -f "$profile" ] || break; done
+            fi
+            ;;
         *) profile=$HOME/.profile ;;
     esac
 }

@@ -149,6 +149,7 @@ mishaps() {
     eventually test -e ~/.hyperspace/api-url
     eventually hyperspace circle list
     [ "/proc/$(peer)/cwd" -ef ~ ]
+    rmdir worktree
     chmod 0 ~/.hyperspace/identity.key
     kill -9 "$(peer)"
     eventually grep 'Cannot restart' mcp.log

@@ -32,6 +32,7 @@ internal sealed record UserService(
 
     // A service does not read the shell's profile, but imported tools and skill folders depend on these variables.
     private static readonly string[] KeptVariables = ["PATH", "DOTNET_ROOT", "CLAUDE_CONFIG_DIR", SkillFolders.HomeVariable];
+    private static readonly string[] NetworkVariables = ["HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "https_proxy", "http_proxy", "no_proxy", "SSL_CERT_FILE"];
 
     /// <summary>The file that names the data directory that is set up. It ignores XDG_CONFIG_HOME, which some clients hide from MCP servers.</summary>
     public static string SetupFile => Path.Combine(PeerLocation.HomeDirectory, ".config", Name, "data-directory");
@@ -51,7 +52,10 @@ internal sealed record UserService(
     public static UserService For(string data)
     {
         string[] command = [.. SelfProcess.GetInstalledCommand(), "start", BackgroundPeer.AutostartOption, "--data", Path.TrimEndingDirectorySeparator(data)];
+
+        // A proxy's password must not reach the definition file.
         var variables = KeptVariables
+            .Concat(NetworkVariables.Where(name => Environment.GetEnvironmentVariable(name)?.Contains('@', StringComparison.Ordinal) == false))
             .Where(name => Environment.GetEnvironmentVariable(name) is not null)
             .ToDictionary(name => name, name => Environment.GetEnvironmentVariable(name)!);
         variables[BackgroundPeer.BackgroundVariable] = "1";

@@ -7,7 +7,7 @@ internal static class SmallFile
     /// <exception cref="IOException">The file cannot be read, or has more than <paramref name="maxLength"/> characters.</exception>
     public static string ReadText(string path, int maxLength)
     {
-        using var reader = new StreamReader(Path.Combine(Environment.CurrentDirectory, path));
+        using var reader = new StreamReader(Path.Combine(".", path));
         var text = new char[maxLength + 1];
         var length = reader.ReadBlock(text);
         return length <= maxLength ? new string(text, 0, length) : throw new IOException($"{path} exceeds {maxLength} characters.");

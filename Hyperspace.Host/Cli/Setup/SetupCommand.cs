@@ -85,6 +85,11 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             await api.CallAsync(new SkillsFollow(circle.Name), cancellationToken);
         }
 
+        if (circle is null && !parsed.GetValue(NoSkills))
+        {
+            Console.Out.WriteLine("Setup installed no skills, because your projects may use different circles. See 'hyperspace skills follow --help'.");
+        }
+
         var importCode = parsed.GetValue(NoImport) ? 0 : await InvokeAsync("lessons", "import", $"--yes={parsed.GetValue(Yes)}");
         Console.Out.WriteLine("\nChecking the peer, and sending a test lesson through the hook:");
         var peer = await api.CallAsync(new NodeDiagnose(), cancellationToken);
