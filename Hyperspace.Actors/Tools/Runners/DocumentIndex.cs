@@ -1,6 +1,6 @@
-using Hyperspace.Actors.Persistence.Sqlite;
 using System.Text;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Persistence.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace Hyperspace.Actors.Tools.Runners;
