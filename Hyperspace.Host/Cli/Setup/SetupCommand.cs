@@ -79,7 +79,6 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             && !parsed.GetValue(NoSkills)
             && options.SkillFolders.Installed.Count > 0
             && !(await api.CallAsync(new SkillsList(), cancellationToken)).Following.Contains(circle.Name)
-            && (parsed.GetValue(Yes) || await Confirmation.AskAsync($"Keep the approved skills of '{circle.Name}' installed?", cancellationToken))
         )
         {
             await api.CallAsync(new SkillsFollow(circle.Name), cancellationToken);
@@ -167,7 +166,9 @@ internal sealed class SetupCommand(ParseResult parsed, string data, Cancellation
             parsed.GetValue(NoSkills) || options.SkillFolders.Installed is []
                 ? null
                 : $"Install the circle's approved skills (skip with --no-skills) in {string.Join(" and ", options.SkillFolders.Installed)}.",
-            parsed.GetValue(NoImport) ? null : "Import your instruction files and your agents' transcripts (skip with --no-import). They stay private.",
+            parsed.GetValue(NoImport)
+                ? null
+                : "Import your instruction files and your agents' transcripts (skip with --no-import), after a preview. They stay private.",
         ];
         string[] shared =
         [
