@@ -152,6 +152,12 @@ internal static partial class BackgroundPeer
         {
             try
             {
+                // Starting a process fails in a deleted folder. The project of this process was fixed when it started.
+                if (!Directory.Exists("."))
+                {
+                    Environment.CurrentDirectory = PeerLocation.HomeDirectory;
+                }
+
                 await (timer.Period == CrashCheckInterval ? RestartIfNeededAsync() : EnsureRunningAsync(dataDirectory, cancellationToken));
                 timer.Period = CrashCheckInterval;
             }
