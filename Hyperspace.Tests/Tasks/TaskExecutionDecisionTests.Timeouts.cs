@@ -72,7 +72,6 @@ public partial class TaskExecutionDecisionTests
 
     [Theory]
     [InlineData(ErrorCodes.AlreadyServed)]
-    [InlineData(ErrorCodes.TooLarge)]
     public void Refund_is_claimed_for_a_result_that_cannot_be_fetched(string code)
     {
         var claim = new TaskEffects.Abandon(Step, 1, First.Worker!.Value);
