@@ -73,7 +73,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         {
             return new Refusal(
                 ErrorCodes.InvalidParams,
-                $"Invalid lesson: expected 1 to {PlaybookRules.MaxInsights} lessons, each a single line of at most "
+                $"Invalid lesson: expected 1 to {PlaybookRules.MaxInsights} lessons ('insights'), each a single line of at most "
                     + $"{PlaybookRules.MaxTextBytes} bytes with no control or invisible characters."
             );
         }
