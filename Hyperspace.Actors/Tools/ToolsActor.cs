@@ -64,7 +64,7 @@ internal sealed class ToolsActor : HandlerActor
         }
     }
 
-    private void Start(ToolCommands.Invoke invoke, TokenReader? reader = null, Action<ToolProgress>? onProgress = null)
+    private void Start(ToolCommands.Invoke invoke, TokenRecipient? reader = null, Action<ToolProgress>? onProgress = null)
     {
         if (invoke is { CancelsEarlierCall: true, IdempotencyKey: { } key })
         {

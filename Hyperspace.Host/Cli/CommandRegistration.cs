@@ -45,8 +45,8 @@ internal static class CommandRegistration
             ),
             new(
                 "Tools, tasks and models",
-                new("discover", CallCommands.Discover, IsCommon: true),
-                new("invoke", CallCommands.Invoke, IsCommon: true),
+                new("discover", InvokeCommands.Discover, IsCommon: true),
+                new("invoke", InvokeCommands.Invoke, IsCommon: true),
                 new("tools", ToolsCommand.Create, IsCommon: true),
                 new("task", TaskCommand.Create, IsCommon: true),
                 new("models", ModelsCommand.Create, IsCommon: true),
@@ -56,8 +56,8 @@ internal static class CommandRegistration
                 "Money",
                 new("wallet", WalletCommand.Create, IsCommon: true),
                 new("income", LedgerCommand.Income),
-                new("session", CallCommands.Session),
-                new("fetch", CallCommands.Fetch),
+                new("session", InvokeCommands.Session),
+                new("fetch", InvokeCommands.Fetch),
                 new("channel", ChannelCommand.Create),
                 new("ledger", LedgerCommand.Create),
                 new("chain", ChainCommand.Create)

@@ -12,7 +12,7 @@ using Hyperspace.Libp2p;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>A call to one of this peer's own tools, which is a stream if it has a reader. Involves no payment and no RPC.</summary>
-internal sealed class LocalToolCall(InvocationServices services, ToolCommands.Invoke command, string name, TokenReader? reader)
+internal sealed class LocalToolCall(InvocationServices services, ToolCommands.Invoke command, string name, TokenRecipient? reader)
     : ToolCall(services, command, name)
 {
     protected override async Task<Reply<InvocationResult>> ExecuteAsync()
@@ -72,7 +72,7 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
             {
                 if (token.Error is not null || !await reader.DeliverAsync([token.Text], free).ConfigureAwait(false))
                 {
-                    return await CommitAsync(reader.End(token.Error ?? TokenReader.Gone.ToErrorText()), free).ConfigureAwait(false);
+                    return await CommitAsync(reader.End(token.Error ?? TokenRecipient.Gone.ToErrorText()), free).ConfigureAwait(false);
                 }
             }
 

@@ -12,7 +12,7 @@ namespace Hyperspace.Actors.Tools.Invocation;
 /// A streaming call to another peer's tool. Vouchers prepay a limited number of tokens. The stream costs what the provider reports, which is at least the cost
 /// of the received tokens and at most the total of the vouchers.
 /// </summary>
-internal sealed class RemoteToolStream(InvocationServices services, ToolCommands.Invoke command, PeerId provider, string name, TokenReader reader)
+internal sealed class RemoteToolStream(InvocationServices services, ToolCommands.Invoke command, PeerId provider, string name, TokenRecipient reader)
     : RemoteToolCall(services, command, provider, name)
 {
     private long _paidTokens;
@@ -43,9 +43,9 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
         var (error, chargedMicro) = await ReadAsync(purchase, tool!).ConfigureAwait(false);
         var received = tool!.GetCost(reader.Count);
         ulong? costMicro = chargedMicro is { } charged ? Math.Max(charged, received.MicroUnits) : null;
-        var payment = await purchase.SettleStreamAsync(costMicro, error == TokenReader.Gone ? null : received).ConfigureAwait(false);
+        var payment = await purchase.SettleStreamAsync(costMicro, error == TokenRecipient.Gone ? null : received).ConfigureAwait(false);
         var isEmpty = reader.Count == 0 && payment is { Cost.IsZero: true };
-        var hasFailed = (error != TokenReader.Gone && Purchase.IsSellersFault(error)) || (reader.Count == 0 && !isEmpty);
+        var hasFailed = (error != TokenRecipient.Gone && Purchase.IsSellersFault(error)) || (reader.Count == 0 && !isEmpty);
         purchase.Rate(hasFailed || !isEmpty || error is null ? !hasFailed : null, payment);
         if (payment is null)
         {
@@ -87,7 +87,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
             switch (frame)
             {
                 case { Tokens: { } tokens } when !await DeliverAsync(purchase, tool, _last = tokens).ConfigureAwait(false):
-                    return (TokenReader.Gone, null);
+                    return (TokenRecipient.Gone, null);
                 case { VoucherNeeded: { } needed }
                     when await purchase.WaitForVouchersAsync(needed.LimitMicro).ConfigureAwait(false) is var failure
                         && (failure is not null || needed.LimitMicro > purchase.Authorized.MicroUnits):

@@ -82,7 +82,7 @@ internal abstract class ToolCall : IDisposable
     private TimeSpan Elapsed => Services.Peer.Time.GetElapsedTime(_started);
 
     /// <summary>Creates a call, which is a stream if it has a reader. Returns a refusal if the command is invalid or the tool is outside its scope.</summary>
-    public static Reply<ToolCall> Create(InvocationServices services, ToolCommands.Invoke command, TokenReader? reader)
+    public static Reply<ToolCall> Create(InvocationServices services, ToolCommands.Invoke command, TokenRecipient? reader)
     {
         if (ToolDefinitionValidation.ParseId(command.ToolId) is not var (provider, name))
         {

@@ -9,7 +9,7 @@ using Hyperspace.Host.Common;
 namespace Hyperspace.Host.Cli.Commands;
 
 /// <summary>The commands that find tools, make paid calls and manage the sessions that pay for them.</summary>
-internal static class CallCommands
+internal static class InvokeCommands
 {
     private const int MaxStrangerDescriptionLength = 200;
     private const string DefaultBudget = "0.1";

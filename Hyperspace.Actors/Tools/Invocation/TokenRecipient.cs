@@ -10,7 +10,7 @@ using Hyperspace.Contracts.Tools;
 namespace Hyperspace.Actors.Tools.Invocation;
 
 /// <summary>The caller of a streaming tool, which acknowledges each batch of tokens.</summary>
-internal sealed class TokenReader(ToolCommands.Stream terms, IActorRef caller)
+internal sealed class TokenRecipient(ToolCommands.Stream terms, IActorRef caller)
 {
     /// <summary>The error of a stream whose caller no longer acknowledges tokens.</summary>
     public static readonly Refusal Gone = new(ErrorCodes.Timeout, "The client stopped reading the stream.");
