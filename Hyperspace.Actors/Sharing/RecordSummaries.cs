@@ -61,7 +61,10 @@ internal static class RecordSummaries
     public static Summary DescribeLesson(LessonRecord lesson, string id = "") =>
         lesson.Text.Length == 0
             ? Summary.FromNames(SharedKinds.Retraction, $"Retracted lesson of {lesson.TaskType}", id)
-            : Summary.FromContent(SharedKinds.Lesson, $"{lesson.TaskType}: {string.Join(" | ", lesson.AppliesWhen.Prepend(lesson.Text))}", id);
+            : Summary.FromContent(SharedKinds.Lesson, $"{lesson.TaskType}: {string.Join(" | ", GetTexts(lesson))}", id);
+
+    private static IEnumerable<string> GetTexts(LessonRecord lesson) =>
+        [lesson.Text, .. lesson.AppliesWhen, .. lesson.Before.Select(trigger => $"before {trigger}")];
 
     private static Summary DescribeRun(Trajectory run, string id)
     {

@@ -90,6 +90,10 @@ public sealed record LessonsGet([MaxLength(64)] string Id) : IRequest<Lesson>;
 /// with the lesson and searched, but not shown to agents. Each is truncated to 256 bytes.
 /// </param>
 /// <param name="Source">The file from which a new lesson is imported. The public never receives it.</param>
+/// <param name="Before">
+/// The actions before which the lesson applies. A coding agent's hook stops such an action once per context. Without triggers, "Never run `X`" in the text is
+/// one, and "without `Y`" can follow it. By default, a correction keeps the triggers of the replaced lesson.
+/// </param>
 [Method("lessons.add"), Repeatable]
 public sealed record LessonsAdd(
     [MaxLength(2048)] string Text,
@@ -100,8 +104,23 @@ public sealed record LessonsAdd(
     [MaxLength(4096)] string? Folder = null,
     [MaxLength(64), RegularExpression("^[0-9a-f]{64}$", ErrorMessage = "64 lowercase hex digits")] string? TrajectoryId = null,
     [MaxLength(8), MaxItemLength(16_384)] IReadOnlyList<string>? AppliesWhen = null,
-    [MaxLength(256)] string? Source = null
+    [MaxLength(256)] string? Source = null,
+    [MaxLength(8)] IReadOnlyList<LessonTrigger>? Before = null
 ) : IRequest<Lesson>;
+
+/// <summary>An action before which a lesson applies. Set one of command, edit and tool. In every field, * is a wildcard. The limit is 512 bytes in all.</summary>
+/// <param name="Command">The words that one shell command contains, starting with the program, such as "helm upgrade".</param>
+/// <param name="Edit">A glob of the edited file's path, such as "gen/**".</param>
+/// <param name="Tool">The name of the called tool, such as "close_ticket".</param>
+/// <param name="Contains">Text that the edit adds, or that the arguments contain. A tool's arguments read as name=value, such as "notify=false".</param>
+/// <param name="Unless">Texts, any of which makes the action fine, such as "--atomic".</param>
+public sealed record LessonTrigger(
+    [MaxLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Command = null,
+    [MaxLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Edit = null,
+    [MaxLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Tool = null,
+    [MaxLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Contains = null,
+    [MaxLength(32), MaxItemLength(512)] [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? Unless = null
+);
 
 /// <summary>Reports that a lesson helped or was wrong. The lesson's audience counts one rating per person, and none from its author.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
@@ -176,6 +195,8 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="HeldFor">The audience that receives this private lesson once a person approves it, or null if it is not held.</param>
 /// <param name="Location">The folder in which the lesson was learned, relative to the repository's root.</param>
 /// <param name="Source">The file from which the lesson was imported. Absent for other lessons.</param>
+/// <param name="Before">The lesson's triggers. Absent if it has none.</param>
+/// <param name="Stops">A sentence that says which actions the lesson stops, or why it stops nothing.</param>
 public sealed record Lesson(
     string Id,
     string Text,
@@ -202,7 +223,9 @@ public sealed record Lesson(
     string Origin = "agent",
     string? HeldFor = null,
     string Location = "",
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Source = null
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Source = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<LessonTrigger>? Before = null,
+    string Stops = ""
 );
 
 /// <summary>One person's latest rating of a lesson.</summary>

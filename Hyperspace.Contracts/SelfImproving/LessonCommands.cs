@@ -21,6 +21,9 @@ public static class LessonCommands
         /// <summary>Phrases that name the task or symptom to which the lesson applies.</summary>
         public IReadOnlyList<string> AppliesWhen { get; init; } = [];
 
+        /// <summary>The actions before which the lesson applies. If null, a correction keeps the triggers of the lesson that it replaces.</summary>
+        public IReadOnlyList<LessonTrigger>? Before { get; init; }
+
         /// <summary>The network tools that the lesson is about.</summary>
         public IReadOnlyList<LessonTool> Tools { get; init; } = [];
 

@@ -294,6 +294,12 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The network tools that the lesson is about.</summary>
     public IReadOnlyList<LessonTool> Tools { get; init; } = [];
 
+    /// <summary>The actions before which the lesson applies: the declared triggers, or else those of "Never run `X`" in its text.</summary>
+    public IReadOnlyList<LessonTrigger> Before { get; init; } = [];
+
+    /// <summary>Whether a person in the lesson's audience has confirmed the lesson.</summary>
+    public bool IsConfirmedByPerson { get; init; }
+
     /// <summary>Phrases that name the task or symptom to which the lesson applies. They are searched, but not shown to agents.</summary>
     public IReadOnlyList<string> AppliesWhen { get; init; } = [];
 
@@ -335,31 +341,43 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
         reason is not null && IsDelivered ? this with { Status = LessonStatus.Withheld, WithheldReason = reason } : this;
 
     /// <summary>Returns the lesson as a scope may see it, or null if it was reported only outside the scope.</summary>
-    public BulletView? In(ProjectScope scope) =>
-        Origins.Count == 0 ? (scope.Includes(Audience, Project) ? this : null)
-        : Origins.All(origin => scope.Includes(origin.Audience, origin.Project)) ? this
-        : Origins.FirstOrDefault(origin => scope.Includes(origin.Audience, origin.Project)) is var (audience, author, project)
-            ? this with
-            {
-                Audience = audience,
-                Author = author,
-                Project = project,
-                Origins = [],
-                Location = "",
-                Source = "",
-                Tools = [],
-                AppliesWhen = [],
-                Sources = [],
-                Ratings = [],
-                Files = project == Project ? Files : [],
-                Tests = [],
-                Confirmations = 0,
-            }
-        : null;
+    public BulletView? In(ProjectScope scope)
+    {
+        if (Origins.Count == 0)
+        {
+            return scope.Includes(Audience, Project) ? this : null;
+        }
+
+        var visible = Origins.Where(origin => scope.Includes(origin.Audience, origin.Project)).ToList();
+        return visible.Count == Origins.Count ? this : visible.Select(RestrictTo).FirstOrDefault();
+    }
+
+    private BulletView RestrictTo(LessonOrigin origin) =>
+        this with
+        {
+            Audience = origin.Audience,
+            Author = origin.Author,
+            Project = origin.Project,
+            Before = origin.Before,
+            Origins = [],
+            Location = "",
+            Source = "",
+            Tools = [],
+            AppliesWhen = [],
+            Sources = [],
+            Ratings = [],
+            Files = origin.Project == Project ? Files : [],
+            Tests = [],
+            Confirmations = 0,
+        };
 }
 
 /// <summary>The audience, author's peer ID and repository name of one report of a lesson.</summary>
-public sealed record LessonOrigin(Audience Audience, string Author, string? Project);
+public sealed record LessonOrigin(Audience Audience, string Author, string? Project)
+{
+    /// <summary>The triggers that were reported in the audience.</summary>
+    public IReadOnlyList<LessonTrigger> Before { get; init; } = [];
+}
 
 /// <summary>The state of a lesson.</summary>
 public enum LessonStatus

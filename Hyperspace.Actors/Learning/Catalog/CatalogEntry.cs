@@ -41,12 +41,14 @@ public sealed record LessonEntry(string TaskType, BulletView Lesson)
             Sources = other.Lesson.Sources,
             Tools = other.Lesson.Tools,
             AppliesWhen = other.Lesson.AppliesWhen,
+            Before = other.Lesson.Before,
             Ratings = other.Lesson.Ratings,
             Origins = other.Lesson.Origins,
         } == other.Lesson
         && Lesson.Files.SequenceEqual(other.Lesson.Files)
         && Lesson.Sources.SequenceEqual(other.Lesson.Sources)
         && Lesson.AppliesWhen.SequenceEqual(other.Lesson.AppliesWhen)
+        && Lesson.Before.SequenceEqual(other.Lesson.Before)
         && Lesson.Tools.SequenceEqual(other.Lesson.Tools)
         && Lesson.Ratings.SequenceEqual(other.Lesson.Ratings)
         && Lesson.Origins.SequenceEqual(other.Lesson.Origins);

@@ -1,9 +1,11 @@
 using System.Text;
+using Google.Protobuf.Collections;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
 using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.SelfImproving;
@@ -157,6 +159,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         var inherited = GetReplaced(old.Id).Where(id => state.GetReports(id) is var known && (known.Count == 0 || known.Exists(r => !r.Audience.IsPrivate)));
         var earlier = state.GetReports(old.Id).Where(report => add.AppliesWhen.Count == 0 && audiences.SequenceEqual([report.Audience]));
         lesson.Value.AppliesWhen.AddRange(earlier.SelectMany(report => report.Lesson!.AppliesWhen));
+        lesson.Value.Before.AddRange(GetInheritedTriggers(add, old).Select(TriggerRules.ToWire));
 
         // An author who resolves a conflict has already recorded the same text as a plain lesson.
         var plain = GetOwn(PlaybookRules.GetBulletId(lesson.Value)).Where(own => audiences.Contains(own.Audience)).Select(own => own.LessonId);
@@ -165,6 +168,14 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         lesson.Value.Location = old.Location;
         return Report(lesson.Value, old.HeldFor is { } held && scope.Origin != TextOrigin.Person ? [held] : audiences, add.TrajectoryId);
     }
+
+    // A shorthand belongs to its text, so a correction neither inherits nor overrides one.
+    private IEnumerable<LessonTrigger> GetInheritedTriggers(LessonCommands.Add correction, BulletView old) =>
+        correction.Before is null
+        && TriggerRules.ReadShorthand(correction.Text) is []
+        && state.GetReports(old.Id).Exists(report => report.Lesson!.Before.Count > 0)
+            ? old.In(scope)!.Before
+            : [];
 
     private Reply<LessonEdit> Report(LessonRecord lesson, List<Audience> audiences, string? runId = null)
     {
@@ -176,6 +187,11 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         if (!PlaybookRules.IsValidText(lesson.Text))
         {
             return new Refusal(ErrorCodes.TooLarge, $"The lesson exceeds {PlaybookRules.MaxTextBytes} bytes after redaction. Shorten it. {redactor.Report}");
+        }
+
+        if (TriggerRules.Prepare(lesson, text => redactor.Redact("before", text)) is { } invalid)
+        {
+            return invalid;
         }
 
         var writes = audiences.SelectMany(to => Write(lesson, to, runId)).DistinctBy(write => write.Audience);
@@ -199,48 +215,96 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return Report(CopyFor(source.HeldFor ?? current, source), [source.HeldFor ?? current, current]);
     }
 
-    /// <summary>Returns the record that reports a lesson. A known report is signed again only for new tools or phrases, which need a new approval.</summary>
-    private IEnumerable<LessonWrite> Write(LessonRecord lesson, Audience audience, string? runId = null)
+    /// <summary>Returns the record that reports a lesson. A known report is signed again only if it changes, because it then needs a new approval.</summary>
+    private IEnumerable<LessonWrite> Write(LessonRecord lesson, Audience wanted, string? runId = null)
     {
         var id = PlaybookRules.GetBulletId(lesson);
         var reports = state.GetReports(id);
-        var wanted = audience;
-        audience = scope.Limit(wanted, lesson.Origin);
+        var audience = scope.Limit(wanted, lesson.Origin);
+        var heldFor = audience == wanted ? null : wanted;
         var known = reports.Find(report => report.Author == state.Self && report.Audience == audience);
-        var tools = lesson.Tools.Where(tool => !audience.IsPublic || access.Tools.Contains(tool.Id)).ToList();
-        var changesOrigin = audience != wanted ? known?.HeldFor != wanted : lesson.Origin == TextOrigin.Person && known?.Lesson!.Origin >= TextOrigin.Web;
-        if (
-            known is not null
-            && !changesOrigin
-            && !lesson.AppliesWhen.Except(known.Lesson!.AppliesWhen).Any()
-            && (tools.Count == 0 || tools.SequenceEqual(known.Lesson!.Tools))
-        )
+        var visible = RestrictTo(audience, lesson);
+        var record = known is null ? CreateReport(visible, reports) : UpdateReport(known, visible, heldFor);
+        if (record is null)
         {
             return [];
         }
 
-        // The earliest report names the author, so a confirmation is dated after it even if this peer's clock is slow.
-        var afterFirst = reports is [var first, ..] && SignedLesson.ToDate(first.CreatedMs) >= now ? first.CreatedMs + 1 : 0;
-        var record = new LessonRecord(known?.Lesson ?? lesson) { CreatedMs = known?.CreatedMs ?? (lesson.CreatedMs > 0 ? lesson.CreatedMs : afterFirst) };
-        record.IsConfirmation = known?.Lesson!.IsConfirmation ?? (reports.Count > 0 && reports[0].Author != state.Self);
-        record.Project = audience.IsPublic ? "" : record.Project;
-        record.Files.Clear();
-        record.Files.AddRange(record.Project.Length == 0 ? [] : (known?.Lesson ?? lesson).Files);
-        record.Source = audience.IsPublic ? "" : record.Source;
-        record.Location = record.Project.Length == 0 ? "" : record.Location;
-        (record.Origin, record.HeldFor) = (changesOrigin ? lesson.Origin : record.Origin, wanted.Value);
-        if (audience == wanted)
+        record.ClearHeldFor();
+        if (heldFor is not null)
         {
-            record.ClearHeldFor();
+            record.HeldFor = heldFor.Value;
         }
 
-        record.Tools.Clear();
-        record.Tools.AddRange(tools.Count > 0 ? tools : known?.Lesson!.Tools ?? []);
-        SetPhrases(record, lesson.AppliesWhen.Concat(record.AppliesWhen));
-        record.Sources.Clear();
-        record.Sources.AddRange((known?.Lesson!.Sources ?? []).Union(runId is null ? [] : [runId]).TakeLast(PlaybookRules.MaxSources));
+        SetItems(record.Sources, record.Sources.Union(runId is null ? [] : [runId]).TakeLast(PlaybookRules.MaxSources));
         return [new(EnvelopeTypes.Lesson, id, record, audience)];
     }
+
+    /// <summary>Returns a copy of a lesson without the details that an audience must not receive.</summary>
+    private LessonRecord RestrictTo(Audience audience, LessonRecord lesson)
+    {
+        var copy = lesson.Clone();
+        copy.Sources.Clear();
+        if (audience.IsPublic)
+        {
+            copy.Project = "";
+            copy.Source = "";
+            SetItems(copy.Tools, lesson.Tools.Where(tool => access.Tools.Contains(tool.Id)));
+        }
+
+        if (copy.Project.Length == 0)
+        {
+            copy.Files.Clear();
+            copy.Location = "";
+        }
+
+        return copy;
+    }
+
+    private LessonRecord CreateReport(LessonRecord lesson, List<SignedLesson> earlier)
+    {
+        // The earliest report names the author, so a confirmation is dated after it even if this peer's clock is slow.
+        var afterFirst = earlier is [var first, ..] && SignedLesson.ToDate(first.CreatedMs) >= now ? first.CreatedMs + 1 : 0;
+        return new(lesson)
+        {
+            CreatedMs = lesson.CreatedMs > 0 ? lesson.CreatedMs : afterFirst,
+            IsConfirmation = earlier.Count > 0 && earlier[0].Author != state.Self,
+        };
+    }
+
+    /// <summary>Returns a known report with the origin, tools, phrases and triggers of its repetition, or null if they add nothing.</summary>
+    private LessonRecord? UpdateReport(SignedLesson known, LessonRecord lesson, Audience? heldFor)
+    {
+        var old = known.Lesson!;
+        var record = old.Clone();
+        if (ChangesTriggers(old, lesson))
+        {
+            SetItems(record.Before, lesson.Before);
+            record.Origin = GetOrigin(old.Origin);
+        }
+
+        var isNewlyHeld = heldFor is not null && heldFor != known.HeldFor;
+        if (isNewlyHeld || (lesson.Origin == TextOrigin.Person && old.Origin >= TextOrigin.Web))
+        {
+            record.Origin = lesson.Origin;
+        }
+
+        if (lesson.Tools.Count > 0)
+        {
+            SetItems(record.Tools, lesson.Tools);
+        }
+
+        if (lesson.AppliesWhen.Except(old.AppliesWhen).Any())
+        {
+            SetPhrases(record, lesson.AppliesWhen.Concat(old.AppliesWhen));
+        }
+
+        return isNewlyHeld || !record.Equals(old) ? new(record) { CreatedMs = known.CreatedMs } : null;
+    }
+
+    // Outside text cannot change what a trusted lesson stops.
+    private static bool ChangesTriggers(LessonRecord old, LessonRecord lesson) =>
+        lesson.Before.Count > 0 && !lesson.Before.Equals(old.Before) && (lesson.Origin < TextOrigin.Web || old.Origin >= TextOrigin.Web);
 
     private LessonEdit Rate(BulletView lesson, bool isHelpful)
     {
@@ -269,7 +333,13 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
     private LessonEdit Confirm(BulletView lesson)
     {
         var audience = OrPrivate(GetAudiences(lesson).Find(own => own.CircleId is not null) ?? scope.Private, SignedLesson.GetVoteSlot(lesson.Id));
-        return new([lesson.Id], [], [ChangeVote(lesson.Id, audience, vote => vote.IsCompatible = true)]);
+        return new([lesson.Id], [], [ChangeVote(lesson.Id, audience, SetConfirmed)]);
+
+        void SetConfirmed(LessonVote vote)
+        {
+            vote.IsCompatible = true;
+            vote.IsConfirmedByPerson |= scope.Origin == TextOrigin.Person;
+        }
     }
 
     private Reply<LessonEdit> RecordTest(BulletView lesson, LessonCommands.RecordTest command)
@@ -354,11 +424,14 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         return copy;
     }
 
-    private static void SetPhrases(LessonRecord lesson, IEnumerable<string> phrases)
+    private static void SetPhrases(LessonRecord lesson, IEnumerable<string> phrases) =>
+        SetItems(lesson.AppliesWhen, phrases.Where(PlaybookRules.IsValidText).Distinct().Take(PlaybookRules.MaxPhrases));
+
+    private static void SetItems<T>(RepeatedField<T> field, IEnumerable<T> items)
     {
-        var valid = phrases.Where(PlaybookRules.IsValidText).Distinct().Take(PlaybookRules.MaxPhrases).ToList();
-        lesson.AppliesWhen.Clear();
-        lesson.AppliesWhen.AddRange(valid);
+        var copy = items.ToList();
+        field.Clear();
+        field.AddRange(copy);
     }
 
     private Reply<LessonRecord> CreateLesson(LessonCommands.Add add)
@@ -374,7 +447,11 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
                     $"Invalid tools: expected at most {PlaybookRules.MaxTools} tool IDs, each a single line of 1 to {PlaybookRules.MaxToolIdBytes} bytes."
                 )
             : Redactor.Validate("tools", string.Join(' ', tools.Select(tool => tool.Id))) is { } disclosure ? disclosure
-            : new LessonRecord(CreateLesson(text, add.Project, tools)) { AppliesWhen = { add.AppliesWhen } };
+            : new LessonRecord(CreateLesson(text, add.Project, tools))
+            {
+                AppliesWhen = { add.AppliesWhen },
+                Before = { (add.Before ?? []).Select(TriggerRules.ToWire) },
+            };
     }
 
     private LessonRecord CreateLesson(string text, string? project, List<BulletTool> tools) =>

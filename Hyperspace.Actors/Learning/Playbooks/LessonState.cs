@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Circles;
@@ -188,6 +189,9 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Tests = tests,
             IsDisputed = isOutvoted || (isDoubted && !isRestored),
             IsCompatible = votes.Exists(vote => vote.Vote!.IsCompatible && (vote.Audience.IsPrivate || GetAudiences(lesson).Contains(vote.Audience))),
+            IsConfirmedByPerson = votes.Exists(vote =>
+                vote.Vote!.IsConfirmedByPerson && (vote.Audience.IsPrivate || GetAudiences(lesson).Contains(vote.Audience))
+            ),
             ReplacedBy = replacement?.LessonId,
             Status =
                 replacement is not null ? LessonStatus.Replaced
@@ -233,7 +237,10 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var sent = reports.FindAll(report => report.Author == first.Author);
         var authors = reports.Count == 1 ? 1 : reports.DistinctBy(IdentifyPeople(reports.Select(report => report.Audience))).Count();
         var sources = reports.SelectMany(report => report.Lesson!.Sources.DefaultIfEmpty(report.Id)).Distinct().Take(PlaybookRules.MaxSources).ToArray();
-        var origins = reports.DistinctBy(report => report.Audience).Select(report => new LessonOrigin(report.Audience, report.Author, GetProject(report)));
+        var writer = GetWriter(reports);
+        var origins = reports
+            .GroupBy(report => report.Audience)
+            .Select(group => new LessonOrigin(group.Key, group.First().Author, GetProject(group.First())) { Before = GetTriggers(group, writer) });
 
         // For each tool, the latest report provides the definition hash.
         var tools = Enumerable.Reverse(reports).SelectMany(report => report.Lesson!.Tools).DistinctBy(tool => tool.Id).Take(PlaybookRules.MaxTools);
@@ -243,9 +250,8 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
             Author = first.Author,
             Location = first.Lesson.Location,
             Source = first.Lesson.Source,
-            Origin = reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person)
-                ? TextOrigin.Person
-                : (reports.Find(report => !report.Audience.IsPrivate) ?? first).Lesson!.Origin,
+            Origin = writer,
+            Before = GetTriggers(reports, writer),
             HeldFor = reports.Select(report => report.HeldFor).FirstOrDefault(held => held is not null && !reports.Exists(report => report.Audience == held)),
             Audience = sent.Find(report => report.Audience.IsPublic)?.Audience ?? sent.Find(report => !report.Audience.IsPrivate)?.Audience ?? first.Audience,
             Project = sent.Select(GetProject).FirstOrDefault(project => project is not null),
@@ -259,6 +265,18 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return new LessonEntry(first.TaskType, lesson);
 
         static string? GetProject(SignedLesson report) => report.Lesson!.Project is { Length: > 0 } project ? project : null;
+    }
+
+    private static TextOrigin GetWriter(List<SignedLesson> reports) =>
+        reports.Exists(report => report.Lesson!.Origin == TextOrigin.Person)
+            ? TextOrigin.Person
+            : (reports.Find(report => !report.Audience.IsPrivate) ?? reports[0]).Lesson!.Origin;
+
+    // Triggers are not part of the ID. An agent that has read outside text must not add one to a trusted lesson by repeating its text.
+    private static LessonTrigger[] GetTriggers(IEnumerable<SignedLesson> reports, TextOrigin writer)
+    {
+        var eligible = reports.Select(report => report.Lesson!).Where(lesson => lesson.Origin < TextOrigin.Web || writer >= TextOrigin.Web);
+        return eligible.MaxBy(lesson => (lesson.Before.Count > 0, lesson.Origin == TextOrigin.Person)) is { } source ? TriggerRules.Read(source) : [];
     }
 
     /// <summary>Returns the latest vote of each person in the lesson's audiences who is not one of its authors.</summary>

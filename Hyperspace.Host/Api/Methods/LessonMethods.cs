@@ -71,6 +71,7 @@ internal sealed class LessonMethods(
             Replaces = old?.Id,
             Source = request.Source ?? "",
             AppliesWhen = request.AppliesWhen ?? [],
+            Before = request.Before?.Select(LessonResults.FromApi).ToList(),
             Tools = [.. toolIds.Select(id => new LessonTool(id, tools.GetCurrent(id)))],
             Audience = request.Audience is null ? null : directory.ResolveAudience(request.Audience),
             TrajectoryId = request.TrajectoryId,

@@ -1,5 +1,6 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.SelfImproving;
@@ -90,8 +91,17 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             Origin: OutsideText.GetName(entry.Lesson.Origin),
             HeldFor: entry.Lesson.HeldFor is { } held ? directory.GetAudienceName(held) : null,
             Source: entry.Lesson.Source is { Length: > 0 } source ? source : null,
-            Location: entry.Lesson.Location
+            Location: entry.Lesson.Location,
+            Before: entry.Lesson.Before.Count > 0 ? [.. entry.Lesson.Before.Select(ToApi)] : null,
+            Stops: LessonLabels.DescribeStops(entry.Lesson)
         );
+
+    /// <summary>Converts a trigger to its API value.</summary>
+    public static Dto.LessonTrigger ToApi(LessonTrigger trigger) =>
+        new(trigger.Command, trigger.Edit, trigger.Tool, trigger.Contains, trigger.Unless.Count > 0 ? trigger.Unless : null);
+
+    /// <summary>Converts a trigger from its API value.</summary>
+    public static LessonTrigger FromApi(Dto.LessonTrigger trigger) => new(trigger.Command, trigger.Edit, trigger.Tool, trigger.Contains, trigger.Unless);
 
     /// <summary>Converts <see cref="BulletView.IsWaiting"/> to its API value.</summary>
     public static string? ToDelivery(bool? isWaiting) => isWaiting is { } waits ? (waits ? "waiting" : "delivered") : null;

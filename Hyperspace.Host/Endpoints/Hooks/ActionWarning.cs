@@ -1,6 +1,7 @@
 using System.IO.Enumeration;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Learning.Triggers;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Host.Common.Instructions;

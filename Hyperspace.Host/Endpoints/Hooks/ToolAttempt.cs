@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Triggers;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
 

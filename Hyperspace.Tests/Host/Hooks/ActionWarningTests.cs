@@ -1,3 +1,4 @@
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Host.Endpoints.Hooks;
 
 namespace Hyperspace.Tests.Host.Hooks;

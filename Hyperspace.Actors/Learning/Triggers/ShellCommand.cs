@@ -1,13 +1,13 @@
 using System.Collections.Frozen;
 using System.Text.RegularExpressions;
 
-namespace Hyperspace.Host.Endpoints.Hooks;
+namespace Hyperspace.Actors.Learning.Triggers;
 
 /// <summary>One simple command of a shell command line, without quotes and redirections. The parser is approximate, so it must not guard security.</summary>
 /// <param name="Variables">The leading variable assignments.</param>
 /// <param name="Words">The program and its arguments. Never empty.</param>
 /// <param name="Operator">The operator before the command, such as <c>|</c>. Empty for the first command.</param>
-internal sealed partial record ShellCommand(IReadOnlyList<string> Variables, IReadOnlyList<string> Words, string Operator)
+public sealed partial record ShellCommand(IReadOnlyList<string> Variables, IReadOnlyList<string> Words, string Operator)
 {
     // Agents use these tools and programs to look around and edit. Their output is data, and a miss teaches nothing.
     private static readonly FrozenSet<string> RoutineNames = (

@@ -1,0 +1,31 @@
+using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>The remarks that accompany a lesson.</summary>
+public static class LessonLabels
+{
+    /// <summary>Returns the caveat that every reader must see with a lesson, or null if there is none.</summary>
+    public static string? Get(BulletView lesson) =>
+        lesson switch
+        {
+            { Origin: >= TextOrigin.Stranger } => "unapproved: written after reading a stranger's text",
+            { Origin: TextOrigin.Web } => "unapproved: written after reading a web page",
+            { IsGenerated: true } => "derived from runs",
+            _ => null,
+        };
+
+    /// <summary>Returns a sentence that says which actions a lesson stops, or why it stops nothing.</summary>
+    public static string DescribeStops(BulletView lesson)
+    {
+        var actions = string.Join(", or ", lesson.Before.Select(TriggerRules.Describe));
+        return lesson switch
+        {
+            { Before.Count: 0 } => "It stops nothing, because it has no trigger.",
+            { Origin: >= TextOrigin.Web } => $"It stops nothing until a person approves it. Its trigger is {actions}.",
+            _ => $"It stops an agent once before {actions}.",
+        };
+    }
+}
