@@ -3,7 +3,6 @@ using Akka.Event;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Playbooks;
-using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;

@@ -75,7 +75,7 @@ public static class LearningExtensions
                         log
                     );
                     system.CloseAfterTermination(lessons.Dispose);
-                    var runEntries = new RunEntries(trajectories, lessons, log);
+                    var runEntries = new RunEntries(trajectories, catalog, log);
                     catalog.SetUpdater(() => Task.WhenAll(lessons.WaitAsync(), runEntries.UpdateAsync()));
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var ranker = new BulletRanker(trajectories.Vectors);

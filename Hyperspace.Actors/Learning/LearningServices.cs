@@ -14,7 +14,7 @@ namespace Hyperspace.Actors.Learning;
 /// <param name="Options">The peer's learning options.</param>
 /// <param name="Lessons">The view of all lessons.</param>
 /// <param name="Outcomes">The outcomes of lessons and examples.</param>
-/// <param name="RunEntries">The source of the lessons that are generated from runs.</param>
+/// <param name="RunEntries">The source of the catalog's example runs.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
 /// <param name="Trust">The source of the weights that rank strangers' lessons, or null to weight all strangers equally.</param>
 /// <param name="Ranker">Orders the bullets of a context by relevance.</param>

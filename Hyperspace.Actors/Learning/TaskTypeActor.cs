@@ -85,7 +85,6 @@ internal sealed class TaskTypeActor : HandlerActor, IWithStash
 
     private void OnWorkingSetChanged(TrajectoryMessages.WorkingSetChanged changed)
     {
-        _children.Playbook.Tell(changed);
         _children.Contexts.Tell(changed);
         _bytes = BaseMemoryBytes + changed.EstimatedBytes;
 

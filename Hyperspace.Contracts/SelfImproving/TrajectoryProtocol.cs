@@ -73,6 +73,18 @@ public static class TrajectoryCommands
         : ScopedCommand,
             ITaskTypeMessage
     {
+        /// <summary>
+        /// The agent, if a framework adapter recorded the run. Such a run holds an end user's conversation, so it stays on this peer and is never an
+        /// example. Only its lessons go to the audience.
+        /// </summary>
+        public AdapterRun? Adapter { get; init; }
+
+        /// <summary>Whether the reward is unknown. The run is then stored with 0.5, which is neither a success nor a failure.</summary>
+        public bool IsUnrated { get; init; }
+
+        /// <summary>Whether the peer must draw no lessons from the run. Coding agents write their own.</summary>
+        public bool SkipsReflection { get; init; }
+
         /// <summary>Whether the reply waits briefly for a member of the circle to confirm the run.</summary>
         public bool AwaitsMembers { get; init; }
 
@@ -244,10 +256,10 @@ public sealed record TrajectoryFound(TrajectoryView Run, bool Full);
 
 /// <summary>A playbook entry: one sentence of advice, with counts of how often it was helpful or harmful.</summary>
 /// <param name="Id">The bullet ID, which is a hash of the task type, section and text. The ID is the same on every peer.</param>
-/// <param name="Section">The playbook section, such as "tools", "providers", "parameters", "pitfalls", "strategies" or "insights".</param>
+/// <param name="Section">The playbook section, such as "insights", "observations" or "reflections".</param>
 /// <param name="Text">The advice, as one sentence.</param>
-/// <param name="Helpful">The number of people who rated the bullet as helpful, plus the runs that support a generated bullet.</param>
-/// <param name="Harmful">The number of people who rated the bullet as wrong, plus the runs that contradict a generated bullet.</param>
+/// <param name="Helpful">The number of people who rated the bullet as helpful.</param>
+/// <param name="Harmful">The number of people who rated the bullet as wrong.</param>
 /// <param name="Score">
 /// An estimate of how often the bullet helps, from 0 to 1, based on trusted evidence. The score is 0.5 if there is no such evidence.
 /// </param>
@@ -270,10 +282,10 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// </summary>
     public DateTimeOffset? LearntAt { get; init; }
 
-    /// <summary>The ID of the peer that wrote the bullet, or that recorded the earliest run that supports it.</summary>
+    /// <summary>The ID of the peer that wrote the bullet.</summary>
     public string Author { get; init; } = "";
 
-    /// <summary>The audience of the bullet. A bullet that was derived from runs with different audiences is private.</summary>
+    /// <summary>The audience of the bullet.</summary>
     public Audience Audience { get; init; } = Audience.Private;
 
     /// <summary>The name of the repository in which the lesson was learned, or null if it is unknown.</summary>

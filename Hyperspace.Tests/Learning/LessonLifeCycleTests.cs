@@ -254,26 +254,6 @@ public sealed class LessonLifeCycleTests : IDisposable
     }
 
     [Fact]
-    public async Task Generated_lesson_can_be_rated_replaced_and_deleted()
-    {
-        var runs =
-            from tool in (string[])["fetch", "search"]
-            from reward in (int[])[0, 1]
-            select Runs.Stored(Runs.Sealed(2, reward, tool, 0, Tag, Runs.Call("peer/" + tool, $$"""{"mode":{{reward}}}""")) with { Audience = Circle });
-        var lessons = GeneratedLessons.Derive(Tag, runs, _ => 1).Select(lesson => new LessonEntry(Tag, lesson)).ToList();
-        _members.ForEach(member => member.View.SetRunEntries(new(lessons, [])));
-        await SyncAsync();
-
-        await _bob.RateAsync(lessons[0].Id, false);
-        Assert.True(_ada.Get(lessons[0].Id) is { IsGenerated: true, Tools: [{ Id: "peer/fetch" }], Ratings: [{ Wrong: 1 }] });
-        await _bob.AddAsync("Omit the mode.", lessons[0].Id);
-        await _bob.RunAsync(new LessonCommands.Delete(Tag, lessons[1].Id));
-
-        Assert.Equal(["Omit the mode."], _bob.Texts);
-        Assert.Equal([lessons[1].Text, "Omit the mode."], _ada.Texts);
-    }
-
-    [Fact]
     public async Task Old_lesson_stays_with_the_team_until_its_correction_is_approved()
     {
         var old = await _ada.AddAsync("Earlier.");

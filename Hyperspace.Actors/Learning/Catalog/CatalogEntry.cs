@@ -27,7 +27,7 @@ public abstract record CatalogEntry(string Id, string TaskType, string Text, str
     }
 }
 
-/// <summary>A lesson in the <see cref="LessonCatalog"/>. A generated lesson has no sources here, because they change with every run.</summary>
+/// <summary>A lesson in the <see cref="LessonCatalog"/>.</summary>
 public sealed record LessonEntry(string TaskType, BulletView Lesson)
     : CatalogEntry(Lesson.Id, TaskType, Lesson.Text, Lesson.Author, Lesson.Audience, Lesson.LearntAt ?? DateTimeOffset.UnixEpoch)
 {

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Hyperspace.Actors.Learning.Catalog;
 
 /// <summary>
-/// Supplies the <see cref="LessonView"/> with example runs and generated lessons. Both depend on all runs of a task type, so they are computed for a changed
+/// Supplies the <see cref="LessonCatalog"/> with example runs. They depend on all runs of a task type, so they are computed for a changed
 /// task type when they are next read. This type is thread-safe.
 /// </summary>
 internal sealed class RunEntries
@@ -15,7 +15,7 @@ internal sealed class RunEntries
 
     private readonly Lock _gate = new();
     private readonly TrajectoryServices _services;
-    private readonly LessonView _view;
+    private readonly LessonCatalog _catalog;
     private readonly ILogger _log;
     private readonly HashSet<string> _stale = [];
     private readonly HashSet<string> _trustDependent = [];
@@ -26,15 +26,17 @@ internal sealed class RunEntries
     private Task _lastTurn = Task.CompletedTask;
     private long _trustVersion = Unknown;
 
-    public RunEntries(TrajectoryServices services, LessonView view, ILogger log)
+    public RunEntries(TrajectoryServices services, LessonCatalog catalog, ILogger log)
     {
-        (_services, _view, _log) = (services, view, log);
+        _services = services;
+        _catalog = catalog;
+        _log = log;
         services.Store.Changed += OnChanged;
     }
 
-    /// <summary>Updates the entries of one task type, or of all. Waits for at most <see cref="CatalogLimits.MaxWait"/>, and logs a failure.</summary>
-    public async Task UpdateAsync(string? taskType = null) =>
-        await UpdateStaleAsync(taskType).WaitAsync(CatalogLimits.MaxWait, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    /// <summary>Updates the entries of all task types. Waits for at most <see cref="CatalogLimits.MaxWait"/>, and logs a failure.</summary>
+    public async Task UpdateAsync() =>
+        await UpdateStaleAsync().WaitAsync(CatalogLimits.MaxWait, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private void OnChanged(RunChanges changes)
     {
@@ -57,14 +59,13 @@ internal sealed class RunEntries
 
     private bool DependsOnTrust(StoredTrajectory run) => !_services.Access.IsTrusted(run) || run.Audience.IsPublic || run.Providers.Count > 0;
 
-    private async Task UpdateStaleAsync(string? selected)
+    private async Task UpdateStaleAsync()
     {
         try
         {
-            // Each task type takes its own turn, so that a request for one does not wait until all are loaded.
             List<string> stale = [];
             await RunInTurnAsync(async () => stale = await ListStaleAsync().ConfigureAwait(false)).ConfigureAwait(false);
-            foreach (var taskType in stale.Where(taskType => taskType == (selected ?? taskType)))
+            foreach (var taskType in stale)
             {
                 await RunInTurnAsync(() => RefreshAsync(taskType)).ConfigureAwait(false);
             }
@@ -137,7 +138,6 @@ internal sealed class RunEntries
         var examples = runs.Where(run => run is { IsExemplar: true, HasInput: true }).DistinctBy(run => (run.Goal, run.Audience.Owner));
         List<CatalogEntry> entries =
         [
-            .. GeneratedLessons.Derive(taskType, runs, _ => 1).Select(lesson => new LessonEntry(taskType, lesson)),
             .. from stored in examples.Take(CatalogLimits.MaxRunsPerTaskType)
             let run = stored.Parse()
             let text = Truncation.ToBytes(run.Input, CatalogLimits.MaxRunTextBytes)
@@ -145,7 +145,7 @@ internal sealed class RunEntries
         ];
         var previous = _entryIds.GetValueOrDefault(taskType) ?? [];
         _entryIds[taskType] = entries.ConvertAll(entry => entry.Id);
-        _view.SetRunEntries(new CatalogChange(entries, [.. previous.Except(_entryIds[taskType])]));
+        _catalog.Apply(new CatalogChange(entries, [.. previous.Except(_entryIds[taskType])]));
     }
 
     private sealed record Recent(string TaskType)

@@ -3,7 +3,6 @@ using Google.Protobuf.Collections;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Reflectors;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Contracts;
@@ -42,8 +41,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
             TrajectoryCommands.Retract retract when GetOwn(retract.Id).Count > 0 => Retract([retract.Id]),
             TrajectoryCommands.Retract => new Refusal(
                 ErrorCodes.NotFound,
-                $"This peer has written no lesson with this id for task type {taskType}. Only its author can retract a lesson. "
-                    + "To remove a lesson that was derived from runs, retract the runs."
+                $"This peer has written no lesson with this id for task type {taskType}. Only its author can retract a lesson."
             ),
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
@@ -394,7 +392,7 @@ internal sealed class LessonEditor(string taskType, LessonState state, LearningA
         }
 
         var edit = Retract(ids);
-        var remaining = ids.Where(id => lesson.IsGenerated || state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience)));
+        var remaining = ids.Where(id => state.GetReports(id).Exists(report => !state.IsOwn(report) && scope.Includes(report.Audience)));
         return edit with { Written = [.. edit.Written, .. remaining.Select(id => ChangeVote(id, Audience.Private, vote => vote.IsHidden = true))] };
     }
 

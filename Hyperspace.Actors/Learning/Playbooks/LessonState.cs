@@ -23,7 +23,6 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
 
     private readonly Dictionary<string, SignedLesson> _records = [];
     private readonly Dictionary<string, List<SignedLesson>> _byKey = [];
-    private readonly Dictionary<string, LessonEntry> _generated = [];
     private readonly HashSet<SignedLesson> _obsolete = new(ReferenceEqualityComparer.Instance);
     private IReadOnlyDictionary<string, CirclePolicy> _policies = new Dictionary<string, CirclePolicy>();
     private HashSet<string> _changed = [];
@@ -68,17 +67,6 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         }
     }
 
-    /// <summary>Applies a change of the lessons that are generated from runs.</summary>
-    public void SetGenerated(CatalogChange change)
-    {
-        _changed.UnionWith(change.Removed.Where(_generated.Remove));
-        foreach (var lesson in change.Upserted.OfType<LessonEntry>())
-        {
-            _generated[lesson.Id] = lesson;
-            _changed.Add(lesson.Id);
-        }
-    }
-
     /// <summary>Sets the observed outcomes of all lessons, and the day on which they are weighed.</summary>
     public void SetOutcomes(IEnumerable<OutcomeHistory> histories, DateOnly today)
     {
@@ -92,7 +80,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var pending = _records.Values.Where(AwaitsReview).Select(record => record.Id).ToHashSet();
         _policies = policies;
-        _changed.UnionWith(_generated.Keys.Concat(_outcomes.Select(lesson => lesson.Key)));
+        _changed.UnionWith(_outcomes.Select(lesson => lesson.Key));
         foreach (var record in _records.Values)
         {
             // Most lessons have one plain report, on which the record store has already decided.
@@ -112,7 +100,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         {
             if (Find(id) is { } entry)
             {
-                upserted.Add(entry.Lesson.IsGenerated ? entry with { Lesson = entry.Lesson with { Sources = [] } } : entry);
+                upserted.Add(entry);
             }
             else
             {
@@ -150,10 +138,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
     {
         var (reports, votes, corrections) = (GetReports(id), GetVotes(id), SelectReports(Get(ReplacesKey + id)));
         corrections.RemoveAll(correction => correction.HeldFor is not null && reports.Exists(report => !report.Audience.IsPrivate));
-        var entry =
-            reports.Count > 0 ? Describe(reports)
-            : IsTakenDown(id) ? null
-            : _generated.GetValueOrDefault(id);
+        var entry = reports.Count > 0 ? Describe(reports) : null;
         if (entry is null || (votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.IsHidden) && !reports.Exists(IsOwn)))
         {
             return null;
@@ -167,10 +152,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var isRestored = GetAudiences(entry.Lesson).Any(audience => FindPolicy(audience)?.GetRuling(id) == true);
         var effective = corrections.FindAll(correction => reports.Exists(report => Replaces(correction, report, isRestored)));
         var remaining = reports.FindAll(report => !effective.Exists(correction => Replaces(correction, report, isRestored)));
-        var replacement =
-            reports.Count == 0 ? corrections.FindLast(c => Reaches(c, entry.Audience))
-            : remaining.Count == 0 ? effective[^1]
-            : null;
+        var replacement = remaining.Count == 0 ? effective[^1] : null;
         var lesson = remaining.Count > 0 ? Describe(remaining).Lesson : entry.Lesson;
 
         // A correction that replaces nothing yet is its author's vote against the lesson.
@@ -201,7 +183,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         return new LessonEntry(entry.TaskType, lesson.Withhold(observed.WithheldReason));
     }
 
-    /// <summary>Returns the audiences in which a lesson was reported or generated.</summary>
+    /// <summary>Returns the audiences in which a lesson was reported.</summary>
     public static List<Audience> GetAudiences(BulletView lesson) => [.. lesson.Origins.Select(origin => origin.Audience).DefaultIfEmpty(lesson.Audience)];
 
     private static string[] GetKeys(SignedLesson record) =>
@@ -248,6 +230,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         {
             LearntAt = SignedLesson.ToDate(first.CreatedMs),
             Author = first.Author,
+            IsGenerated = first.Lesson.Section is PlaybookSections.Observations or PlaybookSections.Reflections,
             Location = first.Lesson.Location,
             Source = first.Lesson.Source,
             Origin = writer,

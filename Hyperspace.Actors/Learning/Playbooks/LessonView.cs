@@ -55,26 +55,15 @@ internal sealed class LessonView : IDisposable
     /// <summary>Returns the lessons of a task type that this peer's agents receive, best first.</summary>
     public IEnumerable<BulletView> GetPlaybook(string taskType)
     {
-        // The catalog omits the sources of generated lessons.
-        var lessons = Read(state =>
-            _catalog.GetAll(taskType).OfType<LessonEntry>().Select(e => (e.Lesson.IsGenerated ? state.Find(e.Id) ?? e : e).Lesson).ToList()
-        );
+        var lessons = _catalog.GetAll(taskType).OfType<LessonEntry>().Select(entry => entry.Lesson);
         return lessons
-            .Where(lesson => lesson.IsDelivered && !GeneratedLessons.IsOverruled(lesson, lessons))
+            .Where(lesson => lesson.IsDelivered)
             .OrderByDescending(lesson => (!lesson.IsDisputed, lesson.Score, lesson.Helpful, lesson.Confirmations, lesson.LearntAt))
             .ThenBy(lesson => lesson.Id, StringComparer.Ordinal);
     }
 
     /// <summary>Accepts verified public lessons and votes. Only those of trusted authors are written to disk.</summary>
     public void AddPublic(IEnumerable<SignedEnvelope> envelopes) => TryUseStore(() => StoreTrusted([.. envelopes.Where(Public.Add)]));
-
-    /// <summary>Applies a change of the example runs, and of the lessons that are generated from runs.</summary>
-    public void SetRunEntries(CatalogChange change) =>
-        Change(() =>
-        {
-            _state.SetGenerated(change);
-            _catalog.Apply(new([.. change.Upserted.OfType<RunEntry>()], change.Removed));
-        });
 
     /// <inheritdoc/>
     public void Dispose() => _feed.Dispose();

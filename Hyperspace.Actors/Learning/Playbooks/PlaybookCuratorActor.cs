@@ -27,8 +27,6 @@ internal sealed class PlaybookCuratorActor : HandlerActor
     private readonly LearningServices _services;
     private readonly IActorRef _parent = Context.Parent;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private IReadOnlyList<StoredTrajectory> _runs = [];
-    private (IReadOnlyList<StoredTrajectory> Runs, long? Trust, List<BulletView> Lessons) _generatedByStrangers = ([], null, []);
 
     public PlaybookCuratorActor(string taskType, LearningServices services)
     {
@@ -36,7 +34,6 @@ internal sealed class PlaybookCuratorActor : HandlerActor
         ReceiveInTurn<ILessonCommand>(EditAsync);
         ReceiveInTurn<TrajectoryCommands.GetPlaybook>(async (get, sender) => sender.Tell(await GetPlaybookAsync(get.Scope).ConfigureAwait(false)));
         ReceiveInTurn<PlaybookMessages.WithdrawObsolete>((_, _) => WithdrawObsoleteAsync());
-        Receive<TrajectoryMessages.WorkingSetChanged>(changed => _runs = changed.BestFirst);
         Receive<StopEntity>(_ => Context.Stop(Self));
     }
 
@@ -51,12 +48,6 @@ internal sealed class PlaybookCuratorActor : HandlerActor
 
     private async Task EditAsync(ILessonCommand command, IActorRef sender)
     {
-        // A command that names a lesson may name a generated one.
-        if (command is not (LessonCommands.Add { Replaces: null } or TrajectoryCommands.Reflect))
-        {
-            await _services.RunEntries.UpdateAsync(_taskType).ConfigureAwait(false);
-        }
-
         var text = (command as LessonCommands.Add)?.Text ?? string.Join(' ', (command as TrajectoryCommands.Reflect)?.Insights ?? []);
         var files = await Task.Run(() => LessonFiles.Find(text, command.Scope)).ConfigureAwait(false);
         var saved = await SaveAsync(command.Scope, editor => editor.Decide(command), files).ConfigureAwait(false);
@@ -141,7 +132,7 @@ internal sealed class PlaybookCuratorActor : HandlerActor
 
     private async Task<PlaybookView> GetPlaybookAsync(ProjectScope scope)
     {
-        await Task.WhenAll(View.WaitAsync(), _services.RunEntries.UpdateAsync(_taskType)).ConfigureAwait(false);
+        await View.WaitAsync().ConfigureAwait(false);
         var lessons = View.GetPlaybook(_taskType).Select(lesson => lesson.In(scope)).OfType<BulletView>().Where(lesson => lesson.InCheckout(scope).IsDelivered);
         var trusted = lessons.ToLookup(lesson => !lesson.Audience.IsPublic || Access.Directory.In(scope).IsTrusted(lesson.Author, lesson.Audience));
         return new PlaybookView(_taskType, _services.Ranker.RemoveDuplicates(trusted[true])) { PublicBullets = [.. trusted[false], .. GetStrangersLessons()] };
@@ -149,16 +140,8 @@ internal sealed class PlaybookCuratorActor : HandlerActor
 
     private List<BulletView> GetStrangersLessons()
     {
-        // Runs without reputation count only if there are no others, so that fabricated runs cannot reverse the advice.
-        var all = Access.SelectFromStrangers(_runs);
-        var runs = all.Where(run => GetWeight(run.Author) > 0).ToList() is { Count: > 0 } reputable ? reputable : all;
-        if (_generatedByStrangers.Trust != _services.Trust?.Version || !_generatedByStrangers.Runs.SequenceEqual(runs))
-        {
-            _generatedByStrangers = (runs, _services.Trust?.Version, [.. GeneratedLessons.Derive(_taskType, runs, GetWeight)]);
-        }
-
-        var lessons = _generatedByStrangers
-            .Lessons.UnionBy(View.Public.GetLessons(_taskType, Access.IsFromStranger, GetWeight), lesson => lesson.Id)
+        var lessons = View
+            .Public.GetLessons(_taskType, Access.IsFromStranger, GetWeight)
             .OrderByDescending(lesson => (GetWeight(lesson.Author) > 0, lesson.Score, lesson.LearntAt))
             .ThenBy(lesson => lesson.Id, StringComparer.Ordinal)
             .ToList();

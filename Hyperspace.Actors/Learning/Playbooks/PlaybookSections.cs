@@ -1,19 +1,14 @@
-using Hyperspace.Actors.Learning.Reflectors;
-
 namespace Hyperspace.Actors.Learning.Playbooks;
 
 /// <summary>The well-known section names of a playbook. Peers may use other names, and readers display any section that they receive.</summary>
 internal static class PlaybookSections
 {
-    /// <summary>The section for advice on which tools to use.</summary>
-    public const string Tools = "tools";
+    /// <summary>The section for the facts that the peer states about repeated failures, without a model.</summary>
+    public const string Observations = "observations";
 
-    /// <summary>The section for advice on which provider of a tool to call.</summary>
-    public const string Providers = "providers";
+    /// <summary>The section for the lessons that a model drew from runs.</summary>
+    public const string Reflections = "reflections";
 
-    /// <summary>The section for advice on how to call a tool, in the format of <see cref="ParameterAdvice"/>.</summary>
-    public const string Parameters = ParameterAdvice.Section;
-
-    /// <summary>The section for any other insights.</summary>
+    /// <summary>The section for the lessons that a person or an agent wrote.</summary>
     public const string Insights = "insights";
 }

@@ -40,7 +40,7 @@ internal sealed class BulletRanker(VectorStore? vectors = null)
     public IReadOnlyList<BulletView> RemoveDuplicates(IEnumerable<BulletView> bestFirst)
     {
         var seen = new List<Wording>();
-        return [.. bestFirst.Where(bullet => bullet.IsGenerated || bullet.Ratings.Count == 0 || seen.Count >= RecallLimits.MaxLessons || IsNew(bullet.Text))];
+        return [.. bestFirst.Where(bullet => bullet.Ratings.Count == 0 || seen.Count >= RecallLimits.MaxLessons || IsNew(bullet.Text))];
 
         bool IsNew(string text)
         {

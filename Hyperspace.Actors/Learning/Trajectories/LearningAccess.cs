@@ -35,11 +35,20 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
     /// <summary>Returns the recipients of a local run.</summary>
     public RunSharing GetSharing(TrajectoryCommands.Record run)
     {
+        if (run.Adapter is not null)
+        {
+            return new RunSharing(Audience.PrivateTo(GetReflectionAudience(run).Owner), HasOutline: false, RevealsTaskType: false);
+        }
+
         var audience = run.Audience ?? GetDefaultAudience(run.Scope);
         audience = CanWrite(audience) ? audience : Audience.PrivateTo(audience.Owner);
         var hasOutline = Share != ShareMode.None && !audience.IsPublic && run.Audience is not { IsPrivate: true } && !run.Scope.IsPrivateProject;
         return new RunSharing(audience, hasOutline, audience.IsPublic || (hasOutline && run.IsTaskTypePublic));
     }
+
+    /// <summary>Returns the audience of the lessons that the peer draws from a run. Nobody has read them, so they are never public.</summary>
+    public Audience GetReflectionAudience(TrajectoryCommands.Record run) =>
+        run.Audience is { IsPublic: false } chosen ? chosen : Directory.In(run.Scope).DefaultAudience;
 
     /// <summary>Returns the audience of a run's lessons, or a refusal if the requested audience is outside the run's audience.</summary>
     /// <param name="requested">The requested audience, or null for the default.</param>
@@ -68,7 +77,8 @@ internal sealed record LearningAccess(IPeerDirectory Directory, PublicTools Tool
     public bool IsFromStranger(SignedEnvelope record) => IsFromStranger(AuthorIdCache.GetString(record.Author), record.Audience);
 
     /// <summary>Returns the runs that an agent may read, with the results of strangers' tools removed.</summary>
-    public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs) => [.. runs.Where(IsTrusted).Select(RemoveUntrustedResults)];
+    public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs) =>
+        [.. runs.Where(run => IsTrusted(run) && !run.IsConversation).Select(RemoveUntrustedResults)];
 
     /// <summary>Returns the runs that an agent may read in a scope.</summary>
     public IReadOnlyList<StoredTrajectory> SelectTrusted(IEnumerable<StoredTrajectory> runs, ProjectScope scope) =>

@@ -41,6 +41,9 @@ internal sealed class StoredTrajectory
     /// <summary>The maximum reward at which a run counts as a failure.</summary>
     public const double MaxFailureReward = 0.3;
 
+    /// <summary>The reward of a run that nobody has rated.</summary>
+    public const double NeutralReward = 0.5;
+
     // The measured size of this object, its strings, and its entries in the working set's collections.
     private const int OverheadBytes = 640;
 
@@ -69,6 +72,7 @@ internal sealed class StoredTrajectory
         BodyHash = RunCompaction.GetBodyHash(run);
         Audience = envelope.Audience;
         IsOutline = run.IsOutline;
+        IsConversation = run.IsConversation;
         Retracts = run.Retracts.IsEmpty ? null : Convert.ToHexStringLower(run.Retracts.Span);
         _providers = [.. run.Steps.Select(FindProvider).OfType<string>().Distinct(StringComparer.Ordinal)];
     }
@@ -81,6 +85,9 @@ internal sealed class StoredTrajectory
 
     /// <summary>Whether the record is only the outline of a run (see <see cref="RunOutline"/>).</summary>
     public bool IsOutline { get; }
+
+    /// <summary>Whether the run holds an end user's conversation, which no other run's model may read.</summary>
+    public bool IsConversation { get; }
 
     /// <summary>The ID of the run that this record retracts, or null if the record is not a retraction. The run has the same author as this record.</summary>
     public string? Retracts { get; }
@@ -202,12 +209,6 @@ internal sealed class StoredTrajectory
         (copy._payload, copy._excludedProviders, copy._filtered) = (run.ToByteArray(), excluded, null);
         return _filtered = copy;
     }
-
-    /// <summary>
-    /// Returns whether lessons may be drawn from a step of this run. Returns false if <see cref="WithoutResultsOf"/> excluded the step's provider, because
-    /// even the tool and parameter names are text that the provider controls.
-    /// </summary>
-    public bool CanLearnFrom(TrajectoryStep step) => _excludedProviders.Length == 0 || !_excludedProviders.Contains(FindProvider(step));
 
     /// <summary>
     /// Reads a run received from another peer. Works like <see cref="Read(SignedEnvelope)"/>, but also rejects envelopes larger than

@@ -105,13 +105,11 @@ internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWith
         {
             RankNewRuns();
             var limit = Math.Clamp(query.Limit, 1, MaxMatches);
+
+            // A search by input looks for examples. Only a plain list includes end users' conversations.
+            var runs = _state.BestFirst.Where(run => !run.IsConversation || string.IsNullOrEmpty(query.Input));
             var matches = TrajectoryRetrieval
-                .Query(
-                    [.. _state.BestFirst.Where(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience))],
-                    query.Input,
-                    limit,
-                    _services.Vectors
-                )
+                .Query([.. runs.Where(run => _services.Access.IsTrusted(run) && query.Scope.Includes(run.Audience))], query.Input, limit, _services.Vectors)
                 .Concat(TrajectoryRetrieval.Query(_services.Access.SelectFromStrangers(_state.BestFirst), query.Input, limit));
             Sender.Tell(new TrajectoryMatches(TrajectoryMapper.ToViews(matches.Take(limit))));
         });

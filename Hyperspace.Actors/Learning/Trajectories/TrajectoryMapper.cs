@@ -57,7 +57,8 @@ internal static class TrajectoryMapper
             TaskType = record.TaskType,
             Input = record.Input ?? "",
             Output = record.Output ?? "",
-            Reward = record.Reward,
+            Reward = record.IsUnrated ? StoredTrajectory.NeutralReward : record.Reward,
+            IsConversation = record.Adapter is not null,
             RecordedMs = (ulong)now.ToUnixTimeMilliseconds(),
             Repairs = record.Repairs is null ? ByteString.Empty : ByteString.CopyFrom(Convert.FromHexString(record.Repairs)),
         };

@@ -51,14 +51,8 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
         var hits = await search.SearchAsync(request.Query, options, kinds.Contains(NoteKind) ? FindNotesAsync : null);
 
         var (items, remaining) = (new List<Dto.RecalledItem>(), request.TokenBudget);
-        var all = new Lazy<List<BulletView>>(() => [.. catalog.GetAll().OfType<LessonEntry>().Select(entry => entry.Lesson)]);
         foreach (var hit in hits.TakeWhile(_ => remaining > HeaderTokens))
         {
-            if (hit.Entry is LessonEntry { Lesson: { IsGenerated: true } generated } && GeneratedLessons.IsOverruled(generated, all.Value))
-            {
-                continue;
-            }
-
             var run = hit.Entry is RunEntry entry ? await ReadRunAsync(entry, cancellationToken) : null;
             var tokens = HeaderTokens + TokenCounter.Count(hit.Text) + (run is null ? 0 : CountTokens(run));
             if (tokens <= remaining && (run is not null || hit.Entry is not RunEntry))

@@ -1,8 +1,7 @@
 using System.Text.Json;
-using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Contracts;
 
-namespace Hyperspace.Actors.Learning.Reflectors;
+namespace Hyperspace.Actors.Learning.Trajectories;
 
 /// <summary>Identifies the run that a reflection refers to.</summary>
 internal static class TrajectoryReference

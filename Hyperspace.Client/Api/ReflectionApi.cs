@@ -1,0 +1,39 @@
+using System.ComponentModel.DataAnnotations;
+
+namespace Hyperspace.Client.Api;
+
+/// <summary>
+/// Returns a prompt that asks an adapter's model for lessons from its own new failures. Send the prompt as one user message without tools, and pass the
+/// answer to learning.endReflection. The result has no ID if nothing is new, or if the day's tokens are spent.
+/// </summary>
+/// <param name="TaskType">The task type of the runs.</param>
+/// <param name="Model">The model name with which the adapter recorded its runs. The prompt contains no other model's runs.</param>
+[Method("learning.beginReflection")]
+public sealed record LearningBeginReflection(string TaskType = "general", [MaxLength(256)] string Model = "") : IRequest<ReflectionRequest>;
+
+/// <summary>Verifies the lessons in a model's answer, and shares, holds or rejects each one. Fails with NOT_FOUND if the reflection has ended.</summary>
+/// <param name="Id">The ID that learning.beginReflection returned.</param>
+/// <param name="Answer">The model's answer. Omit it if the request failed: the runs are offered again after five minutes.</param>
+/// <param name="Tokens">The sum of the request's input and output tokens. If omitted, it is estimated.</param>
+[Method("learning.endReflection")]
+public sealed record LearningEndReflection([MaxLength(64)] string Id, string? Answer = null, [Range(0, int.MaxValue)] int? Tokens = null)
+    : IRequest<ReflectionResult>;
+
+/// <summary>A request for an adapter's model.</summary>
+/// <param name="Id">The reflection's ID, or null if there is nothing to do.</param>
+/// <param name="Prompt">The text to send to the model, or null if there is nothing to do.</param>
+/// <param name="MaxTokens">The maximum number of output tokens to request.</param>
+/// <param name="Notice">A message to log for the developer. The peer's first reflection announces the daily limit here.</param>
+public sealed record ReflectionRequest(string? Id, string? Prompt, int MaxTokens, string? Notice);
+
+/// <summary>The curator's decisions about a model's answer.</summary>
+/// <param name="Lessons">The lessons that were saved.</param>
+/// <param name="Rejected">The reason for each rejection.</param>
+public sealed record ReflectionResult(IReadOnlyList<ReflectedLesson> Lessons, IReadOnlyList<string> Rejected);
+
+/// <summary>A lesson that a model drew from runs.</summary>
+/// <param name="Id">The lesson's ID.</param>
+/// <param name="Text">The advice.</param>
+/// <param name="Audience">The peers that receive the lesson now: "private" or a circle's name.</param>
+/// <param name="HeldReason">The reason that no agent receives the lesson yet, or null if it is in use.</param>
+public sealed record ReflectedLesson(string Id, string Text, string Audience, string? HeldReason);
