@@ -44,6 +44,9 @@ public enum OutcomeResult
 
     /// <summary>The user reviewed the subject and found it right, so the earlier outcomes no longer weigh.</summary>
     Confirmed = 5,
+
+    /// <summary>The agent repeated its action after a denial.</summary>
+    Repeated = 6,
 }
 
 /// <summary>One observation: the subject that was chosen or shown, the situation, and the event that followed.</summary>

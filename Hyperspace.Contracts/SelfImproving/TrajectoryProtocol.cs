@@ -342,6 +342,9 @@ public sealed record BulletView(string Id, string Section, string Text, ulong He
     /// <summary>The tests of the lesson on held-out tasks, one for each person.</summary>
     public IReadOnlyList<LessonTest> Tests { get; init; } = [];
 
+    /// <summary>The observations about the lesson's error and about the actions that it stopped.</summary>
+    public LessonEffect Observed { get; init; }
+
     /// <summary>The number of other peers that reported the same lesson.</summary>
     public int Confirmations { get; init; }
 
