@@ -73,6 +73,8 @@ public static class PeerExtensions
         services.AddSingleton<Learning.Catalog.LessonCatalog>();
         services.AddSingleton<Learning.Retrieval.LessonConflicts>();
         services.AddSingleton<Learning.Catalog.LessonOutcomes>();
+        services.AddSingleton<Learning.Observations.ErrorLog>();
+        services.AddSingleton<Learning.Observations.DeliveryLog>();
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
         if (options.Learning.Embedder is { } model)
         {

@@ -146,7 +146,7 @@ public sealed class CodingAgentTests : IAsyncLifetime
         // A request repeats the whole conversation, so the counts are cumulative.
         Assert.Equal([1, 1, 1, 1, 1, 1, 1], Count(result, PromptLesson));
         Assert.Equal([0, 1, 1, 1, 1, 1, 1], Count(result, ErrorLesson));
-        Assert.Equal([0, 0, 0, 0, 1, 1, 1], Count(result, HookResponder.LessonRequest));
+        Assert.Equal([0, 0, 0, 0, 0, 0, 0], Count(result, CallObserver.LessonRequest));
         Assert.Equal([0, 0, 0, kind == CodingAgentKind.Gemini ? 0 : 1, 1, 1, 1], Count(result, ReadLesson));
         Assert.DoesNotContain(0, Count(result, "hyperspace-lessons"));
 

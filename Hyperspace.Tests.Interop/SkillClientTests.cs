@@ -38,7 +38,7 @@ public sealed class SkillClientTests : RealTimeTest
         Assert.Contains("wombat", await CallAsync("call_tool", new() { ["tool"] = skill.Id, ["arguments"] = """{"file":"references/steps.md"}""" }));
 
         await CallAsync("report_outcome", new() { ["score"] = 1, ["helped"] = new[] { skill.Id } });
-        await Network.PollAsync(() => member.CallAsync(new SkillsList()), page => page.Skills is [{ Evidence: { Shown: 1, Fixed: 1 } }]);
+        await Network.PollAsync(() => member.CallAsync(new SkillsList()), page => page.Skills is [{ Evidence: { Shown: 1, Helped: 1 } }]);
 
         foreach (var kind in Enum.GetValues<CodingAgentKind>())
         {

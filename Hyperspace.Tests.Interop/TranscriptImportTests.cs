@@ -10,7 +10,6 @@ public class TranscriptImportTests
 {
     private const string Secret = "proprietary";
     private const string Shop = "mcp__shop";
-    private const string Lesson = "When mcp__shop__order fails with \"The session has expired.\", call mcp__shop__login first.";
 
     // Sends Ctrl+C to the agent, and runs until the agent stops the command.
     private const string Interrupt = "kill -INT $PPID; exec tail --pid=$PPID -f /dev/null";
@@ -180,7 +179,6 @@ public class TranscriptImportTests
         var recorded = TranscriptRunConverter.ToRecordParameters(run, null, new PersonalDataRedactor([]));
         Assert.Equal((taskType, agent.Project), (recorded.TaskType, run.Folder));
         Assert.DoesNotContain(Secret, JsonSerializer.Serialize(recorded), StringComparison.Ordinal);
-        Assert.Equal([Lesson], TranscriptRunConverter.ToLessons(run, null));
     }
 
     private static async Task RunAsync(CodingAgent agent, IReadOnlyList<ModelStep> script, string[] arguments, string input = "")

@@ -1,13 +1,12 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
-using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Records;
 
-/// <summary>The weighted outcomes that followed a lesson or skill, as this peer judges them. The default value means that there are none.</summary>
-/// <param name="Successes">The weight of the fixes and stopped actions.</param>
-/// <param name="Failures">The weight of the repeated failures.</param>
+/// <summary>The weighted outcomes that agents reported for a skill, as this peer judges them. The default value means that there are none.</summary>
+/// <param name="Successes">The weight of the reports that it helped.</param>
+/// <param name="Failures">The weight of the reports that it was wrong.</param>
 /// <param name="WithheldReason">The reason that this peer's agents no longer receive the subject, or null if they do.</param>
 public readonly record struct Evidence(double Successes, double Failures, string? WithheldReason = null)
 {
@@ -55,13 +54,6 @@ public readonly record struct Evidence(double Successes, double Failures, string
         return new(all.Sum(person => person.Successes), all.Sum(person => person.Failures), reason);
 
         string GetPerson(string peerId) => audiences.Select(audience => directory.GetPerson(peerId, audience)).FirstOrDefault(id => id != peerId, peerId);
-    }
-
-    /// <summary>Adds the tasks that each person's test gained or lost. A test has a control group, so it can weigh twice as much as observations.</summary>
-    public Evidence With(IEnumerable<LessonTest> tests)
-    {
-        var gain = tests.Sum(test => Math.Clamp(test.With - test.Without, -2 * PersonWeight, 2 * PersonWeight));
-        return this with { Successes = Successes + Math.Max(0, gain), Failures = Failures + Math.Max(0, -gain) };
     }
 
     private static Evidence WeighPerson(IEnumerable<OutcomeHistory> devices, DateOnly today)

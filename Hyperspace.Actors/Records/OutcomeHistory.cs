@@ -52,7 +52,8 @@ public sealed class OutcomeHistory
         && wire.Counts.All(c => IsDay(c.Day) && c is { Times: >= 0 and <= MaxCount, Tokens: >= 0 and <= MaxCount })
         && wire.Latest.All(o => IsDay(o.Day) && o.Score is >= 0 and <= 1)
         && new OutcomeHistory(record.Author.ToString(), record.Audience, wire) is var history
-        && (history.Kind != OutcomeKind.Failure || record.Audience.IsPrivate)
+        && (record.Audience.IsPrivate || (!IsLocal(history.Kind) && wire.Events.Count == 0))
+        && IsValid(wire.Rates)
         && history.Slot == record.Slot
             ? history
             : null;
@@ -62,7 +63,7 @@ public sealed class OutcomeHistory
     {
         var (day, result) = (today.DayNumber, (int)outcome.Result);
         var (counts, latest) = (Wire.Counts.ToDictionary(c => (c.Day, c.Result)), outcome.Result == OutcomeResult.Confirmed ? [] : Wire.Latest.ToList());
-        var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Stopped;
+        var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Stopped or OutcomeResult.Repeated;
         if (isJudged || outcome.Occasion is not null)
         {
             var occasion = new OutcomeCounts.Types.Occasion
@@ -74,7 +75,7 @@ public sealed class OutcomeHistory
             };
             if (isJudged)
             {
-                occasion.Score = (float)(outcome.Score ?? (outcome.Result == OutcomeResult.Failed ? 0 : 1));
+                occasion.Score = (float)(outcome.Score ?? (outcome.Result is OutcomeResult.Failed or OutcomeResult.Repeated ? 0 : 1));
             }
 
             var earlier = latest.Find(known => occasion.Id != 0 && known.Id == occasion.Id);
@@ -100,6 +101,8 @@ public sealed class OutcomeHistory
             Kind = Wire.Kind,
             Subject = Subject,
             Revision = Wire.Revision + 1,
+            Events = { Wire.Events },
+            Rates = Wire.Rates,
         };
         next.Counts.AddRange(days.Join(counts.Values, known => known, count => count.Day, (_, count) => count).Where(count => count.Times > 0));
         next.Latest.AddRange(latest.TakeLast(RecordLimits.MaxOccasions));
@@ -111,6 +114,35 @@ public sealed class OutcomeHistory
             (count.Times, count.Tokens) = (Math.Min(count.Times + times, MaxCount), Math.Clamp(count.Tokens + tokens, 0, MaxCount));
         }
     }
+
+    /// <summary>Returns the history with other events.</summary>
+    internal OutcomeHistory With(IEnumerable<ObservedEvent> events) => Revise(events, Wire.Rates);
+
+    /// <summary>Returns the history with other error rates.</summary>
+    internal OutcomeHistory With(ErrorRates? rates) => Equals(rates, Wire.Rates) ? this : Revise(Wire.Events, rates);
+
+    /// <summary>Returns whether the histories of a kind stay on this peer.</summary>
+    internal static bool IsLocal(OutcomeKind kind) => kind is OutcomeKind.Failure or OutcomeKind.Project or OutcomeKind.Delivery;
+
+    private OutcomeHistory Revise(IEnumerable<ObservedEvent> events, ErrorRates? rates)
+    {
+        var next = new OutcomeCounts
+        {
+            Kind = Wire.Kind,
+            Subject = Subject,
+            Revision = Wire.Revision + 1,
+            Counts = { Wire.Counts },
+            Latest = { Wire.Latest },
+            Events = { events },
+            Rates = rates,
+        };
+        return new OutcomeHistory(Reporter, Audience, next);
+    }
+
+    private static bool IsValid(ErrorRates? rates) =>
+        rates is null || (IsShare(rates.ErrorsBefore, rates.SessionsBefore) && IsShare(rates.ErrorsAfter, rates.SessionsAfter) && IsDay(rates.PersistedDay));
+
+    private static bool IsShare(int errors, int sessions) => errors >= 0 && errors <= sessions && sessions <= RecordLimits.MaxObservedSessions;
 
     private static bool IsDay(int day) => day >= 0 && day <= DateOnly.MaxValue.DayNumber;
 }

@@ -112,18 +112,38 @@ public sealed partial class OutcomeLog : IDisposable
         }
     }
 
-    private void Count(Outcome outcome)
+    /// <summary>Changes this peer's history of a subject, and saves it like <see cref="Record"/>. Returns false if the history is unchanged.</summary>
+    internal bool Update(OutcomeKind kind, string subject, Audience audience, Func<OutcomeHistory, OutcomeHistory> change)
     {
-        var isShared = outcome.Kind != OutcomeKind.Failure && !outcome.Audience.IsPublic && _records.CanWrite(outcome.Audience);
-        var subject = outcome.Subject[..Math.Min(outcome.Subject.Length, RecordLimits.MaxOutcomeSubjectLength)];
-        var audience = isShared ? outcome.Audience : Audience.PrivateTo(outcome.Audience.Owner);
-        var empty = new OutcomeHistory(Self, audience, new OutcomeCounts { Kind = (int)outcome.Kind, Subject = subject });
+        try
+        {
+            lock (_gate)
+            {
+                return ChangeOwn(kind, subject, audience, change);
+            }
+        }
+        catch (Exception e) when (RecordStore.IsFailure(e))
+        {
+            LogFailed(_logger, e.Message);
+            return false;
+        }
+    }
+
+    private void Count(Outcome outcome) => ChangeOwn(outcome.Kind, outcome.Subject, outcome.Audience, known => known.With(outcome, Today));
+
+    private bool ChangeOwn(OutcomeKind kind, string subject, Audience wanted, Func<OutcomeHistory, OutcomeHistory> change)
+    {
+        var isShared = !OutcomeHistory.IsLocal(kind) && !wanted.IsPublic && _records.CanWrite(wanted);
+        var audience = isShared ? wanted : Audience.PrivateTo(wanted.Owner);
+        subject = subject[..Math.Min(subject.Length, RecordLimits.MaxOutcomeSubjectLength)];
+        var empty = new OutcomeHistory(Self, audience, new OutcomeCounts { Kind = (int)kind, Subject = subject });
 
         // The view may still be loading.
-        var known = FindSame(empty) ?? _records.FindBySlot(empty.Slot).Select(OutcomeHistory.Read).FirstOrDefault(stored => IsSame(empty, stored));
-        if ((known ??= empty).With(outcome, Today) is var next && next == known)
+        var known = FindSame(empty) ?? _records.FindBySlot(empty.Slot).Select(OutcomeHistory.Read).FirstOrDefault(stored => IsSame(empty, stored)) ?? empty;
+        var next = change(known);
+        if (next == known)
         {
-            return;
+            return false;
         }
 
         if (_unsaved.Count == 0)
@@ -132,6 +152,7 @@ public sealed partial class OutcomeLog : IDisposable
         }
 
         Put(_unsaved[(empty.Slot, audience)] = next);
+        return true;
     }
 
     // Counts are totals, so those of a failed write are saved with the subject's next outcome.

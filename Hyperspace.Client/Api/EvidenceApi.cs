@@ -7,7 +7,48 @@ namespace Hyperspace.Client.Api;
 [Method("lessons.stats"), Repeatable]
 public sealed record LessonsStats([Range(1, 90)] int Days = 30) : IRequest<LessonStatistics>;
 
-/// <summary>Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and past failures no longer withhold it from this user.</summary>
+/// <summary>Lists the events behind this peer's counts, newest first: each lesson's latest 64 deliveries, and the sessions that met an error.</summary>
+/// <param name="Id">Only this lesson's deliveries and errors. An ID or a unique prefix.</param>
+/// <param name="Error">Only the occurrences of this error, as <c>lessons.stats</c> lists it.</param>
+/// <param name="Result">Only the deliveries with this result. "stopped" includes "changed" and "repeated".</param>
+/// <param name="Day">Only the events of this UTC day, as YYYY-MM-DD.</param>
+/// <param name="Limit">The maximum number of events.</param>
+[Method("lessons.events"), Repeatable]
+public sealed record LessonsEvents(
+    [MaxLength(64)] string? Id = null,
+    [MaxLength(256)] string? Error = null,
+    [AllowedValues("recurred", "stopped", "changed", "repeated", null)] string? Result = null,
+    [MaxLength(10)] string? Day = null,
+    [Range(1, 1000)] int Limit = 200
+) : IRequest<IReadOnlyList<LessonEvent>>;
+
+/// <summary>The delivery of a lesson, or the first occurrence of an error in a session.</summary>
+/// <param name="At">The time.</param>
+/// <param name="Occasion">"error", or the moment of a delivery: "opening", "prompt", "action", "failure" or "request".</param>
+/// <param name="Text">The lesson's text, or the redacted error line.</param>
+/// <param name="Session">The agent's session ID, or an empty string if it is unknown.</param>
+/// <param name="Project">The session's repository, or an empty string if it is unknown.</param>
+/// <param name="LessonId">The delivered lesson. Absent for an error.</param>
+/// <param name="Result">"recurred" if the lesson's error followed. For a stopped action, "changed", "repeated" or just "stopped". Otherwise absent.</param>
+public sealed record LessonEvent(
+    DateTimeOffset At,
+    string Occasion,
+    string Text,
+    string Session,
+    string Project,
+    string? LessonId = null,
+    string? Result = null
+);
+
+/// <summary>How many sessions met the error that a lesson quotes, on the peers of its audience that have ever met it.</summary>
+/// <param name="ErrorsBefore">The number of sessions with the error before the lesson was written.</param>
+/// <param name="SessionsBefore">The number of all sessions before the lesson.</param>
+/// <param name="ErrorsAfter">The number of later sessions with the error.</param>
+/// <param name="SessionsAfter">The number of all later sessions.</param>
+/// <param name="Verdict">"rarer" (significantly), "persists" (in sessions that had the lesson) or "inconclusive".</param>
+public sealed record ErrorTrend(int ErrorsBefore, int SessionsBefore, int ErrorsAfter, int SessionsAfter, string Verdict);
+
+/// <summary>Confirms that a lesson is right. Its conflicts with earlier lessons are resolved, and observations no longer withhold it from this user.</summary>
 /// <param name="Id">The lesson's ID, or a unique prefix.</param>
 [Method("lessons.confirm"), Repeatable]
 public sealed record LessonsConfirm([MaxLength(64)] string Id) : IRequest<Lesson>;
@@ -15,8 +56,8 @@ public sealed record LessonsConfirm([MaxLength(64)] string Id) : IRequest<Lesson
 /// <summary>The observations about lessons in a period.</summary>
 /// <param name="Total">The sums, including those of lessons that were deleted since.</param>
 /// <param name="Days">The sums of each day, oldest first.</param>
-/// <param name="MostUseful">The lessons that the most fixes and stopped actions followed, with the period's counts.</param>
-/// <param name="Failures">This peer's most frequent failures that still have no lesson.</param>
+/// <param name="MostUseful">The lessons whose errors became significantly rarer.</param>
+/// <param name="Failures">This peer's most frequent errors that no lesson quotes.</param>
 /// <param name="Withheld">The number of lessons that have the status "withheld".</param>
 /// <param name="Conflicting">The number of lessons that have unresolved conflicts.</param>
 public sealed record LessonStatistics(
@@ -30,21 +71,21 @@ public sealed record LessonStatistics(
 
 /// <summary>The events that hooks and MCP observed.</summary>
 /// <param name="Shown">The number of deliveries to agents.</param>
-/// <param name="Fixed">The number of deliveries after which a failed call succeeded.</param>
-/// <param name="Failed">The number of deliveries after which the same failure occurred again.</param>
-/// <param name="Denied">The number of actions that a hook denied.</param>
-/// <param name="Stopped">The number of denials after which the agent changed its action.</param>
+/// <param name="Recurred">The number of sessions that met a lesson's error after receiving the lesson.</param>
+/// <param name="Stopped">The number of actions that a hook stopped.</param>
+/// <param name="Changed">The number of stopped actions that the agent changed.</param>
+/// <param name="Repeated">The number of stopped actions that the agent repeated.</param>
 /// <param name="Tokens">The estimated number of tokens in the deliveries.</param>
-public sealed record EvidenceCounts(long Shown, long Fixed, long Failed, long Denied, long Stopped, long Tokens);
+public sealed record EvidenceCounts(long Shown, long Recurred, long Stopped, long Changed, long Repeated, long Tokens);
 
 /// <summary>The observations of one day.</summary>
 /// <param name="Day">The UTC day, as YYYY-MM-DD.</param>
 /// <param name="Counts">The sums.</param>
 public sealed record DailyEvidence(string Day, EvidenceCounts Counts);
 
-/// <summary>A failure that occurred more than once.</summary>
-/// <param name="Error">The redacted error line. N stands for a value that varies.</param>
-/// <param name="Count">The number of occurrences.</param>
+/// <summary>An error that several sessions met.</summary>
+/// <param name="Error">The redacted error line. N and PATH stand for values that vary.</param>
+/// <param name="Count">The number of sessions.</param>
 /// <param name="LastDay">The UTC day of the latest occurrence, as YYYY-MM-DD.</param>
 public sealed record RecurringFailure(string Error, long Count, string LastDay);
 

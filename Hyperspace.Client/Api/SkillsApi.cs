@@ -81,8 +81,14 @@ public sealed record SkillInfo(
     bool Approved,
     IReadOnlyList<string> Folders,
     IReadOnlyList<string> Warnings,
-    EvidenceCounts Evidence
+    SkillUsage Evidence
 );
+
+/// <summary>The uses of a skill's version.</summary>
+/// <param name="Shown">The number of times that agents read it.</param>
+/// <param name="Helped">The number of reports that it helped.</param>
+/// <param name="Failed">The number of reports that it was wrong.</param>
+public sealed record SkillUsage(long Shown, long Helped, long Failed);
 
 /// <summary>A list of skills.</summary>
 /// <param name="Skills">The versions.</param>

@@ -20,8 +20,14 @@ public enum OutcomeKind
     /// <summary>The worker of a task's step, by its tool ID.</summary>
     Worker = 4,
 
-    /// <summary>A failure without a lesson, by its redacted error line. It never leaves this peer.</summary>
+    /// <summary>The sessions that met an error, by project and signature. They never leave this peer.</summary>
     Failure = 5,
+
+    /// <summary>The sessions of a project. They never leave this peer.</summary>
+    Project = 6,
+
+    /// <summary>The deliveries of a lesson, by its ID. They never leave this peer.</summary>
+    Delivery = 7,
 }
 
 /// <summary>The event that followed a choice. The numbers are stored.</summary>
@@ -30,10 +36,10 @@ public enum OutcomeResult
     /// <summary>The subject was shown or has answered, and nobody has judged the result.</summary>
     Used = 0,
 
-    /// <summary>The work succeeded, or the failure was fixed.</summary>
+    /// <summary>The work succeeded.</summary>
     Succeeded = 1,
 
-    /// <summary>The work failed, or the same failure occurred again.</summary>
+    /// <summary>The work failed, or a session met the error of a lesson that it had received.</summary>
     Failed = 2,
 
     /// <summary>A hook denied an action because of the subject.</summary>

@@ -1,9 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Actors.Configuration;
-using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Client.Api;
-using Hyperspace.Contracts.Circles;
-using Hyperspace.Contracts.Records;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.Network;
 
@@ -14,32 +11,63 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
 {
     private const string Useful = "error: undefined reference to zstd_compress in libarchive";
     private const string Useless = "fatal: lockfile checksum mismatch for quillfeather workspace";
-    private const string Outdated = "error: migration runner cannot acquire advisory mutex on staging";
+    private const string Unseen = "error: migration runner cannot acquire advisory mutex on staging";
 
     [Fact]
-    public async Task Useless_and_outdated_lessons_stop_being_delivered_and_a_useful_lesson_stays()
+    public async Task Lesson_that_prevents_its_error_ranks_first_and_a_planted_placebo_is_withheld()
     {
-        var peers = await Network.StartCircleAsync(3);
-        var ids = await AddAsync(peers[0], Useful, Useless, Outdated);
-        foreach (var peer in peers.Skip(1))
+        var peers = await Network.StartCircleAsync(2);
+        var ada = peers[0];
+        for (var i = 0; i < 10; i++)
         {
-            Assert.Equal(12, await WorkAsync(peer, Useful, "+-++--+++-++"));
-            Assert.Equal(3, await WorkAsync(peer, Useless, "------"));
-            Assert.Equal(20 + 7, await WorkAsync(peer, Outdated, new string('+', 20) + new string('-', 10)));
+            await RunSessionAsync(ada, Useful, Useless);
         }
 
-        await Network.PollAsync(() => peers[0].CallAsync(new LessonsStats()), seen => seen.Total is { Shown: 84, Fixed: 56, Failed: 28 });
-        await peers[0].RestartAsync();
-        var stats = await peers[0].CallAsync(new LessonsStats());
-        Assert.Equal((2, ids[0], 84), (stats.Withheld, Assert.Single(stats.MostUseful).Id, stats.Days.Sum(day => day.Counts.Shown)));
-        Assert.Equal([ids[0], ids[2], ids[1]], await ListAsync(peers[0], new(Sort: "useful")));
-        Assert.Equal([ids[2], ids[1]], await ListAsync(peers[0], new(Status: "withheld", Evidence: "failing", Author: peers[0].Id, Sort: "shown")));
-        Assert.Empty(await ListAsync(peers[0], new(Author: peers[1].Id)));
-        Assert.Empty(await ListAsync(peers[0], new(Audience: "private")));
-        Assert.Equal(ids[0], Assert.Single((await peers[0].CallAsync(new LearningPlaybook("general"))).Bullets).Id);
-        Assert.Equal((1, 0, 0), (await WorkAsync(peers[0], Useful), await WorkAsync(peers[0], Useless), await WorkAsync(peers[0], Outdated)));
+        var ids = await AddAsync(ada, Useful, Useless, Unseen);
+        for (var i = 0; i < 10; i++)
+        {
+            Assert.Empty((await ada.CallAsync(new LessonsStats())).MostUseful);
+            await RunSessionAsync(ada, Useless);
+        }
 
-        await peers[0].CallAsync(new LessonsReview([ids[1]], "restore"));
+        await Network.PollAsync(() => peers[1].CallAsync(new LessonsStats()), stats => stats.MostUseful.Count == 1);
+        await ada.RestartAsync();
+        Assert.Equal(new(10, 10, 0, 10, "rarer"), Assert.Single((await ada.CallAsync(new LessonsStats())).MostUseful).Trend);
+        Assert.Equal(new(10, 10, 10, 10, "persists"), (await ada.CallAsync(new LessonsGet(ids[1]))).Trend);
+        Assert.Equal([ids[0], ids[2], ids[1]], await ListAsync(peers[1], new(Sort: "useful")));
+        Assert.Equal([ids[1]], await ListAsync(ada, new(Status: "withheld", Evidence: "failing", Author: ada.Id, Sort: "shown")));
+        Assert.Empty(await ListAsync(ada, new(Author: peers[1].Id)));
+        Assert.Empty(await ListAsync(ada, new(Audience: "private")));
+
+        var events = await ada.CallAsync(new LessonsEvents(ids[1]));
+        Assert.Equal((20, 5), (events.Count(e => e.Occasion == "error"), events.Count(e => e.Result == "recurred")));
+        Assert.Empty(await peers[1].CallAsync(new LessonsEvents(ids[1])));
+    }
+
+    [Fact]
+    public async Task Replay_in_which_a_fix_follows_every_delivery_earns_nothing()
+    {
+        var peer = await Network.StartAsync("ada");
+        await WorkAsync(peer, Useless, new string('+', 15));
+        var id = (await AddAsync(peer, Useless))[0];
+
+        Assert.Equal(15, await WorkAsync(peer, Useless, new string('+', 15)));
+
+        Assert.Equal(new(15, 15, 15, 15, "inconclusive"), (await peer.CallAsync(new LessonsGet(id))).Trend);
+        Assert.Empty(await ListAsync(peer, new(Evidence: "helpful")));
+    }
+
+    [Fact]
+    public async Task Error_that_persists_for_two_members_withholds_its_lesson_until_it_is_restored_or_a_month_has_passed()
+    {
+        var peers = await Network.StartCircleAsync(3);
+        var id = (await AddAsync(peers[0], Useless))[0];
+        Assert.Equal(12 + 5, await WorkAsync(peers[1], Useless, "+-++--+++-++" + "-------"));
+        Assert.Equal(5, await WorkAsync(peers[2], Useless, "-------"));
+        await Network.PollAsync(() => peers[0].CallAsync(new LessonsStats()), stats => stats is { Withheld: 1, Total: { Shown: 22, Recurred: 14 } });
+        Assert.Empty((await peers[0].CallAsync(new LearningPlaybook("general"))).Bullets);
+
+        await peers[0].CallAsync(new LessonsReview([id], "restore"));
         Assert.Equal((1, 0), (await WorkAsync(peers[0], Useless), await WorkAsync(peers[1], Useless)));
         peers[1].Clock.Skip(TimeSpan.FromDays(30));
         Assert.Equal(1, await WorkAsync(peers[1], Useless, "---"));
@@ -53,19 +81,48 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         await laptop.CallAsync(new CircleJoin((await ada.CallAsync(new CircleInvite(TestNetwork.CircleName, DeviceOf: bob.Id))).Ticket));
         var id = (await AddAsync(ada, Useless))[0];
 
-        await WorkAsync(bob, Useless, "---");
-        await Network.PollAsync(() => laptop.CallAsync(new LessonsGet(id)), lesson => lesson.Status == "withheld");
-        for (var i = 0; i < 100; i++)
-        {
-            laptop.Get<LessonOutcomes>().Record(id, OutcomeResult.Failed, ProjectScope.Unrestricted);
-        }
+        Network.Partition(laptop);
+        await WorkAsync(bob, Useless, "-----");
+        await WorkAsync(laptop, Useless, "-----");
+        Network.Heal();
 
-        await Network.PollAsync(() => ada.CallAsync(new LessonsGet(id)), lesson => lesson.Evidence!.Failed == 103);
+        await Network.PollAsync(() => ada.CallAsync(new LessonsGet(id)), lesson => lesson.Evidence!.Recurred == 10);
         Assert.Equal((1, 0, 0), (await WorkAsync(ada, Useless), await WorkAsync(bob, Useless), await WorkAsync(laptop, Useless)));
 
         Assert.Equal("active", (await bob.CallAsync(new LessonsConfirm(id))).Status);
         await Network.PollAsync(() => laptop.CallAsync(new LessonsGet(id)), lesson => lesson.Status == "active");
-        Assert.Equal(3, await WorkAsync(bob, Useless, "-----"));
+    }
+
+    [Fact]
+    public async Task Lesson_is_requested_once_in_the_second_session_with_an_error_even_across_restarts()
+    {
+        var peer = await Network.StartAsync("ada");
+        Assert.Empty(await RunSessionAsync(peer, Useless, Useless));
+        await peer.RestartAsync();
+        Assert.StartsWith(
+            $"{CallObserver.LessonRequest} 2 sessions of this project: \"{Useless}\"",
+            await RunSessionAsync(peer, Useless),
+            StringComparison.Ordinal
+        );
+        await peer.RestartAsync();
+        Assert.Empty(await RunSessionAsync(peer, Useless, Useful));
+
+        await AddAsync(peer, Useful);
+        Assert.Empty(await RunSessionAsync(peer, Useful));
+    }
+
+    [Theory]
+    [InlineData("shopctl test 2>&1 | tail -5", "fixture setup: connect refused on channel 3 (E_FIX 17)", true)]
+    [InlineData("shopctl seed || true", "no tenant profile selected", true)]
+    [InlineData("cat test.log | tail -5", "fixture setup: connect refused on channel 3 (E_FIX 17)", false)]
+    public async Task Lesson_that_holds_a_line_without_quotes_is_delivered_when_the_exit_code_is_hidden(string command, string line, bool isDelivered)
+    {
+        var peer = await Network.StartAsync("ada");
+        await peer.CallAsync(new LessonsAdd($"If you see {line}, start the broker first."));
+
+        var advice = await HookAsync(peer, Guid.NewGuid(), new HookEvent.ToolFinished(ToolAttempt.FromCommand(command), $"loading\n{line}", IsError: false));
+
+        Assert.Equal(isDelivered, advice.Contains("start the broker", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -74,7 +131,7 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         var peers = await Network.StartCircleAsync(2);
         await WorkAsync(peers[0], Useless + " after 12 ms");
         await WorkAsync(peers[0], Useless + " after 340 ms");
-        await WorkAsync(peers[0], Outdated);
+        await WorkAsync(peers[0], Unseen);
         await Network.PassAsync(TimeSpan.FromSeconds(30));
 
         var failure = Assert.Single((await peers[0].CallAsync(new LessonsStats())).Failures);
@@ -96,7 +153,7 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
             await HookAsync(peer, session, new HookEvent.ToolRequested(ToolAttempt.FromCommand(next), []));
         }
 
-        Assert.True((await peer.CallAsync(new LessonsStats())).Total is { Shown: 5, Denied: 5, Stopped: 1, Failed: 0, Tokens: > 0 });
+        Assert.True((await peer.CallAsync(new LessonsStats())).Total is { Shown: 5, Stopped: 5, Changed: 1, Recurred: 0, Tokens: > 0 });
     }
 
     [Theory]
@@ -136,7 +193,25 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
             await Network.PollAsync(() => peer.CallAsync(new LessonsList()), page => page.Total == errors.Length);
         }
 
+        await Network.PassAsync(TimeSpan.FromSeconds(1));
         return ids;
+    }
+
+    /// <summary>Runs a session whose prompts bring all lessons, and which then meets errors. Returns the advice for its final, successful call.</summary>
+    private async Task<string> RunSessionAsync(TestPeer peer, params string[] errors)
+    {
+        var session = Guid.NewGuid();
+        foreach (var topic in new[] { Useful, Useless, Unseen })
+        {
+            await HookAsync(peer, session, new HookEvent.PromptSubmitted(topic));
+        }
+
+        foreach (var error in errors)
+        {
+            await HookAsync(peer, session, new HookEvent.ToolFinished(ToolAttempt.FromCommand("make"), error, IsError: true));
+        }
+
+        return await HookAsync(peer, session, new HookEvent.ToolFinished(ToolAttempt.FromCommand("just build"), "", IsError: false));
     }
 
     /// <summary>Runs one session for each retry, which succeeds (+) or fails again (-). Returns the number of sessions that received the lesson.</summary>

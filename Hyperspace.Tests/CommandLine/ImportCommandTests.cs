@@ -74,15 +74,8 @@ public sealed class ImportCommandTests(PeerProcessFixture peer) : IClassFixture<
         Assert.Equal(["public ", "public "], await GetRecipientsAsync("--audience", "public"));
         Assert.Equal(["team ", "team webshop"], await GetRecipientsAsync("--audience", "team", "--task-type", "Shop Orders", "--yes"));
         await peer.CallAsync("circle.setDefault", new JsonObject { ["name"] = "team" });
-        var lessons = await Eventually.PollAsync(
-            async () =>
-                (await peer.CallAsync("lessons.list", new JsonObject { ["taskType"] = "shop-orders" }))["result"]!["lessons"]!
-                    .AsArray()
-                    .Where(lesson => !(bool)lesson!["generated"]!)
-                    .ToList(),
-            found => found.Count >= 2
-        );
-        Assert.Equal(["team ", "team webshop"], lessons.Select(lesson => $"{lesson!["audience"]} {lesson["project"]}").Order(StringComparer.Ordinal));
+        await Eventually.PollAsync(() => QueryRunsAsync("shop-orders"), runs => runs.AsArray().Count == 2);
+        Assert.Empty((await peer.CallAsync("lessons.list", new JsonObject { ["taskType"] = "shop-orders" }))["result"]!["lessons"]!.AsArray());
         await Eventually.PollAsync(QueryDraftsAsync, runs => !runs.Contains("Order from webshop"));
 
         async Task<string> QueryDraftsAsync()

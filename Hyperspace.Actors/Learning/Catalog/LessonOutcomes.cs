@@ -1,52 +1,194 @@
-using System.Text.RegularExpressions;
 using Hyperspace.Actors.Access;
-using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Guard;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Playbooks;
+using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
+using Hyperspace.Contracts.Wire;
 
 namespace Hyperspace.Actors.Learning.Catalog;
 
-/// <summary>Records and reads the observations about lessons within a scope. This type is thread-safe.</summary>
-public sealed partial class LessonOutcomes(OutcomeLog log, LessonCatalog catalog, IPeerDirectory directory)
+/// <summary>
+/// Records and reads the observations about lessons. Events stay on this peer, and their counts go to the lesson's circle. An ID that names no lesson in the
+/// session's scope is ignored. This type is thread-safe.
+/// </summary>
+public sealed class LessonOutcomes(
+    OutcomeLog log,
+    LessonCatalog catalog,
+    IPeerDirectory directory,
+    RecallSearch search,
+    ErrorLog errors,
+    DeliveryLog deliveries
+)
 {
-    private const int MaxErrorLength = 200;
+    private const int MaxCandidates = 10;
+
+    // Other lessons are measured when they are delivered or their error occurs.
+    private const int MaxMeasuredPerSession = 16;
 
     /// <summary>Returns an outcome of a lesson. Its audience is the lesson's circle, or else private.</summary>
     public static Outcome Create(LessonEntry entry, OutcomeResult result, ProjectScope scope) =>
-        new(OutcomeKind.Lesson, entry.Id, result, LessonState.GetAudiences(entry.Lesson).Find(audience => audience.CircleId is not null) ?? scope.Private);
+        new(OutcomeKind.Lesson, entry.Id, result, GetAudience(entry, scope));
 
-    /// <summary>Returns an error as one line without secrets, personal data and the values that differ between its occurrences.</summary>
-    public static string NormalizeError(string error) =>
-        Truncation.ToLength(VaryingValue().Replace(PlaybookRules.Sanitize(Redactor.Apply(error, Audience.Public)), "N"), MaxErrorLength);
-
-    /// <summary>Counts an observation. An ID that names no lesson in the scope is ignored.</summary>
-    public void Record(string id, OutcomeResult result, ProjectScope scope, int tokens = 0)
+    /// <summary>Records that an agent received a lesson, on one of the <see cref="DeliveryOccasions"/>.</summary>
+    public void RecordDelivery(string id, ObservedSession session, string occasion, int tokens)
     {
-        if (catalog.Find(id) is [LessonEntry found] && found.In(scope, directory) is LessonEntry entry)
+        if (Find(id, session.Scope) is not { } entry)
         {
-            log.Record(Create(entry, result, scope) with { Tokens = tokens });
+            return;
+        }
+
+        log.Record(Create(entry, OutcomeResult.Used, session.Scope) with { Tokens = tokens });
+        deliveries.Add(entry.Id, session, occasion);
+        if (session.Id.Length > 0)
+        {
+            Measure(entry, session.Scope);
         }
     }
 
-    /// <summary>Counts a failure for which no lesson was found. Its error line is redacted, and stays on this peer.</summary>
-    public void RecordUnexplained(string error, ProjectScope scope)
+    /// <summary>Records that a lesson denied an action, or that the agent then changed or repeated it. A repeat replaces a change in the same session.</summary>
+    public void RecordAction(string id, ObservedSession session, OutcomeResult result)
     {
-        if (NormalizeError(error) is { Length: > 0 } line)
+        if (Find(id, session.Scope) is not { } entry)
         {
-            log.Record(new Outcome(OutcomeKind.Failure, line, OutcomeResult.Failed, scope.Private));
+            return;
+        }
+
+        deliveries.MarkAction(entry.Id, session, result);
+        log.Record(
+            Create(entry, result, session.Scope) with
+            {
+                Occasion = result == OutcomeResult.Denied ? null : session.Id,
+                Precedence = result == OutcomeResult.Repeated ? 2 : 1,
+            }
+        );
+    }
+
+    /// <summary>Records a tool call and its error, if it has one. Call this method before delivering the lessons about that error.</summary>
+    public async Task RecordCallAsync(ObservedSession session, ErrorSignature? error, CancellationToken cancellationToken)
+    {
+        if (errors.Add(session))
+        {
+            await MeasureRecurringAsync(session, cancellationToken).ConfigureAwait(false);
+        }
+
+        if (error is null)
+        {
+            return;
+        }
+
+        errors.Add(error, session);
+        await catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var entry in FindQuoting(error, session.Scope))
+        {
+            if (deliveries.TryMarkRecurred(entry.Id, session))
+            {
+                log.Record(Create(entry, OutcomeResult.Failed, session.Scope));
+            }
+
+            Measure(entry, session.Scope);
+        }
+    }
+
+    /// <summary>Decides whether to ask for a lesson about an error: once, from its second session on, and only if no lesson quotes it.</summary>
+    /// <param name="error">The error.</param>
+    /// <param name="session">The session that has got past the error.</param>
+    /// <param name="sessions">The number of the project's sessions that met the error.</param>
+    public bool TryRequestLesson(ErrorSignature error, ObservedSession session, out int sessions)
+    {
+        sessions = errors.CountSessions(error, session);
+        return sessions > 1 && !HasLesson(error, session.Scope) && errors.TryMarkRequested(error, session);
+    }
+
+    /// <summary>Returns whether a scope's agents receive a lesson that quotes an error. A generated lesson may describe it without a remedy.</summary>
+    public bool HasLesson(ErrorSignature error, ProjectScope scope) => FindQuoting(error, scope).Any(entry => !entry.Lesson.IsGenerated);
+
+    /// <summary>Returns the first line of an output that a lesson holds word for word, or null if there is none.</summary>
+    public async Task<string?> FindKnownLineAsync(IReadOnlyList<string> lines, ProjectScope scope, CancellationToken cancellationToken)
+    {
+        await catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        return lines.FirstOrDefault(line => FindSimilar(line, scope).Any(entry => new LessonQuotes(entry.Text).Holds(line)));
+    }
+
+    /// <summary>Returns this peer's errors that a lesson quotes.</summary>
+    public List<ObservedError> GetErrors(LessonEntry entry, ProjectScope scope)
+    {
+        var quotes = new Lazy<LessonQuotes>(() => GetQuotes(entry));
+        return [.. errors.List(scope).Where(error => quotes.Value.Quotes(error.Signature.Text))];
+    }
+
+    /// <summary>Measures the lessons about the most frequent errors of a session's project, so that a new lesson has its rank before it is delivered.</summary>
+    public async Task MeasureRecurringAsync(ObservedSession session, CancellationToken cancellationToken)
+    {
+        await catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        var recurring = errors
+            .List(session.Scope)
+            .Where(error => error.Occurrences.Count > 1 && error.Group == session.Group)
+            .OrderByDescending(error => error.Occurrences.Count)
+            .Take(MaxMeasuredPerSession);
+        foreach (var entry in recurring.SelectMany(error => FindQuoting(error.Signature, session.Scope)))
+        {
+            Measure(entry, session.Scope);
+        }
+    }
+
+    /// <summary>Updates how often a lesson's error occurred before and after the lesson.</summary>
+    public void Measure(LessonEntry entry, ProjectScope scope)
+    {
+        // An unrestricted scope would count one circle's sessions for another circle.
+        var own = scope with { Kind = ScopeKind.Bound };
+        var audience = GetAudience(entry, scope);
+        if (own.Includes(audience) && GetErrors(entry, own) is { Count: > 0 } quoted)
+        {
+            log.Update(OutcomeKind.Lesson, entry.Id, audience, known =>
+                known.With(ErrorComparison.Compare(GetSamples(entry, quoted, own), entry.CreatedAt, known.Wire.Rates))
+            );
         }
     }
 
     /// <summary>Returns the counts of a lesson that a scope may see.</summary>
-    public IEnumerable<DailyOutcomes> GetDays(LessonEntry entry, ProjectScope scope) =>
-        log.Find(OutcomeKind.Lesson, entry.Id)
-            .Where(history => scope.Includes(history.Audience) && Evidence.Counts(history, LessonState.GetAudiences(entry.Lesson)))
-            .SelectMany(history => history.Days);
+    public IEnumerable<DailyOutcomes> GetDays(LessonEntry entry, ProjectScope scope) => GetHistories(entry, scope).SelectMany(history => history.Days);
 
-    // IDs, times, positions and durations differ between occurrences. Codes such as 413 and TS2345 do not.
-    [GeneratedRegex(@"\b(?=[a-f]*\d)[\da-f][\da-f-]{6,}\b|\b\d\d:\d\d:[\d.]+|\b\d{4,}\b|(?<=[:(,#]|line )\d+\b|\b[\d.]+(?= ?m?s\b)")]
-    private static partial Regex VaryingValue();
+    /// <summary>Returns the rates of a lesson's error on each peer that has met it.</summary>
+    public List<ErrorRates> GetRates(LessonEntry entry, ProjectScope scope) =>
+        [.. GetHistories(entry, scope).Select(history => history.Wire.Rates).OfType<ErrorRates>()];
+
+    private static Audience GetAudience(LessonEntry entry, ProjectScope scope) =>
+        LessonState.GetAudiences(entry.Lesson).Find(audience => audience.CircleId is not null) ?? scope.Private;
+
+    private static LessonQuotes GetQuotes(LessonEntry entry) => new(string.Join('\n', entry.Lesson.AppliesWhen.Prepend(entry.Text)));
+
+    private List<SessionSample> GetSamples(LessonEntry entry, List<ObservedError> quoted, ProjectScope scope)
+    {
+        var failed = quoted.SelectMany(error => error.Occurrences).Select(occurrence => occurrence.Session).ToHashSet();
+        var received = deliveries.List(entry.Id, scope).ToLookup(delivery => delivery.Event.Session, delivery => delivery.Event);
+        var samples =
+            from start in quoted.Select(error => error.Group).Distinct().SelectMany(key => errors.GetSessions(key, scope))
+            let own = received[start.Session]
+            orderby start.TimeMs
+            select new SessionSample(
+                DateTimeOffset.FromUnixTimeMilliseconds(start.TimeMs),
+                HasError: failed.Contains(start.Session),
+                HasLesson: own.Any(),
+                WasWarned: own.FirstOrDefault() is { Occasion: not DeliveryOccasions.Failure },
+                HasRecurred: own.Any(delivery => delivery.Result == (int)OutcomeResult.Failed)
+            );
+        return [.. samples.TakeLast(RecordLimits.MaxObservedSessions)];
+    }
+
+    private IEnumerable<OutcomeHistory> GetHistories(LessonEntry entry, ProjectScope scope) =>
+        log.Find(OutcomeKind.Lesson, entry.Id)
+            .Where(history => scope.Includes(history.Audience) && Evidence.Counts(history, LessonState.GetAudiences(entry.Lesson)));
+
+    private LessonEntry? Find(string id, ProjectScope scope) => catalog.Find(id) is [LessonEntry found] ? found.In(scope, directory) as LessonEntry : null;
+
+    private IEnumerable<LessonEntry> FindQuoting(ErrorSignature error, ProjectScope scope) =>
+        FindSimilar(error.Text, scope).Where(entry => GetQuotes(entry).Quotes(error.Text));
+
+    private IEnumerable<LessonEntry> FindSimilar(string line, ProjectScope scope) =>
+        search
+            .FindSimilar(line, entry => entry.In(scope, directory) is not null, MaxCandidates)
+            .Select(entry => entry.In(scope, directory))
+            .OfType<LessonEntry>();
 }

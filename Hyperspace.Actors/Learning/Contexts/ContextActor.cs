@@ -3,6 +3,7 @@ using Akka.Persistence;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Journal;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Journal;
@@ -127,12 +128,15 @@ internal sealed class ContextActor : JournaledActor
         {
             _state = _state.Apply(e);
             SaveSnapshotIfDue();
-            _services.Outcomes.Record(
-                fitted.Bullets.Select(shown => new Outcome(OutcomeKind.Lesson, shown.Id, OutcomeResult.Used, shown.Audience)
-                {
-                    Tokens = TokenCounter.Count(shown.Text),
-                })
-            );
+            var deliveries = new DeliveryLog(_services.Outcomes, _services.Trajectories.Time);
+            foreach (var shown in fitted.Bullets)
+            {
+                _services.Outcomes.Record(
+                    new Outcome(OutcomeKind.Lesson, shown.Id, OutcomeResult.Used, shown.Audience) { Tokens = TokenCounter.Count(shown.Text) }
+                );
+                deliveries.Add(shown.Id, new(request.Scope), DeliveryOccasions.Request);
+            }
+
             Sender.Tell(
                 new LearningContext(_taskType, fitted.Bullets, views)
                 {

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
@@ -161,14 +162,15 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
         var isDoubted = votes.Exists(vote => vote.Audience.IsPrivate && vote.Vote!.Verdict == LessonVerdict.Wrong) && reports.Exists(IsOwn);
         var isOutvoted = wrong > helpful && !isRestored;
         var tests = GetTests(GetAudiences(lesson), votes);
-        var observed = Evidence.Weigh(_outcomes[id], GetAudiences(lesson), directory, self, _today, isRestored).With(tests);
+        var observed = new LessonEvidence(lesson with { Tests = tests }, _outcomes[id], directory, self, _today);
         lesson = lesson with
         {
             Helpful = lesson.Helpful + helpful,
             Harmful = lesson.Harmful + wrong,
-            Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Successes, lesson.Harmful + (isRestored ? 0 : wrong) + observed.Failures),
+            Score = PlaybookRules.GetScore(lesson.Helpful + helpful + observed.Support, lesson.Harmful + (isRestored ? 0 : wrong) + observed.Doubt),
             Ratings = ratings,
             Tests = tests,
+            Observed = observed.Effect,
             IsDisputed = isOutvoted || (isDoubted && !isRestored),
             IsCompatible = votes.Exists(vote => vote.Vote!.IsCompatible && (vote.Audience.IsPrivate || GetAudiences(lesson).Contains(vote.Audience))),
             IsConfirmedByPerson = votes.Exists(vote =>
@@ -180,7 +182,7 @@ internal sealed class LessonState(string self, IPeerDirectory directory)
                 : isOutvoted && wrong >= PlaybookRules.MinVotesToDemote ? LessonStatus.Demoted
                 : lesson.Status,
         };
-        return new LessonEntry(entry.TaskType, lesson.Withhold(observed.WithheldReason));
+        return new LessonEntry(entry.TaskType, lesson.Withhold(observed.GetWithheldReason(isRestored)));
     }
 
     /// <summary>Returns the audiences in which a lesson was reported.</summary>

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Search;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
@@ -46,7 +47,12 @@ public static partial class FailureText
         var identified = named.Where(code => code.Count() <= MaxLessonsPerCode).SelectMany(code => code).ToHashSet();
         var pairs = GetPairs(output).ToHashSet();
         identified.UnionWith(lessons.Where(lesson => !Quote().IsMatch(lesson) && RepeatsPhrase(lesson)));
-        return lessons.ConvertAll(lesson => Quote().Matches(lesson).Select(Score).Append(identified.Contains(lesson) ? CodeScore : 0).Max());
+        var lines = GetErrorLines(output);
+        return lessons.ConvertAll(lesson =>
+            Quote().Matches(lesson).Select(Score).Append(identified.Contains(lesson) || HoldsLine(lesson) ? CodeScore : 0).Max()
+        );
+
+        bool HoldsLine(string lesson) => lines.Any(new LessonQuotes(lesson).Holds);
 
         bool RepeatsPhrase(string lesson)
         {

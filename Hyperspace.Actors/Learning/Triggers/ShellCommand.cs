@@ -22,6 +22,9 @@ public sealed partial record ShellCommand(IReadOnlyList<string> Variables, IRead
     /// <summary>The program's name, without its directory.</summary>
     public string Program => Path.GetFileName(Words[0]);
 
+    /// <summary>Whether the program is a file reader, a filter, an editor or a shell built-in.</summary>
+    public bool IsFileTool => RoutineNames.Contains(Program);
+
     /// <summary>Whether the command only reads, filters or edits.</summary>
     public bool IsRoutine => RoutineNames.Contains(Program) || Viewer().IsMatch(string.Join(' ', Words));
 

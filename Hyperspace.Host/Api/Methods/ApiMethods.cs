@@ -53,6 +53,7 @@ internal static class ApiMethods
             .. services.GetRequiredService<LessonResults>().All(),
             .. ActivatorUtilities.CreateInstance<LessonMethods>(services).All(),
             ActivatorUtilities.CreateInstance<LessonStatsMethod>(services).Create(),
+            ActivatorUtilities.CreateInstance<LessonEventsMethod>(services).Create(),
             .. ActivatorUtilities.CreateInstance<RecallMethods>(services).All(),
             .. skills.All(),
             .. MatrixMethods.All(

@@ -19,7 +19,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
     public IEnumerable<ApiMethod> All() =>
         [
             ApiMethod.Create((Dto.LessonsList request, CancellationToken ct) => ListAsync(request, ct)),
-            ApiMethod.Create(async (Dto.LessonsGet request, CancellationToken ct) => ToDetails(await ResolveAsync(request.Id, ct))),
+            ApiMethod.Create((Dto.LessonsGet request, CancellationToken ct) => GetAsync(request.Id, ct)),
         ];
 
     /// <summary>Waits until the catalog is up to date, then finds a lesson by its ID or a unique ID prefix.</summary>
@@ -87,6 +87,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             ToDelivery(entry.Lesson.IsWaiting),
             AppliesWhen: entry.Lesson.AppliesWhen.Count > 0 ? entry.Lesson.AppliesWhen : null,
             Evidence: Count(entry),
+            Trend: GetTrend(entry),
             WithheldReason: entry.Lesson.WithheldReason,
             Origin: OutsideText.GetName(entry.Lesson.Origin),
             HeldFor: entry.Lesson.HeldFor is { } held ? directory.GetAudienceName(held) : null,
@@ -112,6 +113,27 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
 
     private Dto.EvidenceCounts Count(LessonEntry entry) => LessonStatsMethod.Sum(outcomes.GetDays(entry, directory.GetRequestScope()));
 
+    private async Task<Dto.Lesson> GetAsync(string id, CancellationToken cancellationToken)
+    {
+        // The measurement can change the lesson's verdict and status.
+        outcomes.Measure(await ResolveAsync(id, cancellationToken), directory.GetRequestScope());
+        return ToDetails(await ResolveAsync(id, cancellationToken));
+    }
+
+    private Dto.ErrorTrend? GetTrend(LessonEntry entry)
+    {
+        var peers = outcomes.GetRates(entry, directory.GetRequestScope());
+        var verdict = entry.Lesson.Observed switch
+        {
+            { IsErrorRarer: true } => "rarer",
+            { ErrorPersists: true } => "persists",
+            _ => "inconclusive",
+        };
+        return peers.Count == 0
+            ? null
+            : new(peers.Sum(p => p.ErrorsBefore), peers.Sum(p => p.SessionsBefore), peers.Sum(p => p.ErrorsAfter), peers.Sum(p => p.SessionsAfter), verdict);
+    }
+
     private bool HasEvidence(LessonEntry entry, string? evidence) =>
         evidence switch
         {
@@ -124,7 +146,7 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
     private IComparable GetSortKey(LessonEntry entry, string? sort) =>
         sort switch
         {
-            "useful" => -entry.Lesson.Score,
+            "useful" => (-entry.Lesson.Score, entry.Lesson.Observed.Repeated - entry.Lesson.Observed.Changed),
             "failing" => entry.Lesson.Score,
             "shown" => -Count(entry).Shown,
             "author" => directory.GetDisplayName(entry.Author) ?? entry.Author,

@@ -1,8 +1,10 @@
 using System.Globalization;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Records;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
@@ -15,7 +17,7 @@ internal sealed class LessonStatsMethod(
     LessonResults lessons,
     OutcomeLog log,
     LessonOutcomes outcomes,
-    RecallSearch search,
+    ErrorLog errors,
     LessonConflicts conflicts,
     IPeerDirectory directory
 )
@@ -25,56 +27,66 @@ internal sealed class LessonStatsMethod(
 
     public ApiMethod Create() => ApiMethod.Create((Dto.LessonsStats request, CancellationToken ct) => GetAsync(request.Days, ct));
 
-    /// <summary>Adds up daily counts.</summary>
+    /// <summary>Adds up the daily counts of lessons.</summary>
     public static Dto.EvidenceCounts Sum(IEnumerable<DailyOutcomes> days)
     {
-        var counts = days.ToLookup(day => day.Result, day => (long)day.Count);
-        var (shown, fixes, failures) = (counts[OutcomeResult.Used].Sum(), counts[OutcomeResult.Succeeded].Sum(), counts[OutcomeResult.Failed].Sum());
-        return new(shown, fixes, failures, counts[OutcomeResult.Denied].Sum(), counts[OutcomeResult.Stopped].Sum(), days.Sum(day => (long)day.Tokens));
+        var all = days.ToList();
+        return new(
+            Shown: Count(all, OutcomeResult.Used),
+            Recurred: Count(all, OutcomeResult.Failed),
+            Stopped: Count(all, OutcomeResult.Denied),
+            Changed: Count(all, OutcomeResult.Stopped),
+            Repeated: Count(all, OutcomeResult.Repeated),
+            Tokens: all.Sum(day => (long)day.Tokens)
+        );
     }
+
+    /// <summary>Adds up the daily counts of a skill.</summary>
+    public static Dto.SkillUsage SumSkill(IEnumerable<DailyOutcomes> days)
+    {
+        var all = days.ToList();
+        return new(Count(all, OutcomeResult.Used), Count(all, OutcomeResult.Succeeded), Count(all, OutcomeResult.Failed));
+    }
+
+    private static long Count(List<DailyOutcomes> days, OutcomeResult result) => days.Where(day => day.Result == result).Sum(day => (long)day.Count);
 
     private static string Format(DateOnly day) => day.ToString("O", CultureInfo.InvariantCulture);
 
     private async Task<Dto.LessonStatistics> GetAsync(int length, CancellationToken cancellationToken)
     {
-        var (all, scope) = (await lessons.GetAllAsync(null, cancellationToken), directory.GetRequestScope());
+        var all = await lessons.GetAllAsync(null, cancellationToken);
+        var scope = directory.GetRequestScope();
         var period = Enumerable.Range(1 - length, length).Select(log.Today.AddDays).ToList();
-        var byDay = List(OutcomeKind.Lesson).SelectMany(subject => subject).ToLookup(day => day.Day);
+        var byDay = log.List(OutcomeKind.Lesson)
+            .Where(history => scope.Includes(history.Audience))
+            .SelectMany(history => history.Days)
+            .ToLookup(day => day.Day);
         var useful =
             from entry in all
-            let counts = Sum(outcomes.GetDays(entry, scope).Where(IsInPeriod))
-            where entry.Lesson.IsDelivered && counts.Fixed + counts.Stopped > counts.Failed
-            orderby counts.Failed - counts.Fixed - counts.Stopped, entry.Id
-            select lessons.ToApi(entry) with
-            {
-                Evidence = counts,
-            };
-
-        var options = new RecallOptions(Project: scope.Project) { Scope = scope, Mode = RecallMode.Failure };
-        var failures = await List(OutcomeKind.Failure)
-            .Select(days => new Dto.RecurringFailure(days.Key, Sum(days).Failed, Format(days.Max(day => day.Day))))
-            .Where(failure => failure.Count > 1)
-            .OrderByDescending(failure => (failure.Count, failure.LastDay))
-            .Take(MaxSearchedFailures)
-            .ToAsyncEnumerable()
-            .Where(async (failure, _) => (await search.SearchAsync(failure.Error, options)).All(hit => hit.Entry is LessonEntry { Lesson.IsGenerated: true }))
-            .Take(MaxListed)
-            .ToListAsync(cancellationToken);
+            where entry.Lesson is { IsDelivered: true, Observed.IsErrorRarer: true }
+            orderby entry.Lesson.Score descending, entry.Lesson.Observed.Recurrences descending, entry.Id
+            select entry;
         return new(
-            Sum(byDay.SelectMany(day => day)),
+            Sum(period.SelectMany(day => byDay[day])),
             period.ConvertAll(day => new Dto.DailyEvidence(Format(day), Sum(byDay[day]))),
-            [.. useful.Take(MaxListed)],
-            failures,
+            [.. useful.Take(MaxListed).Select(lessons.ToApi)],
+            FindUnexplained(period[0], scope),
             all.Count(entry => entry.Lesson.Status == LessonStatus.Withheld),
             conflicts.Select(all, scope).Count
         );
+    }
 
-        bool IsInPeriod(DailyOutcomes day) => day.Day >= period[0] && day.Day <= period[^1];
-
-        IEnumerable<IGrouping<string, DailyOutcomes>> List(OutcomeKind kind) =>
-            from history in log.List(kind)
-            from day in history.Days
-            where IsInPeriod(day) && scope.Includes(history.Audience)
-            group day by history.Subject;
+    private List<Dto.RecurringFailure> FindUnexplained(DateOnly since, ProjectScope scope)
+    {
+        var recurring =
+            from error in errors.List(scope)
+            from occurrence in error.Occurrences
+            let day = DateOnly.FromDateTime(DateTimeOffset.FromUnixTimeMilliseconds(occurrence.TimeMs).UtcDateTime)
+            where day >= since
+            group day by error.Signature.Text into days
+            where days.Count() > 1
+            orderby days.Count() descending, days.Max() descending
+            select new Dto.RecurringFailure(days.Key, days.Count(), Format(days.Max()));
+        return [.. recurring.Take(MaxSearchedFailures).Where(failure => !outcomes.HasLesson(new(failure.Error), scope)).Take(MaxListed)];
     }
 }

@@ -327,7 +327,7 @@ internal sealed class SkillMethods(
             skill.IsEndorsed,
             skill.Folder is { } folder ? [folder] : [.. all.Installations.Where(state => state.Version == skill.Version).SelectMany(GetFolders)],
             [.. rivals, .. all.Problems[skill.Version]],
-            LessonStatsMethod.Sum(outcomes.Find(OutcomeKind.Skill, skill.Version).Where(h => Evidence.Counts(h, [skill.Audience])).SelectMany(h => h.Days))
+            LessonStatsMethod.SumSkill(outcomes.Find(OutcomeKind.Skill, skill.Version).Where(h => Evidence.Counts(h, [skill.Audience])).SelectMany(h => h.Days))
         );
     }
 }

@@ -180,8 +180,7 @@ internal static class ImportCommand
                 preview = (await cli.Api.CallAsync(parameters with { Preview = true }, cli.Token)).Preview!;
             }
 
-            var lessons = TranscriptRunConverter.ToLessons(run, details);
-            return new PreviewedRun(run.Id, parameters, preview, lessons, GitRepository.Find(parameters.Folder)?.Name);
+            return new PreviewedRun(run.Id, parameters, preview, GitRepository.Find(parameters.Folder)?.Name);
         }
         catch (CommandException e) when (e.Code is not null)
         {
@@ -212,19 +211,6 @@ internal static class ImportCommand
                 {
                     // The private copy was deleted or has expired.
                 }
-            }
-
-            if (run.Lessons.Count > 0)
-            {
-                var reflection = new LearningReflect(
-                    "success",
-                    run.Lessons,
-                    Values.ToElement(recorded),
-                    run.TaskType,
-                    run.Preview.Audience,
-                    run.Parameters.Folder
-                );
-                await cli.Api.CallAsync(reflection, cli.Token);
             }
         }
     }

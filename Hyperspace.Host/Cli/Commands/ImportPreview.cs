@@ -16,9 +16,8 @@ internal sealed record FoundRuns(IReadOnlyList<TranscriptRun> Runs, int Files, i
 /// <param name="Id">The run's ID, as derived from the transcript.</param>
 /// <param name="Parameters">The parameters of the API call that records the run.</param>
 /// <param name="Preview">The run as its audience would receive it.</param>
-/// <param name="Lessons">The lessons to add to the playbook, one sentence each.</param>
-/// <param name="Project">The repository name that is shared with the run and its lessons, or null if none is shared.</param>
-internal sealed record PreviewedRun(string Id, SelfImprovingRecordTrajectory Parameters, RunPreview Preview, IReadOnlyList<string> Lessons, string? Project)
+/// <param name="Project">The repository name that is shared with the run, or null if none is shared.</param>
+internal sealed record PreviewedRun(string Id, SelfImprovingRecordTrajectory Parameters, RunPreview Preview, string? Project)
 {
     public string TaskType => Parameters.TaskType;
 }
@@ -33,7 +32,6 @@ internal static partial class ImportPreview
             recorded,
             Runs = runs.Select(run => run.Preview.Run),
             Recipients = runs.Select(run => new { run.Preview.Audience, run.Project }),
-            Lessons = GetDistinctLessons(runs),
             instructions,
             found.Files,
             found.SkippedLines,
@@ -61,7 +59,7 @@ internal static partial class ImportPreview
         }
     }
 
-    /// <summary>Prints the number of runs found, the redactions, and the lessons that would be learned.</summary>
+    /// <summary>Prints the number of runs found, the redactions, and the audiences.</summary>
     public static void PrintSummary(IReadOnlyList<PreviewedRun> runs, FoundRuns found)
     {
         Console.Out.WriteLine(
@@ -78,22 +76,14 @@ internal static partial class ImportPreview
             Console.Out.WriteLine($"Redacted: {string.Join(", ", redactions)}.");
         }
 
-        foreach (var lesson in GetDistinctLessons(runs))
-        {
-            Console.Out.WriteLine($"• {Print.EscapeLine(lesson)}");
-        }
-
         if (runs.Count > 0)
         {
             var audiences = runs.CountBy(run => LessonFormatter.DescribeAudience(run.Preview.Audience)).Select(to => $"{to.Key} ({to.Value} runs)");
             var hasOutlines = runs.Any(run => run.Preview.Outline is not null);
             var outlines = hasOutlines ? " The public receives an outline of each run, without its text or task type." : "";
-            Console.Out.WriteLine($"Audience of the runs and lessons: {string.Join(", ", audiences)}.{outlines}");
+            Console.Out.WriteLine($"Audience of the runs: {string.Join(", ", audiences)}.{outlines}");
         }
     }
-
-    private static IEnumerable<string> GetDistinctLessons(IEnumerable<PreviewedRun> runs) =>
-        runs.SelectMany(run => run.Lessons).Distinct(StringComparer.Ordinal);
 
     private static string FormatLine(object? value, int maxLength) =>
         Print.Format(value) is var line && line.Length <= maxLength ? line : line[..maxLength] + "…";

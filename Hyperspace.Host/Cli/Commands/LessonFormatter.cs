@@ -35,17 +35,17 @@ internal static class LessonFormatter
     {
         string?[] lines =
         [
-            $"Observed from {stats.Days[0].Day} to {stats.Days[^1].Day}. A fix that follows a lesson does not prove that the lesson caused it.\n",
+            $"Observed from {stats.Days[0].Day} to {stats.Days[^1].Day}.\n",
             Chart("Lessons delivered", counts => counts.Shown),
-            Chart("Followed by a fix", counts => counts.Fixed),
-            Chart("Same failure again", counts => counts.Failed),
-            Chart("Actions denied", counts => counts.Denied),
+            Chart("Error met anyway", counts => counts.Recurred),
             Chart("Actions stopped", counts => counts.Stopped),
+            Chart("  then changed", counts => counts.Changed),
+            Chart("  then repeated", counts => counts.Repeated),
             Chart("Tokens spent", counts => counts.Tokens),
             stats.Total.Shown == 0 ? "\nNo lesson reached an agent. To connect one, run 'hyperspace mcp install'." : null,
-            stats.MostUseful.Count > 0 ? "\nMost useful lessons:" : null,
+            stats.MostUseful.Count > 0 ? "\nLessons whose errors became rarer, which can have other causes:" : null,
             .. stats.MostUseful.Select(Format),
-            stats.Failures.Count > 0 ? "\nRecurring failures without a lesson, on this peer:" : null,
+            stats.Failures.Count > 0 ? "\nErrors that several of your sessions met, and that no lesson quotes:" : null,
             .. stats.Failures.Select(failure => $"{failure.Count, 7}x  {Print.EscapeLine(failure.Error)}"),
             stats.Withheld + stats.Conflicting > 0 ? "\nTo review:" : null,
             stats.Withheld > 0 ? $"{stats.Withheld, 8}  withheld: hyperspace lessons list --status withheld" : null,
@@ -135,6 +135,7 @@ internal static class LessonFormatter
             ("when", lesson.AppliesWhen is { } phrases ? string.Join("; ", phrases) : null),
             ("audience", lesson.Audience),
             ("observed", lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null),
+            ("error", lesson.Trend is { } trend ? Describe(trend) : null),
             ("status", DescribeStatus(lesson) ?? lesson.Status),
             .. lesson.Tests.Select(test => ("tested", (string?)$"{DescribeTest(test)} ({NameAuthor(test.PeerId, test.Name)})")),
             ("source", lesson.Generated ? "generated from runs" : lesson.Source),
@@ -164,6 +165,7 @@ internal static class LessonFormatter
             lesson.Generated ? "generated from runs" : null,
             DescribeCounts(CountHelpful(lesson), CountWrong(lesson)),
             lesson.Evidence is { Shown: > 0 } seen ? Describe(seen) : null,
+            lesson.Trend is { } trend ? $"error {Describe(trend)}" : null,
             .. lesson.Tests.Take(1).Select(DescribeTest),
             lesson.ToolChanged ? "the tool has changed since" : null,
             OutsideText.GetLabel(lesson.Origin),
@@ -182,14 +184,17 @@ internal static class LessonFormatter
     private static IEnumerable<string?> DescribeWithAudience(Lesson lesson) =>
         Describe(lesson).Append(lesson.Audience is "private" or "public" or "a former circle" ? lesson.Audience : $"circle {lesson.Audience}");
 
+    private static string Describe(ErrorTrend trend) =>
+        $"in {trend.ErrorsBefore} of {trend.SessionsBefore} sessions before and {trend.ErrorsAfter} of {trend.SessionsAfter} after ({trend.Verdict})";
+
     private static string Describe(EvidenceCounts seen)
     {
         (string Name, long Count)[] counts =
         [
             ("delivered", seen.Shown),
-            ("fix followed", seen.Fixed),
-            ("same failure", seen.Failed),
-            ("stopped", seen.Stopped),
+            ("error met anyway", seen.Recurred),
+            ("action changed", seen.Changed),
+            ("action repeated", seen.Repeated),
         ];
         return Join(counts.Where(item => item.Count > 0).Select(item => $"{item.Name} {item.Count}x"));
     }

@@ -97,7 +97,7 @@ internal static class SkillsCommand
 
     private static string Format(SkillContent shown) =>
         $"{Format(shown.Skill)}\n  Key: {shown.Skill.Key}\n"
-        + $"  Read {shown.Skill.Evidence.Shown}x, helped {shown.Skill.Evidence.Fixed}x, wrong {shown.Skill.Evidence.Failed}x\n"
+        + $"  Read {shown.Skill.Evidence.Shown}x, helped {shown.Skill.Evidence.Helped}x, wrong {shown.Skill.Evidence.Failed}x\n"
         + $"  Files: {string.Join(", ", shown.Files)}\n\n{shown.Text ?? "The file is binary."}";
 
     private static string Format(SkillRemoval result) =>

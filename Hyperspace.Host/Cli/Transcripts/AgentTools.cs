@@ -19,9 +19,6 @@ internal static class AgentTools
         ("code-question", Set("read", "grep", "glob", "ls", "lsp", "read_file", "list_dir", "grep_files", "view_image")),
     ];
 
-    /// <summary>Returns whether a tool changes files.</summary>
-    public static bool IsEditor(string tool) => Editors.Contains(tool);
-
     /// <summary>Returns whether a tool runs shell commands.</summary>
     public static bool IsShell(string tool) => Shells.Contains(tool);
 

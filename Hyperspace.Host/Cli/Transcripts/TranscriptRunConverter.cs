@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Guard;
-using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Circles;
 using Hyperspace.Host.Cli.Common;
@@ -44,17 +43,6 @@ internal static partial class TranscriptRunConverter
             Values.ToElement(run.Answer is null ? null : RedactAndTruncate(run.Answer, details, MaxRequest)),
             PrivateTaskType: true
         );
-
-    /// <summary>Returns a run's lessons, redacted like the run.</summary>
-    public static List<string> ToLessons(TranscriptRun run, PersonalDataRedactor? details) =>
-        [
-            .. RunLessons
-                .Extract(run.Calls)
-                .Select(text => PlaybookRules.Sanitize(Redact(text, details)))
-                .Where(PlaybookRules.IsValidText)
-                .Distinct()
-                .Take(PlaybookRules.MaxInsights),
-        ];
 
     /// <summary>
     /// Estimates a run's reward from 0 to 1. A transcript can show that nothing went wrong, but not that the result was correct. The reward is therefore at

@@ -24,7 +24,11 @@ internal abstract record HookEvent
     public sealed record ToolRequested(ToolAttempt Attempt, IReadOnlyList<string> Files) : HookEvent;
 
     /// <summary>One of the agent's own tools has run. <c>IsError</c> is the client's opinion.</summary>
-    public sealed record ToolFinished(ToolAttempt Attempt, string Output, bool IsError) : HookEvent;
+    public sealed record ToolFinished(ToolAttempt Attempt, string Output, bool IsError) : HookEvent
+    {
+        /// <summary>A line of the output that a lesson holds word for word, if the exit code is hidden. Otherwise null.</summary>
+        public string? KnownLine { get; init; }
+    }
 
     /// <summary>A Hyperspace tool returned a result or an error that already contains the relevant lessons.</summary>
     /// <param name="ShortIds">The short IDs of the lessons in the result.</param>

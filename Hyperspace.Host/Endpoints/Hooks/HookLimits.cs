@@ -21,10 +21,7 @@ internal static class HookLimits
     /// <summary>The maximum number of shown lessons that a session tracks. The oldest lesson is evicted first.</summary>
     public const int MaxShownLessons = 512;
 
-    /// <summary>
-    /// The maximum number of failures that a session tracks. The limit applies separately to unfixed and fixed failures. The oldest failure is evicted
-    /// first.
-    /// </summary>
+    /// <summary>The maximum number of stopped actions, and of projects, that a session tracks. The oldest is evicted first.</summary>
     public const int MaxFailures = 16;
 
     /// <summary>The maximum number of bytes at the end of a transcript that are searched for an exit code or a missed prompt.</summary>

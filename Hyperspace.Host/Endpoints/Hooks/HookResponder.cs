@@ -2,9 +2,11 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Records;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts.Records;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.Methods;
 using Hyperspace.Host.Endpoints.Mcp;
@@ -33,13 +35,6 @@ internal sealed class HookResponder(
     public const string DenialHeading =
         "Not run: Hyperspace stopped this call once, because a lesson warns about it. If the lesson does not apply, repeat the call.";
 
-    /// <summary>The opening text of the message that asks the agent to report a fix.</summary>
-    public const string LessonRequest = "Hyperspace: a call that failed earlier has now succeeded";
-
-    /// <summary>The message that asks the agent to report the user's correction.</summary>
-    public const string CorrectionRequest =
-        "Hyperspace: if the user just corrected you with a rule that holds beyond this task, record it as a lesson with the hyperspace tool report_outcome.";
-
     /// <summary>The prefix of the session IDs of <c>hyperspace doctor</c>, whose events are not evidence about lessons.</summary>
     public const string ProbeSession = "hyperspace-probe-";
 
@@ -53,12 +48,6 @@ internal sealed class HookResponder(
 
     private readonly MemoryCache _sessions = new(new MemoryCacheOptions { SizeLimit = HookLimits.MaxSessions });
     private readonly Lock _gate = new();
-
-    /// <summary>Returns the message that asks the agent to report how it fixed a program's failure.</summary>
-    public static string AskAboutFix(string program) =>
-        $"{LessonRequest} ({program}). If the cause could affect other agents, call the hyperspace tool report_outcome before you finish, with one lesson "
-        + "that quotes the error and states the fix. If a lesson that you were shown solved it, pass that lesson's ID in 'helped' instead. "
-        + "Report nothing for a typo or a bug in code that you just wrote.";
 
     /// <summary>Returns the reason to deny a requested tool, or the context to add after any other event. An empty string means no action.</summary>
     /// <param name="input">The hook's input.</param>
@@ -79,6 +68,9 @@ internal sealed class HookResponder(
             return "";
         }
 
+        var calls = new CallObserver(outcomes, Identify(input));
+        observed = await calls.RecognizeAsync(observed);
+
         // A subagent starts without a prompt event, and a prompt can arrive before the peer listens.
         var missed =
             observed is HookEvent.PromptSubmitted || _sessions.TryGetValue(input.Context, out _) ? null
@@ -91,9 +83,20 @@ internal sealed class HookResponder(
                 : known
             ).Observe(observed));
         var folder = project.WorkFolder = input.Folder is null ? null : Path.Combine(input.Folder, session.WorkFolder);
-        return observed.AcceptsContext ? await AdviseAsync(input, session, cancellationToken)
-            : observed is HookEvent.ToolRequested call && mode == HookMode.Deny && options.Hooks == HookMode.Deny
-                ? await CheckAsync(input, call, folder, cancellationToken)
+        var isResult = observed is HookEvent.ToolFinished && !input.Session.StartsWith(ProbeSession, StringComparison.Ordinal);
+        if (isResult)
+        {
+            await calls.RecordAsync(session.Errors);
+        }
+
+        if (observed.AcceptsContext)
+        {
+            var advice = await AdviseAsync(input, session, cancellationToken);
+            return isResult && calls.TakeRequest(session.Errors) is { } request ? $"{advice}\n\n{request}".TrimStart() : advice;
+        }
+
+        return observed is HookEvent.ToolRequested call && mode == HookMode.Deny && options.Hooks == HookMode.Deny
+            ? await CheckAsync(input, call, folder, cancellationToken)
             : "";
     }
 
@@ -105,14 +108,20 @@ internal sealed class HookResponder(
         lesson.Origin != OutsideText.Stranger && session.Loaded?.Contains(lesson.Text) != true;
 
     /// <summary>Adds a heading and the unseen lessons that fit a token budget to the parts of a response.</summary>
-    private static HookSession Write(HookSession session, List<string> parts, string heading, IEnumerable<(string Id, string Line)> lessons, int budget)
+    private static HookSession Write(
+        HookSession session,
+        List<string> parts,
+        string heading,
+        IEnumerable<(string Id, string Line, string Occasion)> lessons,
+        int budget
+    )
     {
         var text = heading;
-        foreach (var (id, line) in lessons)
+        foreach (var (id, line, occasion) in lessons)
         {
             if (!session.HasSeen(id) && TokenCounter.Count($"{text}\n{line}") <= budget)
             {
-                (session, text) = (session.Show(id, TokenCounter.Count(line)), $"{text}\n{line}");
+                (session, text) = (session.Show(id, TokenCounter.Count(line), occasion), $"{text}\n{line}");
             }
         }
 
@@ -145,7 +154,13 @@ internal sealed class HookResponder(
         Update(input, session =>
         {
             var reasons = warnings.Where(lesson => !session.HasSeen(lesson.Id)).Take(MaxReasons).ToList();
-            return Write(session, parts, DenialHeading, reasons.Select(lesson => (lesson.Id, LessonText.FormatBrief(lesson))), int.MaxValue)
+            return Write(
+                    session,
+                    parts,
+                    DenialHeading,
+                    reasons.Select(lesson => (lesson.Id, LessonText.FormatBrief(lesson), DeliveryOccasions.Action)),
+                    int.MaxValue
+                )
                 .Deny(reasons, warnings);
         });
         return string.Concat(parts);
@@ -156,11 +171,7 @@ internal sealed class HookResponder(
         var found = new List<(HookQuery Query, List<RecalledItem> Items)>();
         foreach (var query in before.Queries)
         {
-            var recall = new LearningRecall(
-                query.Text,
-                Mode: query.Failure is null ? RecallModes.Prompt : RecallModes.Failure,
-                Command: query.Failure?.Attempt.Name
-            );
+            var recall = new LearningRecall(query.Text, Mode: query.Failure is null ? RecallModes.Prompt : RecallModes.Failure, Command: query.Failure?.Name);
             found.Add((query, [.. (await api.CallAsync(recall, cancellationToken)).Where(item => IsDeliverable(item.Lesson!, before))]));
         }
 
@@ -174,7 +185,10 @@ internal sealed class HookResponder(
         List<string> parts = isNew && RequestScope.IsUnbound ? [$"Hyperspace: {RequestScope.UnboundNotice}"] : [];
         Update(input, session =>
         {
-            var matches = found.SelectMany(result => result.Items, (_, item) => (item.Id, LessonText.Format(item)));
+            var matches = found.SelectMany(
+                result => result.Items,
+                (result, item) => (item.Id, LessonText.Format(item), result.Query.Failure is null ? DeliveryOccasions.Prompt : DeliveryOccasions.Failure)
+            );
             session = Write(session, parts, LessonsHeading, matches, HookLimits.TokenBudget);
             if (!session.Opened.Contains(name))
             {
@@ -182,7 +196,7 @@ internal sealed class HookResponder(
                     session,
                     parts,
                     OpeningHeading,
-                    opening.Select(lesson => (lesson.Id, LessonText.FormatBrief(lesson))),
+                    opening.Select(lesson => (lesson.Id, LessonText.FormatBrief(lesson), DeliveryOccasions.Opening)),
                     HookLimits.OpeningTokens
                 );
                 session = session with { Opened = [name, .. session.Opened.Take(HookLimits.MaxFailures)] };
@@ -190,12 +204,13 @@ internal sealed class HookResponder(
 
             return found.Aggregate(session, (next, result) => next.Answer(result.Query, result.Items.ConvertAll(item => item.Id)));
         });
-        return string.Join("\n\n", parts.Append(before.Request).OfType<string>());
+        return string.Join("\n\n", parts);
     }
 
     // Among lessons with equal evidence, even a weak match with the task is a reason to choose one.
     private async Task<List<Lesson>> FindOpeningAsync(HookSession session, HookQuery? task, CancellationToken cancellationToken)
     {
+        await outcomes.MeasureRecurringAsync(new(directory.GetRequestScope()), cancellationToken);
         var related = task is null ? [] : await api.CallAsync(new LearningRecall(task.Text, Kinds: ["lesson"]), cancellationToken);
         var lessons = await project.ListAsync(
             lesson => (related.Any(item => item.Id == lesson.Id) ? RelatedBonus : 0) - (lesson.Source.Length > 0 ? ImportPenalty : 0),
@@ -204,15 +219,17 @@ internal sealed class HookResponder(
         return [.. lessons.Where(lesson => IsDeliverable(lesson, session)).DistinctBy(lesson => lesson.Text).Take(HookLimits.OpeningTokens / 10)];
     }
 
-    private void Record(LessonObservation observation)
+    private ObservedSession Identify(HookInput input) => new(directory.GetRequestScope(), input.Session);
+
+    private void Record(HookInput input, LessonObservation observation)
     {
-        if (observation.Result is { } result)
+        if (observation.Result == OutcomeResult.Used)
         {
-            outcomes.Record(observation.Subject, result, directory.GetRequestScope(), observation.Tokens);
+            outcomes.RecordDelivery(observation.Subject, Identify(input), observation.Occasion, observation.Tokens);
         }
         else
         {
-            outcomes.RecordUnexplained(observation.Subject, directory.GetRequestScope());
+            outcomes.RecordAction(observation.Subject, Identify(input), observation.Result);
         }
     }
 
@@ -228,7 +245,7 @@ internal sealed class HookResponder(
             }
 
             var session = transition(current ?? new HookSession());
-            (input.Session.StartsWith(ProbeSession, StringComparison.Ordinal) ? [] : session.Observations).ForEach(Record);
+            (input.Session.StartsWith(ProbeSession, StringComparison.Ordinal) ? [] : session.Observations).ForEach(observation => Record(input, observation));
             return _sessions.Set(
                 input.Context,
                 session with

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
-using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Client.Api;
@@ -13,20 +12,18 @@ namespace Hyperspace.Host.Endpoints.Hooks;
 /// <summary>A search for lessons.</summary>
 /// <param name="Text">A prompt, or a failed call's output.</param>
 /// <param name="Failure">The failed call, or null for a prompt.</param>
-internal sealed record HookQuery(string Text, CallFailure? Failure = null);
+internal sealed record HookQuery(string Text, ToolAttempt? Failure = null);
 
-/// <summary>An observed use or result of the lesson whose ID is the subject. Without a result, the subject is an error line that no lesson explains.</summary>
-internal sealed record LessonObservation(OutcomeResult? Result, string Subject, int Tokens = 0);
+/// <summary>An observed use or result of the lesson whose ID is the subject.</summary>
+internal sealed record LessonObservation(OutcomeResult Result, string Subject, int Tokens = 0, string Occasion = "");
 
 /// <summary>
-/// The state of one context of a coding agent: the lessons that it has, the searches that it is owed, and the calls that failed. When a failed call is retried
-/// successfully, the agent is asked to report a lesson: at most once per prompt and once per call, and never after it has reported the prompt's outcome.
+/// The state of one context of a coding agent: the lessons that it has, the searches that it is owed, and the calls that failed.
 /// </summary>
-internal sealed partial record HookSession
+internal sealed record HookSession
 {
     private const int MinPromptLength = 10;
     private const int MaxQueries = 3;
-    private const int PromptsBetweenCorrections = 5;
 
     /// <summary>The instructions that the client has loaded by itself, or null if they are unknown.</summary>
     public LoadedInstructions? Loaded { get; init; }
@@ -37,8 +34,8 @@ internal sealed partial record HookSession
     /// <summary>The projects whose opening lessons the context has.</summary>
     public ImmutableList<string> Opened { get; init; } = [];
 
-    /// <summary>The request for a new lesson that the latest event causes, or null if there is none.</summary>
-    public string? Request { get; init; }
+    /// <summary>The errors of the latest calls.</summary>
+    public RecentErrors Errors { get; init; } = new();
 
     /// <summary>The tasks of the latest subagents that started together. A subagent's events do not say which task it has.</summary>
     public ImmutableList<(int Calls, string Prompt)> Subtasks { get; init; } = [];
@@ -54,34 +51,21 @@ internal sealed partial record HookSession
 
     private ImmutableList<string> Shown { get; init; } = [];
 
-    // A lesson gets one result per prompt, so that a retry loop cannot withhold it.
-    private ImmutableList<string> Judged { get; init; } = [];
-
     private ImmutableList<HookQuery> Prompts { get; init; } = [];
-
-    private ImmutableList<ToolAttempt> Settled { get; init; } = [];
 
     private ImmutableList<Lesson> Denials { get; init; } = [];
 
-    private FixDetector Detector { get; init; } = new();
-
     private HookSession? Parent { get; init; }
-
-    private bool MayAsk { get; init; } = true;
-
-    // The first prompt cannot correct anything.
-    private int QuietPrompts { get; init; } = 1;
 
     /// <summary>Returns the state after an event.</summary>
     public HookSession Observe(HookEvent observed)
     {
-        var next = this with { Request = null };
         return observed switch
         {
-            HookEvent.PromptSubmitted submitted => (Parent ?? next).SettleDenials([], []).OnPrompt(submitted.Prompt.Trim()),
-            HookEvent.ContextStarted => next with { Shown = [], Opened = [], Calls = 0, Queries = Prompts, Loaded = null },
-            HookEvent.Delegated { SharesId: true } task => new HookSession { Parent = Parent ?? next }.OnPrompt(task.Prompt),
-            HookEvent.Delegated task => next with
+            HookEvent.PromptSubmitted submitted => (Parent ?? this).SettleDenials([], []).OnPrompt(submitted.Prompt.Trim()),
+            HookEvent.ContextStarted => this with { Shown = [], Opened = [], Calls = 0, Queries = Prompts, Loaded = null },
+            HookEvent.Delegated { SharesId: true } task => new HookSession { Parent = Parent ?? this }.OnPrompt(task.Prompt),
+            HookEvent.Delegated task => this with
             {
                 Subtasks = Append(
                     Subtasks.FindAll(other => other.Calls == Calls),
@@ -89,18 +73,18 @@ internal sealed partial record HookSession
                     MaxQueries
                 ),
             },
-            HookEvent.Returned => Parent ?? next,
-            HookEvent.ToolRequested(var attempt, var files) when !attempt.IsRoutine || files.Count > 0 => next.SettleDenials(attempt.Commands, files) with
+            HookEvent.Returned => Parent ?? this,
+            HookEvent.ToolRequested(var attempt, var files) when !attempt.IsRoutine || files.Count > 0 => SettleDenials(attempt.Commands, files) with
             {
                 WorkFolder =
                     files is [var file, ..] ? Path.GetDirectoryName(file) ?? ""
                     : attempt.Commands is [{ Words: ["cd", var folder] }, ..] ? folder
                     : WorkFolder,
             },
-            HookEvent.ToolFinished finished => next.OnResult(finished),
-            HookEvent.LessonsReceived { IsReport: true } => next with { Detector = new(), MayAsk = false },
-            HookEvent.LessonsReceived received => next with { Shown = Append(Shown, received.ShortIds, HookLimits.MaxShownLessons) },
-            _ => next,
+            HookEvent.ToolFinished finished => OnResult(finished),
+            HookEvent.LessonsReceived { IsReport: true } => this with { Errors = new() },
+            HookEvent.LessonsReceived received => this with { Shown = Append(Shown, received.ShortIds, HookLimits.MaxShownLessons) },
+            _ => this,
         };
     }
 
@@ -111,19 +95,19 @@ internal sealed partial record HookSession
     public bool HasSeen(string id) => Shown.Contains(Mcp.LessonText.Shorten(id));
 
     /// <summary>Returns the state after a lesson's delivery.</summary>
-    public HookSession Show(string id, int tokens) =>
+    public HookSession Show(string id, int tokens, string occasion) =>
         this with
         {
             Shown = Append(Shown, [Mcp.LessonText.Shorten(id)], HookLimits.MaxShownLessons),
-            Observations = Observations.Add(new(OutcomeResult.Used, id, tokens)),
+            Observations = Observations.Add(new(OutcomeResult.Used, id, tokens, occasion)),
         };
 
     /// <summary>Returns the state after a search has found lessons, which the context may already have.</summary>
     public HookSession Answer(HookQuery query, IReadOnlyList<string> ids) =>
-        Note(result: null, ids.Count == 0 && query.Failure is { Attempt.IsRoutine: false, Error: { Length: > 0 } error } ? [error] : []) with
+        this with
         {
             Queries = Queries.Remove(query),
-            Detector = query.Failure is null ? Detector : Detector.WithLessons(query.Failure.Attempt, ids),
+            Errors = query.Failure is null || ids.Count == 0 ? Errors : Errors.Without(query.Failure),
         };
 
     /// <summary>Returns the state after a denial. The omitted lessons count as seen, so that a repeat passes.</summary>
@@ -136,7 +120,7 @@ internal sealed partial record HookSession
 
     private static ImmutableList<T> Append<T>(ImmutableList<T> list, IEnumerable<T> items, int maxCount) => [.. list.Union(items).TakeLast(maxCount)];
 
-    private HookSession Note(OutcomeResult? result, IEnumerable<string> subjects) =>
+    private HookSession Note(OutcomeResult result, IEnumerable<string> subjects) =>
         this with
         {
             Observations = Observations.AddRange(subjects.Select(subject => new LessonObservation(result, subject))),
@@ -155,55 +139,40 @@ internal sealed partial record HookSession
     {
         // A prompt such as "continue" describes no task, but would match any lesson with that word.
         ImmutableList<HookQuery> queries = prompt.Length < MinPromptLength ? [] : [new(Truncation.ToBytes(prompt, HookLimits.MaxQueryBytes))];
-        var isCorrection = QuietPrompts <= 0 && queries is [var query] && Correction().IsMatch(query.Text);
-        return this with
-        {
-            Queries = Append(Queries, queries, MaxQueries),
-            Prompts = Append(Prompts, queries, MaxQueries),
-            MayAsk = !isCorrection,
-            Judged = [],
-            WorkFolder = isCorrection ? WorkFolder : "",
-            QuietPrompts = isCorrection ? PromptsBetweenCorrections : QuietPrompts - 1,
-            Request = isCorrection ? HookResponder.CorrectionRequest : null,
-        };
+        return this with { Queries = Append(Queries, queries, MaxQueries), Prompts = Append(Prompts, queries, MaxQueries), WorkFolder = "" };
     }
 
     private HookSession OnResult(HookEvent.ToolFinished call)
     {
-        var (detector, (error, retried)) = Detector.Observe(call.Attempt, call.Output, call.IsError);
-        var isJudged = retried is not null && (error is null || LessonOutcomes.NormalizeError(error) == LessonOutcomes.NormalizeError(retried.Error));
-        List<string> judged = isJudged ? [.. retried!.Lessons.Except(Judged)] : [];
-        var next = Note(Outcome.ResultOf(error is null), judged) with
+        var next = this with { Calls = Calls + 1 };
+        var error = call.Attempt.FindError(call.Output, call.IsError);
+        if (error is not null)
         {
-            Detector = detector,
-            Calls = Calls + 1,
-            Judged = Append(Judged, judged, HookLimits.MaxShownLessons),
-        };
-        if (error is not null && (error.Length > 0 || !call.Attempt.IsRoutine))
-        {
-            // Most of a long log is progress, and the rest of a reader's output is data.
-            var text = call.Attempt is { IsShell: true, IsRoutine: true } ? error : ToolAttempt.RemoveColors(call.Output);
-            text = text.Length > HookLimits.MaxQueryBytes ? string.Join('\n', FailureText.GetErrorLines(text)) : text;
-            return next with { Queries = Append(Queries, [new(text.Length > 0 ? text : call.Attempt.Text, new(call.Attempt, error))], MaxQueries) };
+            var isFileMiss = call.Attempt is { IsShell: false, IsRoutine: true };
+            next = next with { Errors = Errors.AfterFailure(call.Attempt, isFileMiss ? null : ErrorSignature.From(error)) };
+            return error.Length == 0 && call.Attempt.IsRoutine ? next : next.Search(GetQuery(call, error), call.Attempt);
         }
 
-        return retried is null || !MayAsk || Settled.Exists(call.Attempt.Retries)
-            ? next
-            : next with
-            {
-                Settled = Append(Settled, [retried.Attempt], HookLimits.MaxFailures),
-                MayAsk = false,
-                Request = HookResponder.AskAboutFix(retried.Attempt.Name),
-            };
+        // A lesson can also hold a line that reports success.
+        var errors =
+            call.KnownLine is { } line && FailureText.HasErrorWord(line)
+                ? Errors.AfterFailure(call.Attempt, ErrorSignature.From(line))
+                : Errors.AfterSuccess(call.Attempt);
+        next = next with { Errors = errors };
+        return call.KnownLine is null ? next : next.Search(call.KnownLine, call.Attempt);
     }
 
-    [GeneratedRegex(
-        @"^(?:no|nope|wrong|stop|actually)[,.!:;]? (?!thanks|problem|worries|need).*\b(?:use|not|should|must|always|never|instead|go(?:es)?"
-            + @"|belongs?)\b|\bthat(?:'s| is) (?:wrong|not how)"
-            + @"|\b(?:we|you should|you must) (?:never|always|don't|do not|use)\b"
-            + @"|(?:^|[.,:;!] |please )(?:never (?!mind)|always |(?:don't|do not) (?:ever|use|run|edit|put|commit)\b)"
-            + @"|\b(?:I told you|you (?:should(?:n't| not)? have|forgot)|from now on|next time|our convention)\b",
-        RegexOptions.IgnoreCase
-    )]
-    private static partial Regex Correction();
+    private HookSession Search(string text, ToolAttempt failed) => this with { Queries = Append(Queries, [new(text, failed)], MaxQueries) };
+
+    // Most of a long log is progress, and the rest of a reader's output is data.
+    private static string GetQuery(HookEvent.ToolFinished call, string error)
+    {
+        var text = call.Attempt is { IsShell: true, IsRoutine: true } ? error : ToolAttempt.RemoveColors(call.Output);
+        return text.Length switch
+        {
+            0 => call.Attempt.Text,
+            > HookLimits.MaxQueryBytes => string.Join('\n', FailureText.GetErrorLines(text)),
+            _ => text,
+        };
+    }
 }

@@ -1,5 +1,7 @@
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Triggers;
 
 namespace Hyperspace.Host.Endpoints.Hooks;
@@ -12,6 +14,7 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
     private const int MaxBytes = 16_384;
     private const int MaxLineLength = 200;
     private const int MaxJudgedLines = 200;
+    private const int MaxUncheckedLines = 4;
 
     /// <summary>The simple commands of the call. Any other tool counts as one command without arguments.</summary>
     public List<ShellCommand> Commands => IsShell ? ShellCommand.Parse(Text) : [new([], [Text], "")];
@@ -24,6 +27,12 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
 
     /// <summary>Whether failures of this call are part of normal work, such as a search without a match.</summary>
     public bool IsRoutine => Main is null;
+
+    /// <summary>Whether the call only reads, filters or edits files.</summary>
+    public bool IsFileTool => Commands.TrueForAll(command => command.IsFileTool);
+
+    /// <summary>Whether the call edits a file.</summary>
+    public bool IsEdit => Commands.Exists(command => Editor().IsMatch(string.Join(' ', command.Words)));
 
     /// <summary>Describes a call of a tool other than the shell.</summary>
     public static ToolAttempt FromTool(string name) => new(Truncation.ToBytes(name, MaxLineLength), IsShell: false);
@@ -39,36 +48,85 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
     /// <param name="isError">Whether the client reported an error or a nonzero exit code. A pipe or a later command can hide both.</param>
     public string? FindError(string output, bool isError)
     {
-        var lines = RemoveColors(output)
-            .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .TakeLast(MaxJudgedLines)
-            .Select(line => Truncation.ToLength(line, MaxLineLength))
-            .ToList();
+        var lines = GetLines(output);
         var codes = RemoveEchoedExitCodes(lines);
         var commands = Commands;
         if (IsShell && IsRoutine)
         {
-            // diff and grep exit with 1 after printing data. Only the programs' own complaints are errors.
-            return isError
-                ? lines.FindLast(line =>
-                    OwnError().IsMatch(line) || commands.Exists(command => line.Contains($"{command.Program}: ", StringComparison.Ordinal))
-                ) ?? ""
-                : null;
+            return FindReaderError(lines, commands, isError);
+        }
+
+        var isEmptyFilter = lines.Count == 0 && commands is [.., { Operator: "|", Program: "grep" or "rg" }];
+        if ((isError && !isEmptyFilter) || codes.Exists(code => code != "0"))
+        {
+            return FindDiagnostic(lines) ?? (IsShell ? FindLastMessage(lines) : lines.FirstOrDefault(""));
+        }
+
+        return IsShell ? FindHiddenError(lines, commands) : null;
+    }
+
+    /// <summary>Returns the lines that may be errors of an unusual form, if a pipe or a later command hides the exit code.</summary>
+    public List<string> GetUncheckedLines(string output)
+    {
+        var commands = Commands;
+        if (IsRoutine || !commands.Exists(command => command.Operator is not ("" or "&&")) || ReadsFile(commands))
+        {
+            return [];
+        }
+
+        var lines = SkipPassed(GetLines(output));
+        return [.. lines.Where(FailureText.HasErrorWord).Take(MaxUncheckedLines - 1).Union(lines.TakeLast(1))];
+    }
+
+    private static List<string> GetLines(string output) =>
+        [
+            .. RemoveColors(output)
+                .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .TakeLast(MaxJudgedLines)
+                .Select(line => Truncation.ToLength(line, MaxLineLength)),
+        ];
+
+    private static List<string> SkipPassed(List<string> lines) =>
+        lines.Exists(FailureSummary().IsMatch) ? lines : lines[(lines.FindLastIndex(SuccessLine().IsMatch) + 1)..];
+
+    private static string? FindDiagnostic(List<string> lines)
+    {
+        var errors = lines.FindAll(line => ErrorLine().IsMatch(line) || UsageError().IsMatch(line));
+        return errors.Find(line => !ErrorSignature.IsSummary(line)) ?? errors.FirstOrDefault();
+    }
+
+    // Hints, a usage text or a list of names can follow the message.
+    private static string FindLastMessage(List<string> lines) =>
+        lines.TakeWhile(line => !Advice().IsMatch(line)).LastOrDefault(line => line.Contains(' ', StringComparison.Ordinal)) ?? lines.LastOrDefault("");
+
+    // diff and grep exit with 1 after printing data. Only the programs' own complaints are errors.
+    private static string? FindReaderError(List<string> lines, List<ShellCommand> commands, bool isError)
+    {
+        var usage = lines.Take(isError ? lines.Count : 1).FirstOrDefault(UsageError().IsMatch);
+        if (!isError)
+        {
+            return commands is [_, _, ..] && !commands.TrueForAll(command => command.IsFileTool) ? usage : null;
+        }
+
+        return usage
+            ?? lines.FindLast(line => OwnError().IsMatch(line) || commands.Exists(command => line.Contains($"{command.Program}: ", StringComparison.Ordinal)))
+            ?? "";
+    }
+
+    private string? FindHiddenError(List<string> lines, List<ShellCommand> commands)
+    {
+        if (!ReadsFile(commands))
+        {
+            return FindDiagnostic(SkipPassed(lines));
         }
 
         // The output of "make && cat errors.md" is mostly the file, and the exit code is reliable.
-        var isJudged = IsShell && !commands.Exists(ReadsFile);
-        var error = lines
-            .Skip(isError || lines.Exists(FailureSummary().IsMatch) ? 0 : lines.FindLastIndex(SuccessLine().IsMatch) + 1)
-            .FirstOrDefault(ErrorLine().IsMatch);
-        var isEmptyFilter = lines.Count == 0 && commands is [.., { Operator: "|", Program: "grep" or "rg" }];
-        return (isError && !isEmptyFilter) || codes.Exists(code => code != "0") ? error ?? (IsShell ? lines.LastOrDefault("") : lines.FirstOrDefault(""))
-            : isJudged ? error
-            : IsShell && commands.Exists(command => command.Operator == "|") ? lines.Find(FailureSummary().IsMatch)
-            : null;
+        return commands.Exists(command => command.Operator == "|") ? lines.Find(FailureSummary().IsMatch) : null;
+    }
 
-        // A file that the line names twice is the log of its own command.
-        bool ReadsFile(ShellCommand command) =>
+    // A file that the line names twice is the log of its own command.
+    private bool ReadsFile(List<ShellCommand> commands) =>
+        commands.Exists(command =>
             command
                 is {
                     Operator: not ("|" or "|&"),
@@ -78,34 +136,8 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
                 }
             && !command.Words.Any(word => word is "status" or "--stat" or "--oneline" || (word == "-i" && command.Program == "sed"))
             && Text.AsSpan().Count(file) < 2
-            && (command.Operator == "&&" || Path.GetExtension(file) is ".md" or ".rst" || commands[^1] == commands.FindLast(other => !other.IsRoutine));
-    }
-
-    /// <summary>
-    /// Returns whether this call retries an earlier call. It must run the same program or a variant, such as <c>python3</c> for <c>python</c>, and repeat
-    /// more than half of the earlier call's words, in any order.
-    /// </summary>
-    public bool Retries(ToolAttempt earlier)
-    {
-        if (earlier.Main is not { } main || !IsShell)
-        {
-            return this == earlier;
-        }
-
-        // "npm run lint" does not retry "npm run build", but "make -j1" retries "make -j8".
-        var words = main.Words.Skip(1).Where(word => !word.StartsWith('-') && word is not ("run" or "exec" or "compose")).Distinct().ToList();
-        return Commands.Exists(command =>
-            !command.IsRoutine
-            && command.GetArguments(name => IsVariant(name, main.Program) || IsVariant(main.Program, name)) is { } arguments
-            && (
-                words.Count > 0
-                    ? 2 * (1 + words.Intersect(arguments).Count()) > 1 + words.Count
-                    : arguments is not ["clean" or "install" or "init" or "setup" or "deps", ..]
-            )
+            && (command.Operator == "&&" || Path.GetExtension(file) is ".md" or ".rst" || commands[^1] == commands.FindLast(other => !other.IsRoutine))
         );
-
-        static bool IsVariant(string longer, string shorter) => longer.Length < 2 * shorter.Length && longer.Contains(shorter, StringComparison.Ordinal);
-    }
 
     // Finds the output of commands such as "echo rc=$?".
     private List<string> RemoveEchoedExitCodes(List<string> lines)
@@ -147,7 +179,7 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
               |.*(?:\ \*\*\*\ |\ not\ found$|command\ not\ found|No\ such\ file\ or\ directory
                 |(?i:permission\ denied|connection\ refused|build\ fail(?:ed|ure))|undefined\ reference
                 |No\ module\ named|Segmentation\ fault|\ panicked\ at\ |\.go:\d+:\d+:\ 
-                |(?<![\w.:])[1-9]\d*\ (?:failed|failing|failures?|errors?)\b(?!\ \w+ing)|\bFailed:\ +[1-9]))
+                |(?<![\w.:])[1-9]\d*\ (?:fail$|failed|failing|failures?|errors?)\b(?!\ \w+ing)|\bFailed:\ +[1-9]))
             """,
         RegexOptions.IgnorePatternWhitespace
     )]
@@ -156,13 +188,25 @@ internal sealed partial record ToolAttempt(string Text, bool IsShell)
     [GeneratedRegex(@"^(?:\S*sh|\(eval\)|fatal|error):|^Error (?:response )?from |^Cannot connect |^permission denied |^HTTP \d{3}")]
     private static partial Regex OwnError();
 
+    [GeneratedRegex(
+        @"^(?:[\w-]+: )?(?:unknown|unrecognized|invalid|illegal) (?:\w+ )?(?:flag|option|command|field)\b|^accepts .* arg\(s\)",
+        RegexOptions.IgnoreCase
+    )]
+    private static partial Regex UsageError();
+
+    [GeneratedRegex(@"^(?:(?:hint|help|usage):|(?:see|try|run) .*help\b)", RegexOptions.IgnoreCase)]
+    private static partial Regex Advice();
+
+    [GeneratedRegex(@"^(?:(?:multi|notebook)?edit|write(?:_file)?|replace|create|apply_patch|(?:sed|perl) -p?i)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Editor();
+
     // Playwright and Jest count passes after failures, and a later test project can pass.
-    [GeneratedRegex(@"^(?:(?:Test (?:Suites|Files)|Tests):? +)?[1-9]\d* failed(?:$|,| [|(])|^Failed! |^test result: FAILED")]
+    [GeneratedRegex(@"^(?:(?:Test (?:Suites|Files)|Tests):? +)?[1-9]\d* failed(?:$|,| [|(])|^[1-9]\d* fail$|^Failed! |^test result: FAILED")]
     private static partial Regex FailureSummary();
 
     // Passing tests can log errors before their summary.
     [GeneratedRegex(
-        @"^(?!.*\b[1-9]\d* (?:fail|error))(?:OK$|Passed!|.*(?:\b\d+ pass(?:ed|ing)\b|\b0 failures|# fail 0|Build succeeded|BUILD SUCCESS"
+        @"^(?!.*\b[1-9]\d* (?:fail|error))(?:OK$|0 fail$|Passed!|.*(?:\b\d+ pass(?:ed|ing)\b|\b0 failures|# fail 0|Build succeeded|BUILD SUCCESS"
             + @"|Successfully installed))"
     )]
     private static partial Regex SuccessLine();

@@ -1,9 +1,9 @@
 using System.Text;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Money;
-using Hyperspace.Contracts.Records;
 using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
@@ -26,6 +26,9 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     private readonly HashSet<string> _writtenIds = new(StringComparer.Ordinal);
     private readonly HashSet<string> _pricedIds = new(StringComparer.Ordinal);
     private bool _isIncomplete;
+
+    /// <summary>The moment at which the lessons are delivered.</summary>
+    public string Occasion { get; init; } = DeliveryOccasions.Request;
 
     /// <summary>The lessons that were loaded for this answer.</summary>
     public IReadOnlyList<ToolLesson> Lessons => _lessons;
@@ -165,7 +168,8 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
         {
             _writtenIds.UnionWith(items.Select(item => item.Id));
             run.MarkShown(items.Select(item => item.Id));
-            items.ForEach(item => caller.Lessons.Outcomes.Record(item.Id, OutcomeResult.Used, caller.Scope, TokenCounter.Count(LessonText.Format(item))));
+            var task = new ObservedSession(caller.Scope, run.TaskId.ToString(), IsTask: true);
+            items.ForEach(item => caller.Lessons.Outcomes.RecordDelivery(item.Id, task, Occasion, TokenCounter.Count(LessonText.Format(item))));
         }
     }
 

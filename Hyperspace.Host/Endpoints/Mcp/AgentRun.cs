@@ -45,8 +45,8 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
     /// <summary>The peer's API.</summary>
     public IHyperspaceApi Api => api;
 
-    /// <summary>The lessons that were shown for the current task's failed calls.</summary>
-    public LessonWatch Watch { get; private set; } = new();
+    /// <summary>A random ID of the current task, under which its errors and lessons are counted.</summary>
+    public Guid TaskId { get; private set; } = Guid.NewGuid();
 
     /// <summary>The agent's description of its current task, or null if there is none.</summary>
     public string? Task { get; private set; }
@@ -180,7 +180,7 @@ internal sealed class AgentRun(string id, decimal budget, IHyperspaceApi api, Ti
         {
             _hasTaskBegun = true;
             _ratedIds.Clear();
-            Watch = new();
+            TaskId = Guid.NewGuid();
         }
     }
 

@@ -1,5 +1,5 @@
 using Hyperspace.Actors.Common;
-using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Client.Api;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
@@ -22,7 +22,7 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
     /// </summary>
     public async Task<string> DescribeSuccessAsync(CancellationToken cancellationToken)
     {
-        Observe(error: null, []);
+        await RecordAsync(error: null, cancellationToken);
         var version = await caller.Lessons.GetVersionAsync(cancellationToken);
         if (run.GetCheckedVersion(toolId) == version)
         {
@@ -44,19 +44,16 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
     /// </summary>
     public async Task<string> DescribeFailureAsync(string error, CancellationToken cancellationToken)
     {
+        // A stranger's error text is never stored.
+        var named = $"{ToolMentionParser.GetName(toolId)}: {error}";
+        await RecordAsync(caller.Directory.IsStrangerTool(toolId) ? null : ErrorSignature.From(named), cancellationToken);
+
         var search = run.GetSearch(toolId);
-        var writer = new AdviceWriter(caller, run, search?.MaxPrice);
-        var matches = await caller.Lessons.SearchAsync(error, RecallModes.Failure, cancellationToken);
+        var writer = new AdviceWriter(caller, run, search?.MaxPrice) { Occasion = DeliveryOccasions.Failure };
+        var matches = await caller.Lessons.SearchAsync(named, RecallModes.Failure, cancellationToken);
         await writer.LoadAsync([toolId], matches, cancellationToken);
         var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
-
-        // A generated lesson describes a failure without explaining it.
-        Observe(LessonOutcomes.NormalizeError(error), matches.Where(lesson => !lesson.Item.Lesson!.Generated));
-        if (about.Union(matches).All(lesson => lesson.Item.Lesson!.Generated) && !caller.Directory.IsStrangerTool(toolId))
-        {
-            caller.Lessons.Outcomes.RecordUnexplained($"{ToolMentionParser.GetName(toolId)}: {error}", caller.Scope);
-        }
 
         // The agent's own search is left out: it may cover several tasks, and would then suggest a tool for another task.
         var query = Truncation.ToBytes(
@@ -77,8 +74,8 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
         return writer.Complete();
     }
 
-    private void Observe(string? error, IEnumerable<ToolLesson> matches) =>
-        run.Watch.Observe(toolId, error, matches).ForEach(outcome => caller.Lessons.Outcomes.Record(outcome.LessonId, outcome.Result, caller.Scope));
+    private Task RecordAsync(ErrorSignature? error, CancellationToken cancellationToken) =>
+        caller.Lessons.Outcomes.RecordCallAsync(new(caller.Scope, run.TaskId.ToString(), IsTask: true), error, cancellationToken);
 
     private static void WriteTool(AdviceWriter writer, string heading, IEnumerable<string> candidates)
     {

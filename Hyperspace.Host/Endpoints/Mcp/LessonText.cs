@@ -83,7 +83,6 @@ internal static class LessonText
     {
         var ratings = item.Lesson?.Ratings ?? [];
         var (helpful, wrong) = (ratings.Sum(rating => (decimal)rating.Helpful), ratings.Sum(rating => (decimal)rating.Wrong));
-        var fixes = item.Lesson?.Evidence?.Fixed ?? 0;
         string?[] details =
         [
             $"by {ToLabel(item.AuthorName ?? item.Author)}",
@@ -96,7 +95,6 @@ internal static class LessonText
             FormatCount("confirmed", item.Confirmations),
             FormatCount("helped", helpful),
             FormatCount("wrong", wrong),
-            FormatCount("a fix followed", fixes),
             item.Lesson is { ToolChanged: true } ? "its tool has changed since" : null,
         ];
         return details.OfType<string>();

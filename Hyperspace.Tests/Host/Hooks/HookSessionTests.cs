@@ -1,5 +1,4 @@
 using System.Globalization;
-using Hyperspace.Contracts.Records;
 using Hyperspace.Host.Endpoints.Hooks;
 
 namespace Hyperspace.Tests.Host.Hooks;
@@ -10,46 +9,41 @@ public class HookSessionTests
     private HookSession _session = new();
 
     [Theory]
-    [InlineData("npm test", "npm test", true)]
-    [InlineData("cc -lzstd main.o -o app", "cd /src/app && CC=\"ccache cc\" /usr/bin/cc main.o -lzstd -o app", true)]
-    [InlineData("python build.py", "python3 build.py", true)]
-    [InlineData("npm install", "pnpm install --frozen-lockfile", true)]
-    [InlineData("pytest tests", "TZ=UTC poetry run pytest -x tests", true)]
-    [InlineData("pytest", "pip install pytest", false)]
-    [InlineData("npm run build", "npm run lint", false)]
-    [InlineData("make", "make clean", false)]
-    [InlineData("npm test", "npm install", false)]
-    [InlineData("npm test 2>&1 | tail -n 20", "npm install 2>&1 | tail -n 20", false)]
-    [InlineData("cd app && make", "cd app && ls", false)]
-    [InlineData("go build", "cargo build", false)]
-    [InlineData("grep -r Price src", "grep -ri Price src", false)]
-    public void Lesson_is_requested_only_when_a_success_retries_the_failed_command(string failed, string succeeded, bool isRequested)
+    [InlineData("python -m pytest", "/usr/bin/python: No module named pytest", "PATH: No module named pytest")]
+    [InlineData("gh pr diff 88 --stat", "unknown flag: --stat\n\nUsage: gh pr diff\n  -w, --web  Open it", "unknown flag: --stat")]
+    [InlineData("python x.py", "(eval):1: command not found: python", "python: command not found")]
+    [InlineData("python x.py", "/bin/bash: line 12: python: command not found", "python: command not found")]
+    [InlineData("bun run seed", "error: script \"seed\" exited with code 1\nError: lock 3fa9c01d is held for 12 s", "Error: lock N is held for N s")]
+    [InlineData("git add out", "These paths are ignored:\nout\nhint: Use -f to add them.", "These paths are ignored:")]
+    [InlineData("go build", "./main.go:5:2: \"os\" imported and not used", null)]
+    [InlineData("node a.js", "TypeError: x is not a function", null)]
+    [InlineData("pytest", "E  AssertionError: totals differ", null)]
+    [InlineData("git add a", "fatal: pathspec 'a' did not match any files", null)]
+    [InlineData("git push", "Hook PreToolUse:Bash denied this tool", null)]
+    [InlineData("make", "make: *** [all] Error 1", null)]
+    public void Only_an_error_that_can_outlast_the_session_has_a_signature(string command, string output, string? signature) =>
+        Assert.Equal(signature, Fail(command, output).Errors.Latest?.Text);
+
+    [Theory]
+    [InlineData(true, "uv run pytest")]
+    [InlineData(true, "gh pr diff 88 --name-only")]
+    [InlineData(true, "ls", "cat a", "cat b", "cat c", "make")]
+    [InlineData(false, "ls", "cat a", "cat b", "cat c", "cat d", "make")]
+    [InlineData(false, "cat pyproject.toml")]
+    [InlineData(false, "sed -i s/a/b/ setup.py", "pytest")]
+    [InlineData(false, "make", "make")]
+    public void Error_is_passed_by_the_first_command_that_is_no_reader_within_five_calls_and_before_an_edit(bool isPassed, params string[] commands)
     {
-        Assert.Null(Fail(failed).Request);
-        Assert.Equal(isRequested, Succeed(succeeded).Request is not null);
+        Fail("python -m pytest", "No module named pytest");
+        Assert.Equal(isPassed, commands.Select(Succeed).ToList()[^1].Errors.Passed.Count == 1);
     }
 
     [Fact]
-    public void Lesson_is_requested_once_per_prompt_and_once_per_command()
+    public void Error_is_forgotten_after_a_report()
     {
-        Assert.True(FailAndFix("make"));
-        Assert.Null(Succeed("make").Request);
-        Assert.False(FailAndFix("terraform apply"));
-
-        Observe(new HookEvent.PromptSubmitted("Next task."));
-        Assert.False(FailAndFix("make"));
-        Assert.True(FailAndFix("helm upgrade"));
-    }
-
-    [Fact]
-    public void Lesson_is_not_requested_after_a_report()
-    {
-        Fail("make");
+        Fail("pytest", "No module named pytest");
         Observe(new HookEvent.LessonsReceived([], IsReport: true));
-        Assert.False(FailAndFix("helm upgrade"));
-
-        Observe(new HookEvent.PromptSubmitted("Next task."));
-        Assert.Null(Succeed("make").Request);
+        Assert.Empty(Succeed("uv run pytest").Errors.Passed);
     }
 
     [Fact]
@@ -61,18 +55,10 @@ public class HookSessionTests
     }
 
     [Fact]
-    public void Oldest_lessons_and_failures_are_evicted_at_the_limits()
+    public void Oldest_lessons_are_evicted_at_the_limit()
     {
         Show([.. Enumerable.Range(0, HookLimits.MaxShownLessons + 1)]);
         Assert.Equal(["0"], Show(0, 1));
-
-        foreach (var index in Enumerable.Range(0, HookLimits.MaxFailures + 1))
-        {
-            Fail($"make target{index}");
-        }
-
-        Assert.Null(Succeed("make target0").Request);
-        Assert.NotNull(Succeed("make target1").Request);
     }
 
     [Fact]
@@ -90,12 +76,12 @@ public class HookSessionTests
     }
 
     [Fact]
-    public void Query_remains_until_it_is_answered_and_its_lesson_gets_the_result_of_the_retry()
+    public void Query_remains_until_it_is_answered_and_an_explained_error_is_forgotten()
     {
-        Fail("make");
+        Fail("make", "error: no zstd here");
         _session = _session.Answer(Assert.Single(Succeed("ls").Queries), ["a"]);
-        _session = Fail("make").Answer(Assert.Single(_session.Queries), ["b"]);
-        Assert.Equal([new(OutcomeResult.Failed, "a"), new LessonObservation(OutcomeResult.Succeeded, "b")], Succeed("make").Observations);
+        Assert.Empty(_session.Queries);
+        Assert.Empty(Succeed("make").Errors.Passed);
     }
 
     [Theory]
@@ -104,6 +90,8 @@ public class HookSessionTests
     [InlineData("tsc > out.log 2>&1; cat out.log", "a.ts(1,1): error TS2339: No x.", "a.ts(1,1): error TS2339: No x.")]
     [InlineData("pytest || true", "== 1 failed, 3 passed ==", "== 1 failed, 3 passed ==")]
     [InlineData("npm test | tail", "Error: expected\nTests: 9 passed", null)]
+    [InlineData("bun test", "error: expected by a test\n1219 pass\n0 fail\nRan 1219 tests", null)]
+    [InlineData("bun test | tail", "1219 pass\n2 fail", "2 fail")]
     [InlineData("make; echo $?", "cc errors.c\n0 errors\n0", null)]
     [InlineData("cat build.log | tail", "fatal error: zlib.h", null)]
     [InlineData("git show HEAD", "fatal error: zlib.h", null)]
@@ -120,23 +108,10 @@ public class HookSessionTests
         Assert.Equal(error, ToolAttempt.FromCommand(command).FindError(output, isError: false));
 
     [Fact]
-    public void Lesson_is_requested_for_a_correction_but_not_for_the_next_one()
-    {
-        string[] prompts = ["Add a page. Never mind the style.", "that did not work", "No, we use pnpm here.", "Never commit to main."];
-        Assert.Equal([false, false, true, false], prompts.Select(prompt => Observe(new HookEvent.PromptSubmitted(prompt)).Request is not null).ToList());
-    }
-
-    [Fact]
     public void Reader_that_exits_with_one_is_searched_only_for_its_own_complaint()
     {
         Assert.Empty(Fail("cat FAQ.md; grep zstd Makefile", "fatal error: zlib.h").Queries);
         Assert.Equal("cat: .env: No such file", Assert.Single(Fail("cat FAQ.md .env", "fatal error: zlib.h\ncat: .env: No such file").Queries).Text);
-    }
-
-    private bool FailAndFix(string command)
-    {
-        Fail(command);
-        return Succeed(command).Request is not null;
     }
 
     private HookSession Fail(string command, string error = "failed") => Observe(new HookEvent.ToolFinished(ToolAttempt.FromCommand(command), error, true));
@@ -149,7 +124,7 @@ public class HookSessionTests
     {
         var ids = numbers.Select(number => number.ToString(CultureInfo.InvariantCulture));
         var unseen = ids.Distinct().Where(id => !_session.HasSeen(id)).ToList();
-        unseen.ForEach(id => _session = _session.Show(id, 0));
+        unseen.ForEach(id => _session = _session.Show(id, 0, "prompt"));
         return unseen;
     }
 }

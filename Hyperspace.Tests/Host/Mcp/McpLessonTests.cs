@@ -206,13 +206,14 @@ public sealed partial class McpLessonTests : RealTimeTest
         var tool = await RegisterAsync(peer, backend, "x.refund_order", "Pays money back.");
         await using var agent = await ConnectAsync(peer);
         await WorkAsync(failures: 2);
+        await WorkAsync(failures: 1);
         Assert.Equal(2, Assert.Single((await SendAsync(peer, new LessonsStats())).Failures).Count);
 
         var id = (await SendAsync(peer, new LessonsAdd(Advice))).Id;
         await WorkAsync(failures: 1);
         await WorkAsync(failures: 5);
         var seen = (await SendAsync(peer, new LessonsGet(id))).Evidence!;
-        Assert.Equal((6, 1, 1, true), (seen.Shown, seen.Fixed, seen.Failed, seen.Tokens > 0));
+        Assert.Equal((6, 1, true), (seen.Shown, seen.Recurred, seen.Tokens > 0));
 
         var reply = await CallAsync(agent, "report_outcome", new { lessons = new[] { Advice.Replace("send", "never send", StringComparison.Ordinal) } });
         Assert.Contains($"It may contradict lesson {id[..8]}: {Advice}", reply, StringComparison.Ordinal);

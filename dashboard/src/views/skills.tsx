@@ -95,7 +95,7 @@ export function Skills() {
                       {skill.status !== 'current' && <span class="status quiet">{skill.status}</span>}
                       {skill.folders.length > 0 && <span class="status quiet">installed</span>}
                       {skill.number > 0 && <><span>v{skill.number} <code>{skill.version.slice(0, 12)}</code></span><Peer id={skill.author} /></>}
-                      {skill.evidence.shown > 0 && <span>read {skill.evidence.shown}×, helped {skill.evidence.fixed}×, wrong {skill.evidence.failed}×</span>}
+                      {skill.evidence.shown > 0 && <span>read {skill.evidence.shown}×, helped {skill.evidence.helped}×, wrong {skill.evidence.failed}×</span>}
                     </small>
                     {skill.warnings.map(warning => <p key={warning} class="muted">Warning: {warning}</p>)}
                   </div>

@@ -1,0 +1,68 @@
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+
+namespace Hyperspace.Actors.Learning.Observations;
+
+/// <summary>Finds error messages in a lesson, word for word. Case, punctuation, paths and numbers are ignored.</summary>
+internal sealed partial class LessonQuotes
+{
+    private const int MinQuotedWords = 3;
+    private const int MinUnquotedWords = 4;
+
+    // Every delivery compares a lesson with all stored signatures.
+    private static readonly ConditionalWeakTable<string, Message> Messages = [];
+
+    private readonly string _words;
+    private readonly List<string> _quotes;
+
+    /// <summary>Reads a lesson's text.</summary>
+    public LessonQuotes(string text)
+    {
+        _words = ToWords(text);
+        _quotes = [.. Quote().Matches(text).Select(quote => ToWords(quote.Value)).Where(words => CountWords(words) >= MinQuotedWords)];
+    }
+
+    /// <summary>Returns whether the lesson holds a whole line, or the message after the line's prefixes, with or without quotation marks.</summary>
+    public bool Holds(string line) => Messages.GetValue(line, Parse).Endings.Exists(ending => _words.Contains(ending, StringComparison.Ordinal));
+
+    /// <summary>Returns whether the lesson holds a line, or has a part of it in quotation marks.</summary>
+    public bool Quotes(string line) => Holds(line) || _quotes.Exists(quote => Messages.GetValue(line, Parse).Words.Contains(quote, StringComparison.Ordinal));
+
+    private static Message Parse(string line)
+    {
+        var words = ToWords(line);
+        var endings = CountWords(words) >= MinQuotedWords ? new List<string> { words } : [];
+
+        // The operating system's messages end the errors of unrelated programs.
+        if (!SystemMessage().IsMatch(words))
+        {
+            var parts = line.Split(": ");
+            endings.AddRange(parts.Select((_, i) => ToWords(string.Join(": ", parts[i..]))).Skip(1).Where(ending => CountWords(ending) >= MinUnquotedWords));
+        }
+
+        return new(words, endings);
+    }
+
+    // The spaces at both ends make a substring a sequence of whole words.
+    private static string ToWords(string text)
+    {
+        var words = Word().Matches(Placeholder().Replace(ErrorSignature.Normalize(text), " "));
+        return $" {string.Join(' ', words.Select(word => word.Value))} ".ToLowerInvariant();
+    }
+
+    private static int CountWords(string words) => words.AsSpan().Count(' ') - 1;
+
+    [GeneratedRegex(@"""[^""]+""|“[^”]+”|`[^`]+`|(?<!\w)'[^']+'(?!\w)")]
+    private static partial Regex Quote();
+
+    [GeneratedRegex(@"\b(?:PATH|N)\b|\[redacted:[\w-]+\]|<\w+>")]
+    private static partial Regex Placeholder();
+
+    [GeneratedRegex(" (?:no such file or directory|connection reset by peer) $")]
+    private static partial Regex SystemMessage();
+
+    [GeneratedRegex(@"[\p{L}\p{N}]+")]
+    private static partial Regex Word();
+
+    private sealed record Message(string Words, List<string> Endings);
+}
