@@ -33,7 +33,8 @@ internal readonly record struct AbiValue(byte[] Encoded, bool IsDynamic)
     /// <summary>Encodes a tuple.</summary>
     public static AbiValue Tuple(params AbiValue[] members)
     {
-        var (head, tail) = (new List<byte>(), new List<byte>());
+        var head = new List<byte>();
+        var tail = new List<byte>();
         var headSize = members.Sum(member => member.IsDynamic ? Word : member.Encoded.Length);
         foreach (var member in members)
         {

@@ -49,13 +49,13 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
     /// <summary>Converts the transaction request and its progress to the form that is returned to callers.</summary>
     public ChainIntentView ToView()
     {
-        var status = Executed is { } executed
-            ? executed.Succeeded
-                ? ChainIntentStatus.Confirmed
-                : ChainIntentStatus.Reverted
-            : RejectionReason is not null
-                ? ChainIntentStatus.Rejected
-                : ChainIntentStatus.Pending;
+        var status = Executed switch
+        {
+            { Succeeded: true } => ChainIntentStatus.Confirmed,
+            not null => ChainIntentStatus.Reverted,
+            null when RejectionReason is not null => ChainIntentStatus.Rejected,
+            null => ChainIntentStatus.Pending,
+        };
         var hash = Executed?.Hash ?? (Signed.IsEmpty ? (ReadOnlyMemory<byte>?)null : Signed[^1].Hash);
         return new ChainIntentView(
             Id,
@@ -65,9 +65,12 @@ internal sealed record ChainIntent(ChainEvents.Submitted TransactionRequest)
             Executed?.BlockNumber,
             Executed?.GasUsed,
             Executed?.FeeWei.ToString(CultureInfo.InvariantCulture),
-            status == ChainIntentStatus.Reverted
-                ? "The contract reverted the transaction."
-                : RejectionReason ?? (status == ChainIntentStatus.Pending ? Error : null)
+            status switch
+            {
+                ChainIntentStatus.Reverted => "The contract reverted the transaction.",
+                ChainIntentStatus.Pending => Error,
+                _ => RejectionReason,
+            }
         );
     }
 }

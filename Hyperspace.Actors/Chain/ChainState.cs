@@ -98,7 +98,12 @@ internal sealed record ChainState
     {
         var open = Open.Select(id => Intents[id]).Where(i => i.TransactionRequest.ChainId == chainId).ToList();
         var inFlight = open.Where(i => i.IsInFlight).ToList();
-        return open.Count == 0 ? null : new ChainQuery(chainId, inFlight, inFlight.Count < ChainLimits.MaxInFlight ? open.Find(i => i.IsQueued) : null);
+        if (open.Count == 0)
+        {
+            return null;
+        }
+
+        return new ChainQuery(chainId, inFlight, inFlight.Count < ChainLimits.MaxInFlight ? open.Find(i => i.IsQueued) : null);
     }
 
     /// <summary>
@@ -208,7 +213,8 @@ internal sealed record ChainState
         ).Intents;
         if (final.Count > ChainLimits.MaxFinalTransactions)
         {
-            (intents, final) = (intents.Remove(final[0]), final.RemoveAt(0));
+            intents = intents.Remove(final[0]);
+            final = final.RemoveAt(0);
         }
 
         return this with

@@ -32,10 +32,12 @@ internal sealed class ConfirmedBlocks(ChainOptions chain, IEvmNode node, IEvmNod
 
         // The servers behind one URL often differ by a block or two, so a head that is slightly lower than before is not an error.
         var number = Math.Max(height - Math.Min(height, (ulong)chain.Confirmations), known?.Number ?? 0);
-        var block =
-            number == head.Number ? head
-            : number == known?.Number ? known
-            : await GetBlockAsync(node, RpcValue.Format(number), cancellationToken);
+        var block = head;
+        if (number != head.Number)
+        {
+            block = number == known?.Number ? known : await GetBlockAsync(node, RpcValue.Format(number), cancellationToken);
+        }
+
         if (second is not null && block != known && block != await GetBlockAsync(second, RpcValue.Format(number), cancellationToken))
         {
             throw Disagreement(number);

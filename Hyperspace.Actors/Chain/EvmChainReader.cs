@@ -45,10 +45,18 @@ internal sealed class EvmChainReader(ChainOptions options, IEvmNode node) : ICha
         await node.Confirmed.GetAsync(cancellationToken);
         var returnData = await node.TryCallAsync(escrow, Abi.GetSelector("eip712Domain()"), cancellationToken);
         var address = Hex.Checksummed(escrow.Span);
-        return returnData.Length == 0 ? $"Chain {options.ChainId} ({options.Name}) has no escrow contract at {address}. Check the chain and its RPC URL."
-            : IsDomain(returnData, domainName, escrow.Span) ? null
-            : $"The contract at {address} on chain {options.ChainId} ({options.Name}) does not report the EIP-712 domain '{domainName}', version 1, for that "
-                + "chain and address. Check the address and the RPC URL.";
+        if (returnData.Length == 0)
+        {
+            return $"Chain {options.ChainId} ({options.Name}) has no escrow contract at {address}. Check the chain and its RPC URL.";
+        }
+
+        if (IsDomain(returnData, domainName, escrow.Span))
+        {
+            return null;
+        }
+
+        return $"The contract at {address} on chain {options.ChainId} ({options.Name}) does not report the EIP-712 domain '{domainName}', version 1, for that "
+            + "chain and address. Check the address and the RPC URL.";
     }
 
     private BigInteger ReadBalance(byte[] returnData) =>

@@ -70,12 +70,25 @@ internal sealed class EvmChains(PeerOptions options) : IChains, IEvmNodes, IChai
     private static (ulong, string, string?, int) GetNodeSettings(ChainOptions chain) =>
         (chain.ChainId, chain.RpcUrl.OriginalString, chain.SecondRpcUrl?.OriginalString, chain.Confirmations);
 
-    private static string? DescribeRemoval(ChainOptions old, ChainOptions? next) =>
-        next is null ? $"chain {old.Name}"
-        : !IsRetained(old.Token.Address, next.Token.Address) || old.Token.Currency != next.Token.Currency ? $"the token of {old.Name}"
-        : !IsRetained(old.Escrow, next.Escrow) || !IsRetained(old.LegacyEscrow, next.LegacyEscrow) || (old.UsesBatchEscrow && !next.UsesBatchEscrow)
-            ? $"an escrow of {old.Name}"
-        : null;
+    private static string? DescribeRemoval(ChainOptions old, ChainOptions? next)
+    {
+        if (next is null)
+        {
+            return $"chain {old.Name}";
+        }
+
+        if (!IsRetained(old.Token.Address, next.Token.Address) || old.Token.Currency != next.Token.Currency)
+        {
+            return $"the token of {old.Name}";
+        }
+
+        if (!IsRetained(old.Escrow, next.Escrow) || !IsRetained(old.LegacyEscrow, next.LegacyEscrow) || (old.UsesBatchEscrow && !next.UsesBatchEscrow))
+        {
+            return $"an escrow of {old.Name}";
+        }
+
+        return null;
+    }
 
     private static bool IsRetained(ReadOnlyMemory<byte>? old, ReadOnlyMemory<byte>? next) =>
         old is not { } address || address.Span.SequenceEqual(next.GetValueOrDefault().Span);

@@ -56,9 +56,12 @@ internal static class FacilitatorClient
         var kind = (body?["kinds"] as JsonArray)
             ?.OfType<JsonObject>()
             .FirstOrDefault(kind => GetString(kind, "scheme") == scheme && GetString(kind, "network") == $"eip155:{chainId}");
-        return kind is null
-            ? (null, body?["kinds"] is null ? failure.Error : $"The facilitator does not support {scheme} on chain {chainId}.")
-            : (kind["extra"] as JsonObject ?? [], null);
+        if (kind is not null)
+        {
+            return (kind["extra"] as JsonObject ?? [], null);
+        }
+
+        return (null, body?["kinds"] is null ? failure.Error : $"The facilitator does not support {scheme} on chain {chainId}.");
     }
 
     private static async Task<FacilitatorReply> PostAsync(

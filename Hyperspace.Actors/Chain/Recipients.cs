@@ -18,10 +18,22 @@ public static class Recipients
     public static string? Validate(ChainOptions chain, ReadOnlyMemory<byte> address)
     {
         ArgumentNullException.ThrowIfNull(chain);
-        return !address.Span.ContainsAnyExcept((byte)0) ? "is the zero address"
-            : Is(chain.Token.Address) || KnownChains.All.Any(known => Is(known.Token?.Address)) ? "is a token contract"
-            : Is(chain.Escrow) || Is(chain.LegacyEscrow) || X402Contracts.Any(contract => Is(contract)) ? "is an escrow contract"
-            : null;
+        if (!address.Span.ContainsAnyExcept((byte)0))
+        {
+            return "is the zero address";
+        }
+
+        if (Is(chain.Token.Address) || KnownChains.All.Any(known => Is(known.Token?.Address)))
+        {
+            return "is a token contract";
+        }
+
+        if (Is(chain.Escrow) || Is(chain.LegacyEscrow) || X402Contracts.Any(contract => Is(contract)))
+        {
+            return "is an escrow contract";
+        }
+
+        return null;
 
         bool Is(ReadOnlyMemory<byte>? contract) => address.Span.SequenceEqual(contract.GetValueOrDefault().Span);
     }

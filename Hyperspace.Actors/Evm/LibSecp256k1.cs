@@ -18,21 +18,7 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
     private const int RecoverableSize = 65;
     private const int PointSize = 65;
 
-    private static readonly string[] LibraryNames =
-        OperatingSystem.IsWindows()
-            ?
-            [
-                "libsecp256k1-6.dll",
-                "libsecp256k1-5.dll",
-                "libsecp256k1-2.dll",
-                "libsecp256k1-1.dll",
-                "libsecp256k1-0.dll",
-                "libsecp256k1.dll",
-                "secp256k1.dll",
-            ]
-        : OperatingSystem.IsMacOS()
-            ? ["libsecp256k1.6.dylib", "libsecp256k1.5.dylib", "libsecp256k1.2.dylib", "libsecp256k1.1.dylib", "libsecp256k1.0.dylib", "libsecp256k1.dylib"]
-        : ["libsecp256k1.so.6", "libsecp256k1.so.5", "libsecp256k1.so.2", "libsecp256k1.so.1", "libsecp256k1.so.0", "libsecp256k1.so"];
+    private static readonly string[] LibraryNames = GetLibraryNames();
 
     private static readonly string[] RequiredExports =
     [
@@ -45,6 +31,22 @@ internal sealed unsafe partial class LibSecp256k1 : ISecp256k1
         "secp256k1_ecdsa_recoverable_signature_parse_compact",
         "secp256k1_ecdsa_recoverable_signature_serialize_compact",
     ];
+
+    private static string[] GetLibraryNames()
+    {
+        int[] versions = [6, 5, 2, 1, 0];
+        if (OperatingSystem.IsWindows())
+        {
+            return [.. versions.Select(version => $"libsecp256k1-{version}.dll"), "libsecp256k1.dll", "secp256k1.dll"];
+        }
+
+        if (OperatingSystem.IsMacOS())
+        {
+            return [.. versions.Select(version => $"libsecp256k1.{version}.dylib"), "libsecp256k1.dylib"];
+        }
+
+        return [.. versions.Select(version => $"libsecp256k1.so.{version}"), "libsecp256k1.so"];
+    }
 
     private readonly IntPtr _context;
 

@@ -19,7 +19,8 @@ internal static class TypedDataTypes
     /// <param name="length">The fixed length, or null for a dynamic array.</param>
     public static bool TryParseArray(string type, out string item, out int? length)
     {
-        (item, length) = (type, null);
+        item = type;
+        length = null;
         var open = type.LastIndexOf('[');
         if (open < 1 || !type.EndsWith(']'))
         {

@@ -43,7 +43,8 @@ public static class TypedDataVectors
             throw new FormatException(NameSuggestions.Validate([misspelled], kinds, "member"));
         }
 
-        var (passed, failures) = (0, new List<Failure>());
+        var passed = 0;
+        var failures = new List<Failure>();
         foreach (var (kind, check) in kinds.Zip<string, Func<JsonElement, ISecp256k1, string?>>([CheckVector, CheckMalleability, CheckMustReject]))
         {
             foreach (var (row, index) in GetRows(file, kind).Select((row, index) => (row, index)))
@@ -76,7 +77,8 @@ public static class TypedDataVectors
 
     private static string? CheckVector(JsonElement row, ISecp256k1 library)
     {
-        var (digest, expected) = (TypedDataJson.Digest(row), Hex.Parse(TypedDataJson.GetString(row, "digest")));
+        var digest = TypedDataJson.Digest(row);
+        var expected = Hex.Parse(TypedDataJson.GetString(row, "digest"));
         if (!digest.AsSpan().SequenceEqual(expected))
         {
             return $"Digest mismatch: the computed digest is {Hex.Encode(digest)}.";
@@ -88,11 +90,24 @@ public static class TypedDataVectors
             return "The private key is invalid.";
         }
 
-        var (address, signature) = (Hex.Parse(TypedDataJson.GetString(row, "address")), Hex.Parse(TypedDataJson.GetString(row, "signature")));
-        return !library.GetAddress(privateKey).AsSpan().SequenceEqual(address) ? "The address does not match the private key."
-            : !library.Sign(privateKey, digest).AsSpan().SequenceEqual(signature) ? "Signing with the private key produces a different signature."
-            : !library.IsSignedBy(address, digest, signature) ? "The address recovered from the signature does not match the expected address."
-            : null;
+        var address = Hex.Parse(TypedDataJson.GetString(row, "address"));
+        var signature = Hex.Parse(TypedDataJson.GetString(row, "signature"));
+        if (!library.GetAddress(privateKey).AsSpan().SequenceEqual(address))
+        {
+            return "The address does not match the private key.";
+        }
+
+        if (!library.Sign(privateKey, digest).AsSpan().SequenceEqual(signature))
+        {
+            return "Signing with the private key produces a different signature.";
+        }
+
+        if (!library.IsSignedBy(address, digest, signature))
+        {
+            return "The address recovered from the signature does not match the expected address.";
+        }
+
+        return null;
     }
 
     private static string? CheckMalleability(JsonElement row, ISecp256k1 library)
@@ -101,7 +116,8 @@ public static class TypedDataVectors
             row.TryGetProperty("strictAccept", out var strict) && strict.ValueKind is JsonValueKind.True or JsonValueKind.False
                 ? strict.GetBoolean()
                 : throw new FormatException("'strictAccept' must be true or false.");
-        var (digest, signer) = (Hex.Parse(TypedDataJson.GetString(row, "digest")), Hex.Parse(TypedDataJson.GetString(row, "signer")));
+        var digest = Hex.Parse(TypedDataJson.GetString(row, "digest"));
+        var signer = Hex.Parse(TypedDataJson.GetString(row, "signer"));
         if (digest.Length != Secp256k1.DigestSize || signer.Length != Secp256k1.AddressSize)
         {
             throw new FormatException("The digest must be 32 bytes, and the signer's address must be 20 bytes.");
@@ -109,9 +125,17 @@ public static class TypedDataVectors
 
         // A signature that is not valid hex also counts as rejected.
         var accepted = Hex.TryParse(TypedDataJson.GetString(row, "signature"), out var signature) && library.IsSignedBy(signer, digest, signature);
-        return accepted == accepts ? null
-            : accepted ? "The signature was accepted but should have been rejected."
-            : "The signature was rejected but should have been accepted.";
+        if (accepted == accepts)
+        {
+            return null;
+        }
+
+        if (accepted)
+        {
+            return "The signature was accepted but should have been rejected.";
+        }
+
+        return "The signature was rejected but should have been accepted.";
     }
 
     private static string? CheckMustReject(JsonElement row, ISecp256k1 library)
@@ -126,10 +150,20 @@ public static class TypedDataVectors
         }
     }
 
-    private static IEnumerable<JsonElement> GetRows(JsonElement file, string kind) =>
-        !file.TryGetProperty(kind, out var rows) || rows.ValueKind == JsonValueKind.Null ? []
-        : rows.ValueKind == JsonValueKind.Array ? rows.EnumerateArray()
-        : throw new FormatException($"'{kind}' must be an array.");
+    private static IEnumerable<JsonElement> GetRows(JsonElement file, string kind)
+    {
+        if (!file.TryGetProperty(kind, out var rows) || rows.ValueKind == JsonValueKind.Null)
+        {
+            return [];
+        }
+
+        if (rows.ValueKind != JsonValueKind.Array)
+        {
+            throw new FormatException($"'{kind}' must be an array.");
+        }
+
+        return rows.EnumerateArray();
+    }
 
     private static string? GetId(JsonElement row) =>
         row.ValueKind == JsonValueKind.Object && row.TryGetProperty("id", out var id) ? id.GetRawText().Trim('"') : null;

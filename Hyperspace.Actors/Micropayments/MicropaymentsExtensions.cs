@@ -53,8 +53,10 @@ public static class MicropaymentsExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
-                    var (identity, options) = (resolver.GetService<PeerIdentity>(), resolver.GetService<PeerOptions>());
-                    var (quotas, getOffers) = (resolver.GetService<DailyQuotas>(), resolver.GetService<PublicOffersSource>());
+                    var identity = resolver.GetService<PeerIdentity>();
+                    var options = resolver.GetService<PeerOptions>();
+                    var quotas = resolver.GetService<DailyQuotas>();
+                    var getOffers = resolver.GetService<PublicOffersSource>();
                     new ChannelRpc(
                         registry.Get<ActorKeys.PayeeChannels>(),
                         registry.Get<ActorKeys.Channels>(),
@@ -87,7 +89,9 @@ public static class MicropaymentsExtensions
                 "payer-channels",
                 (system, registry, resolver) =>
                 {
-                    var (options, quotas, escrows) = (resolver.GetService<PeerOptions>(), resolver.GetService<DailyQuotas>(), Escrows.Get(resolver));
+                    var options = resolver.GetService<PeerOptions>();
+                    var quotas = resolver.GetService<DailyQuotas>();
+                    var escrows = Escrows.Get(resolver);
                     var payer = new PayerContext(
                         resolver.GetService<PeerIdentity>(),
                         options,
@@ -98,7 +102,8 @@ public static class MicropaymentsExtensions
                         payee => escrows.All.Count > 0 && options.Deposits.PerSellerMicro > 0 && quotas.IsStranger(payee),
                         quotas.IsStranger
                     );
-                    var (chains, nodes) = (resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>());
+                    var chains = resolver.GetService<IChains>();
+                    var nodes = resolver.GetService<IEvmNodes>();
                     var services = new PayerServices(payer, createCall(system, resolver), escrows, chains, nodes, quotas.Spending, registry);
                     return key => ActorProps.Create(() => new PayerChannelActor(ChannelKey.Parse(key), payer, services, registry));
                 },
@@ -110,7 +115,8 @@ public static class MicropaymentsExtensions
                 "payee-channels",
                 (system, registry, resolver) =>
                 {
-                    var (identity, time) = (resolver.GetService<PeerIdentity>(), resolver.GetService<TimeProvider>());
+                    var identity = resolver.GetService<PeerIdentity>();
+                    var time = resolver.GetService<TimeProvider>();
                     var payee = new PayeeContext(
                         new(identity.PeerId.ToString()),
                         AcceptedPaymentTerms.GetAllTerms(identity, resolver.GetService<PeerOptions>()),

@@ -15,16 +15,7 @@ internal sealed partial class BatchEscrow
     public async Task<string?> RelayAsync(BatchCalls calls, DailyQuota? budget)
     {
         List<ChannelTerms> channels = [calls.Terms, .. calls.Claims.Select(claim => claim.Terms)];
-        var wallet = _services.Wallet.Address;
-        var isOwn = calls.Deposit is { } deposit
-            ? calls is { Claims.Count: 0, Refund: null, Settle: false }
-                && deposit.Salt.Length == Keccak256.Size
-                && calls.Terms.Payee.Span.SequenceEqual(wallet.Span)
-                && calls.Terms.Receiver.Span.SequenceEqual((Chain.PayoutAddress ?? wallet).Span)
-            : channels.TrueForAll(terms =>
-                terms.Payer.Span.SequenceEqual(wallet.Span) && terms.Receiver == calls.Terms.Receiver && terms.Payee == calls.Terms.Payee
-            );
-        if (!isOwn)
+        if (!IsPartyTo(calls, channels))
         {
             return "This peer relays only deposits that pay it, and claims and refunds of its own deposits.";
         }
@@ -71,6 +62,23 @@ internal sealed partial class BatchEscrow
         return await _services.Submitter.QueueAsync(intentId, Chain.ChainId, Address, data).ConfigureAwait(false)
             ? null
             : "This peer could not queue the transaction. Try again.";
+    }
+
+    /// <summary>Returns whether the calls are a deposit that pays this peer, or concern only this peer's own deposits with one payee.</summary>
+    private bool IsPartyTo(BatchCalls calls, List<ChannelTerms> channels)
+    {
+        var wallet = _services.Wallet.Address;
+        if (calls.Deposit is not { } deposit)
+        {
+            return channels.TrueForAll(terms =>
+                terms.Payer.Span.SequenceEqual(wallet.Span) && terms.Receiver == calls.Terms.Receiver && terms.Payee == calls.Terms.Payee
+            );
+        }
+
+        return calls is { Claims.Count: 0, Refund: null, Settle: false }
+            && deposit.Salt.Length == Keccak256.Size
+            && calls.Terms.Payee.Span.SequenceEqual(wallet.Span)
+            && calls.Terms.Receiver.Span.SequenceEqual((Chain.PayoutAddress ?? wallet).Span);
     }
 
     private static UInt128 GetMovedMicro(BatchCalls calls, BatchState state)

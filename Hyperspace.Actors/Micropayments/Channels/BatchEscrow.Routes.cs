@@ -20,7 +20,8 @@ internal sealed partial class BatchEscrow
     /// <summary>Tries each submission route until the escrow's state changes. Returns null on success, or a result that explains why no route worked.</summary>
     private async Task<EscrowResult?> SendAsync(BatchOperation operation, BatchStep step, BatchState state, bool isPeerOnly)
     {
-        var (calls, data) = (step.Calls, step.PayerCall);
+        var calls = step.Calls;
+        var data = step.PayerCall;
         if (calls is not null)
         {
             calls = _signer.Sign(calls);
@@ -30,7 +31,10 @@ internal sealed partial class BatchEscrow
         var (gas, revert) = await SimulateAsync(data!).ConfigureAwait(false);
         if (revert is not null && step.Calls is { Deposit: null } && await RemoveRevertingAsync(step.Calls, state).ConfigureAwait(false) is { } rest)
         {
-            (calls, data, gas, revert) = (rest.Calls, BatchContract.Encode(rest.Calls), rest.Gas, null);
+            calls = rest.Calls;
+            data = BatchContract.Encode(rest.Calls);
+            gas = rest.Gas;
+            revert = null;
         }
 
         if (revert is not null)
@@ -40,24 +44,8 @@ internal sealed partial class BatchEscrow
                 : await ExplainRevertAsync(operation, calls, revert).ConfigureAwait(false);
         }
 
-        var routes = new List<Func<Task<Attempt>>>();
-        if (!isPeerOnly && calls is not null && Chain.FacilitatorUrl is not null)
-        {
-            routes.Add(() => SendToFacilitatorAsync(operation, calls, state));
-        }
-
-        if (!isPeerOnly)
-        {
-            routes.Add(() => SendFromWalletAsync(operation, calls, data!, gas, state));
-        }
-
-        if (calls is not null && operation.Channels.Select(channel => channel.CounterpartyPeerId).Distinct().ToList() is [{ } peer])
-        {
-            routes.Add(() => SendToPeerAsync(peer, calls));
-        }
-
         var problems = new List<string>();
-        foreach (var route in routes)
+        foreach (var route in GetRoutes(operation, calls, data!, gas, state, isPeerOnly))
         {
             var attempt = await route().ConfigureAwait(false);
             if (await HasProgressedAsync(operation, state, attempt.MayBeSent ? _services.Timeouts.Inclusion : default).ConfigureAwait(false))
@@ -74,6 +62,28 @@ internal sealed partial class BatchEscrow
         }
 
         return Stalled(operation, string.Join(' ', problems));
+    }
+
+    /// <summary>Returns the available submission routes in order of preference.</summary>
+    private List<Func<Task<Attempt>>> GetRoutes(BatchOperation operation, BatchCalls? calls, byte[] data, ulong gas, BatchState state, bool isPeerOnly)
+    {
+        var routes = new List<Func<Task<Attempt>>>();
+        if (!isPeerOnly && calls is not null && Chain.FacilitatorUrl is not null)
+        {
+            routes.Add(() => SendToFacilitatorAsync(operation, calls, state));
+        }
+
+        if (!isPeerOnly)
+        {
+            routes.Add(() => SendFromWalletAsync(operation, calls, data, gas, state));
+        }
+
+        if (calls is not null && operation.Channels.Select(channel => channel.CounterpartyPeerId).Distinct().ToList() is [{ } peer])
+        {
+            routes.Add(() => SendToPeerAsync(peer, calls));
+        }
+
+        return routes;
     }
 
     private async Task<Attempt> SendToFacilitatorAsync(BatchOperation operation, BatchCalls calls, BatchState state)

@@ -21,7 +21,9 @@ internal sealed partial class BatchEscrow : IEscrow
 
     public BatchEscrow(IChainReader reader, IEvmNode node, EscrowServices services)
     {
-        (_reader, _node, _services) = (reader, node, services);
+        _reader = reader;
+        _node = node;
+        _services = services;
         _signer = new BatchSigner(reader.Options, services.Wallet);
         _verification = new EscrowVerification(CheckContractsAsync, services.Time);
     }

@@ -24,9 +24,17 @@ public static class ChainCheck
         var refusals = await Task.WhenAll(new Escrows(chains, chains, readOnly).All.Select(escrow => escrow.VerifyAsync(cancellationToken)))
             .ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
-        return refusals.Length == 0 ? $"Chain {chain.Name} has no escrow. Set batchEscrow to true in chains.json, or run 'hyperspace chain deploy'."
-            : refusals.Contains(null) ? null
-            : refusals[0]!.Message;
+        if (refusals.Length == 0)
+        {
+            return $"Chain {chain.Name} has no escrow. Set batchEscrow to true in chains.json, or run 'hyperspace chain deploy'.";
+        }
+
+        if (refusals.Contains(null))
+        {
+            return null;
+        }
+
+        return refusals[0]!.Message;
     }
 
     /// <summary>Returns the problem with the chain's facilitator, or null if it supports the standard escrow or the chain has no facilitator.</summary>

@@ -40,10 +40,20 @@ internal sealed partial class ChannelListActor
 
     private static Refusal ToTimeoutRefusal(Exception e) => new(ErrorCodes.Timeout, $"A payment channel did not respond. Try again. Details: {e.Message}");
 
-    private ulong GetDefaultLimit(string payer) =>
-        !_quotas.IsStranger(payer) ? _limitMicro
-        : _quotas.StrangerCredit.Limit == 0 ? 0
-        : Math.Clamp(_quotas.StrangerCredit.Limit * ChannelLimits.StrangerDebtDays, ChannelLimits.MinStrangerDebtMicro, Amount.MaxMicroUnits);
+    private ulong GetDefaultLimit(string payer)
+    {
+        if (!_quotas.IsStranger(payer))
+        {
+            return _limitMicro;
+        }
+
+        if (_quotas.StrangerCredit.Limit == 0)
+        {
+            return 0;
+        }
+
+        return Math.Clamp(_quotas.StrangerCredit.Limit * ChannelLimits.StrangerDebtDays, ChannelLimits.MinStrangerDebtMicro, Amount.MaxMicroUnits);
+    }
 
     /// <summary>Returns the rest of today's credit allowance if the counterparty is a stranger, or null otherwise.</summary>
     public static async Task<ulong?> GetStrangerAllowanceAsync(string counterparty, DailyQuotas quotas, IReadOnlyActorRegistry registry)

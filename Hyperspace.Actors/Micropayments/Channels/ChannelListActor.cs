@@ -33,7 +33,9 @@ internal sealed partial class ChannelListActor : JournaledActor
     public ChannelListActor(IReadOnlyActorRegistry registry, PeerOptions options, DailyQuotas quotas, TimeProvider time)
         : base("channel-list", Journals.Payments)
     {
-        (_registry, _limitMicro, _quotas) = (registry, options.MaxCreditMicro, quotas);
+        _registry = registry;
+        _limitMicro = options.MaxCreditMicro;
+        _quotas = quotas;
         Recover<ChannelListEvents.PayerListed>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeAdmitted>(e => _state = _state.Apply(e));
         Recover<ChannelListEvents.PayeeReleased>(e => _state = _state.Apply(e));

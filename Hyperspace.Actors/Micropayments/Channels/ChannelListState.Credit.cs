@@ -63,10 +63,11 @@ internal sealed partial record ChannelListState
         ];
 
     /// <summary>Returns the event that sets a credit limit, or null if the limit is unchanged.</summary>
-    public ChannelListEvents.CreditLimitSet? Decide(CreditCommands.SetLimit set) =>
-        (Limits.TryGetValue((set.Counterparty, set.Currency), out var limit) ? limit : (ulong?)null) == set.Limit?.MicroUnits
-            ? null
-            : new ChannelListEvents.CreditLimitSet(set.Counterparty, set.Currency, set.Limit?.MicroUnits);
+    public ChannelListEvents.CreditLimitSet? Decide(CreditCommands.SetLimit set)
+    {
+        ulong? current = Limits.TryGetValue((set.Counterparty, set.Currency), out var limit) ? limit : null;
+        return current == set.Limit?.MicroUnits ? null : new ChannelListEvents.CreditLimitSet(set.Counterparty, set.Currency, set.Limit?.MicroUnits);
+    }
 
     /// <summary>
     /// Validates a payment that was made outside payment channels. Returns either the event to persist or a refusal, or neither if the payment was already
@@ -82,33 +83,45 @@ internal sealed partial record ChannelListState
             record.Memo,
             record.OnChain
         );
-        return record switch
+        if (record.Amount.IsZero)
         {
-            _ when record.Amount.IsZero => (null, new Refusal(ErrorCodes.InvalidAmount, "The payment amount must be greater than zero.")),
-            { Reference.Length: 0 or > MaxReferenceLength } or { Memo.Length: > ChannelLimits.MaxMemoLength } => (
+            return (null, new Refusal(ErrorCodes.InvalidAmount, "The payment amount must be greater than zero."));
+        }
+
+        if (record is { Reference.Length: 0 or > MaxReferenceLength } or { Memo.Length: > ChannelLimits.MaxMemoLength })
+        {
+            return (
                 null,
                 new Refusal(
                     ErrorCodes.InvalidParams,
                     $"The reference must be 1 to {MaxReferenceLength} characters long, and the memo at most {ChannelLimits.MaxMemoLength} characters."
                 )
-            ),
-            { Reference: { } reference } when References.TryGetValue((record.Counterparty, reference), out var before) => (before.Amount, before.IsReceived)
-            == (record.Amount, record.IsReceived)
-                ? (null, null)
-                : (
-                    null,
-                    new Refusal(
-                        ErrorCodes.Conflict,
-                        $"Payment '{reference}' is already recorded with a different amount or direction ({before.Amount} "
-                            + $"{(before.IsReceived ? "received" : "paid")}). Use a different reference."
-                    )
-                ),
-            _ when Int128.Abs(Apply(moved).Settled[(record.Counterparty, record.Amount.Currency)]) > Amount.MaxMicroUnits => (
+            );
+        }
+
+        if (record.Reference is { } reference && References.TryGetValue((record.Counterparty, reference), out var before))
+        {
+            if (before.Amount == record.Amount && before.IsReceived == record.IsReceived)
+            {
+                return (null, null);
+            }
+
+            return (
                 null,
-                new Refusal(ErrorCodes.InvalidAmount, "The total of all payments with this counterparty would exceed the maximum amount.")
-            ),
-            _ => (moved, null),
-        };
+                new Refusal(
+                    ErrorCodes.Conflict,
+                    $"Payment '{reference}' is already recorded with a different amount or direction ({before.Amount} "
+                        + $"{(before.IsReceived ? "received" : "paid")}). Use a different reference."
+                )
+            );
+        }
+
+        if (Int128.Abs(Apply(moved).Settled[(record.Counterparty, record.Amount.Currency)]) > Amount.MaxMicroUnits)
+        {
+            return (null, new Refusal(ErrorCodes.InvalidAmount, "The total of all payments with this counterparty would exceed the maximum amount."));
+        }
+
+        return (moved, null);
     }
 
     private ChannelListState ApplyExternalPayment(ChannelListEvents.ExternalPaymentRecorded moved)

@@ -86,14 +86,16 @@ internal class ChannelMachine<TState>(TState state, Func<TState, object, TState>
             return null;
         }
 
-        (_writing, _pending) = (_pending, null);
+        _writing = _pending;
+        _pending = null;
         return _writing.Events;
     }
 
     /// <summary>Resumes the flows that wait for the last batch.</summary>
     public void EndWrite()
     {
-        (var written, _writing) = (_writing!, null);
+        var written = _writing!;
+        _writing = null;
         written.Complete();
     }
 

@@ -62,9 +62,12 @@ internal sealed class DepositPlanner(PayerContext payer, IEscrows escrows, IChai
 
         var reserve = new DepositCommands.Reserve(state.ChannelKey, state.ToDepositReport().UnspentMicro, min, max, source.BalanceMicro);
         var granted = await registry.Get<ActorKeys.Channels>().AskEntityAsync<DepositGranted>(reserve, ChannelLimits.AskTimeout).ConfigureAwait(false);
-        return granted.Value is { } grant
-            ? new DepositPlan(source.Terms, state.Funded ? state.DepositMicro : 0, grant.AmountMicro, escrows.Find(source.Terms)?.Chain.Confirmations > 0)
-            : granted.Refusal!;
+        if (granted.Value is not { } grant)
+        {
+            return granted.Refusal!;
+        }
+
+        return new DepositPlan(source.Terms, state.Funded ? state.DepositMicro : 0, grant.AmountMicro, escrows.Find(source.Terms)?.Chain.Confirmations > 0);
     }
 
     /// <summary>

@@ -85,7 +85,8 @@ public static class EscrowDeployment
     )
     {
         ArgumentNullException.ThrowIfNull(chain);
-        var (submitter, attempt) = (new ChainSubmitter(registry), 0);
+        var submitter = new ChainSubmitter(registry);
+        var attempt = 0;
         string intentId;
         ChainIntentStatus? status;
 

@@ -58,7 +58,8 @@ internal sealed class EscrowRelayRpc(IEscrows escrows, DailyQuotas quotas, TimeP
         lock (_gate)
         {
             var minute = time.GetUtcNow().ToUnixTimeSeconds() / TimeSpan.SecondsPerMinute;
-            (_minute, _strangerRequests) = (minute, minute == _minute ? _strangerRequests + 1 : 1);
+            _strangerRequests = minute == _minute ? _strangerRequests + 1 : 1;
+            _minute = minute;
             return _strangerRequests <= ChannelLimits.MaxRelayRequestsPerMinute;
         }
     }

@@ -42,7 +42,8 @@ internal sealed class EscrowVerification(Func<CancellationToken, Task<string?>> 
         {
             if (_result is null || (_result.IsCompleted && IsExpired(_result)))
             {
-                (_result, _startedAt) = (Task.Run(CheckAsync), time.GetTimestamp());
+                _result = Task.Run(CheckAsync);
+                _startedAt = time.GetTimestamp();
             }
 
             return _result;

@@ -23,7 +23,8 @@ internal sealed class Escrows(IChains? chains, IEvmNodes? nodes, EscrowServices 
         get
         {
             // The list of chains is replaced when the settings change. Racing threads create equivalent escrows, so no lock is needed.
-            var (current, configured) = (_current, chains?.All ?? []);
+            var current = _current;
+            var configured = chains?.All ?? [];
             return current.Chains.Equals(configured) || current.Chains.SequenceEqual(configured, ReferenceEqualityComparer.Instance)
                 ? current.Escrows
                 : (_current = new(configured, [.. configured.SelectMany(Create)])).Escrows;

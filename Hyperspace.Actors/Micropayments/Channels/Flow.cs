@@ -26,7 +26,9 @@ internal class Flow : INotifyCompletion
     /// <summary>Resumes the flows that await this flow, in order.</summary>
     public void Complete()
     {
-        (IsCompleted, var continuations, _continuations) = (true, _continuations, null);
+        IsCompleted = true;
+        var continuations = _continuations;
+        _continuations = null;
         continuations?.ForEach(resume => resume());
     }
 }

@@ -58,7 +58,8 @@ internal sealed class NativeEscrow(IChainReader reader, ChannelDomain domain, Re
 
     private Task<EscrowResult> SendDepositAsync(EscrowTarget channel, ulong depositMicro, ulong newDepositMicro, ulong validBefore)
     {
-        var (id, terms) = (ChannelIds.ToBytes(channel.Id), channel.Terms);
+        var id = ChannelIds.ToBytes(channel.Id);
+        var terms = channel.Terms;
         var salt = new byte[32];
         BinaryPrimitives.WriteUInt64BigEndian(salt.AsSpan(24), newDepositMicro);
         var nonce = depositMicro == 0 ? id : EscrowCalls.TopUpNonce(id, salt);

@@ -175,7 +175,8 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
     {
         lock (streams.Gate)
         {
-            (_lastCharge, _hasEnded) = (_hasEnded ? _lastCharge : ChargeAfterAsync(_lastCharge, total ?? ToAmount(_owedMicro)), true);
+            _lastCharge = _hasEnded ? _lastCharge : ChargeAfterAsync(_lastCharge, total ?? ToAmount(_owedMicro));
+            _hasEnded = true;
             _changed?.TrySetResult();
             return _lastCharge;
         }
@@ -246,7 +247,8 @@ internal sealed class PaidStream(PaidStreams streams, PayerId payer, string requ
                 );
             }
 
-            (Limit, _backedMicro) = (ToAmount(limitMicro), IsInArrears ? limitMicro : 0);
+            Limit = ToAmount(limitMicro);
+            _backedMicro = IsInArrears ? limitMicro : 0;
             return reply;
         }
     }

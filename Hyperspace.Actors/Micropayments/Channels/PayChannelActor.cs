@@ -31,7 +31,10 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
     protected PayChannelActor(string id, ChannelMachine<TState> machine, TimeProvider time, Func<TState, object> toSnapshot, Func<object, TState> toState)
         : base(id, Journals.Payments)
     {
-        (Machine, _time, _timestamp, _toSnapshot) = (machine, time, time.GetTimestamp(), toSnapshot);
+        Machine = machine;
+        _time = time;
+        _timestamp = time.GetTimestamp();
+        _toSnapshot = toSnapshot;
         Recover<SnapshotOffer>(offer => machine.State = toState(offer.Snapshot));
         Recover<RecoveryCompleted>(_ => Run(OnRecovered));
         Recover<object>(evt =>
@@ -165,7 +168,8 @@ internal abstract class PayChannelActor<TState> : JournaledActor, IWithTimers
 
     private void Wake()
     {
-        (Machine.Clock, _wakeAt) = (_wakeAt > Machine.Clock ? _wakeAt : Machine.Clock, TimeSpan.MaxValue);
+        Machine.Clock = _wakeAt > Machine.Clock ? _wakeAt : Machine.Clock;
+        _wakeAt = TimeSpan.MaxValue;
         if (Machine.Clock >= _lastCommand + IdleTimeout)
         {
             _lastCommand = Machine.Clock;

@@ -67,7 +67,9 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
             snapshot => ((PayeeChannelSnapshot)snapshot).State
         )
     {
-        (_payee, _registry, _deposit) = (payee, registry, new(this, payee, registry));
+        _payee = payee;
+        _registry = registry;
+        _deposit = new(this, payee, registry);
         Serve<PayeeChannelCommands.Accept>(accept => ChargeAsync(() => Decide(accept)));
         Serve<PayeeChannelCommands.Delivered>(MarkDeliveredAsync);
         Serve<PayeeChannelCommands.AddToBalance>(add => ChargeAsync(() => State.Decide(add), add.FirstChargeMicro));
@@ -283,11 +285,18 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
             PayeeChannelEvents.Metered e => (e.AmountMicro, EstimateBytes(e.AmountMicro == e.TotalMicro ? 3UL : 1UL, e.StreamId)),
             _ => (0UL, 0UL),
         };
-        var (credit, journal) = (_payee.Quotas.StrangerCredit, _payee.Quotas.StrangerJournal);
-        (DailyQuota, ulong)? missing =
-            !credit.Covers(micro + nextMicro) ? (credit, micro + nextMicro)
-            : !journal.TryTake(bytes) ? (journal, bytes)
-            : null;
+        var credit = _payee.Quotas.StrangerCredit;
+        var journal = _payee.Quotas.StrangerJournal;
+        (DailyQuota, ulong)? missing = null;
+        if (!credit.Covers(micro + nextMicro))
+        {
+            missing = (credit, micro + nextMicro);
+        }
+        else if (!journal.TryTake(bytes))
+        {
+            missing = (journal, bytes);
+        }
+
         if (missing is not null || credit.TryTake(micro))
         {
             return missing;
@@ -300,7 +309,8 @@ internal sealed class PayeeChannelActor : PayChannelActor<PayeeChannelState>
 
     private async Flow<object> ResolveAsync(PayeeChannelCommands.Resolve resolve)
     {
-        var (journal, bytes) = (_payee.Quotas.StrangerJournal, EstimateBytes(1, resolve.RequestId));
+        var journal = _payee.Quotas.StrangerJournal;
+        var bytes = EstimateBytes(1, resolve.RequestId);
         while (State.Decide(resolve).Event is PayeeChannelEvents.Voided && UsesStrangerCredit && !journal.TryTake(bytes))
         {
             if (await AwaitAsync(journal.RefillAsync(bytes)) is not null && State.Decide(resolve).Event is PayeeChannelEvents.Voided voided)

@@ -121,13 +121,18 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
 
     public PayeeDecision Decide(PayeeChannelCommands.Get get) => Terms is null ? NotFound() : new PayeeDecision(null, ToView(get.RequestId));
 
-    public PayeeDecision Decide(PayeeChannelCommands.GetHighestVoucher _) =>
-        Terms is null
-            ? NotFound()
-            : new PayeeDecision(
-                null,
-                new HighestVoucher(ChannelId, Terms, HighestSignature.IsEmpty ? null : ToVoucher(AcceptedMicro, HighestSignature), SettledMicro, OnChain, Phase)
-            );
+    public PayeeDecision Decide(PayeeChannelCommands.GetHighestVoucher _)
+    {
+        if (Terms is null)
+        {
+            return NotFound();
+        }
+
+        return new PayeeDecision(
+            null,
+            new HighestVoucher(ChannelId, Terms, HighestSignature.IsEmpty ? null : ToVoucher(AcceptedMicro, HighestSignature), SettledMicro, OnChain, Phase)
+        );
+    }
 
     public PayeeChannelState Apply(object evt) =>
         evt switch
@@ -142,21 +147,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
                 AcceptedMicro = e.InitialSpentMicro,
                 SpentMicro = e.InitialSpentMicro,
             },
-            PayeeChannelEvents.VoucherTaken e => this with
-            {
-                AcceptedMicro = Math.Max(AcceptedMicro, e.CumulativeMicro),
-                SpentMicro = SpentMicro + e.PriceMicro,
-                Vouchers = Vouchers + 1,
-                HighestSignature = e.CumulativeMicro > AcceptedMicro ? e.Signature : HighestSignature,
-                VoidedSinceVoucher = 0,
-                Requests =
-                    e.RequestId.Length == 0
-                        ? Requests
-                        : Requests.With(
-                            e.RequestId,
-                            new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered) { ForRun = e.ForRun, Run = e.Run }
-                        ),
-            },
+            PayeeChannelEvents.VoucherTaken e => ApplyVoucher(e),
             PayeeChannelEvents.Spent e => this with
             {
                 SpentMicro = SpentMicro + e.AmountMicro,
@@ -190,21 +181,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
                     Requests = Requests.With(e.RequestId, request with { IsDelivered = true, Run = null }),
                 }
                 : this,
-            PayeeChannelEvents.Refunded e => this with
-            {
-                SpentMicro = SpentMicro - e.AmountMicro,
-                CallRefundsMicro = CallRefundsMicro + e.AmountMicro,
-                ServedMicro =
-                    ServedMicro
-                    - (
-                        Requests.TryGet(e.RequestId, out var served) && (served.IsDelivered || served.MaxRefundMicro > 0)
-                            ? Math.Min(e.AmountMicro, ServedMicro)
-                            : 0
-                    ),
-                Requests = Requests.TryGet(e.RequestId, out var failed)
-                    ? Requests.With(e.RequestId, failed with { IsDelivered = true, Refund = e.Record })
-                    : Requests,
-            },
+            PayeeChannelEvents.Refunded e => ApplyRefund(e),
             PayeeChannelEvents.Voided e => this with
             {
                 VoidedSinceVoucher = VoidedSinceVoucher + 1,
@@ -316,30 +293,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         var cumulative = accept.Voucher.CumulativeMicro;
         if (Requests.TryGet(accept.RequestId, out var before))
         {
-            // A command is resent with the same lease if its reply may have been lost. Its sender has not started the tool yet.
-            // A late retry must not start the tool, because the run would outlast the journaled lease.
-            var isSameProcess = before.Run?.Process == accept.Run?.Process;
-            var delay = accept.Run?.Deadline - before.Run?.Deadline;
-            var mayStart = isSameProcess && (delay == TimeSpan.Zero || (before.IsPaidSinceRecovery && !(delay > MaxStartDelay)));
-
-            // A payment at one price cannot be reused for a more expensive call.
-            return !before.IsVoided && before.CumulativeMicro == cumulative && accept.Price.MicroUnits <= before.PriceMicro
-                ? new PayeeDecision(
-                    null,
-                    CreateAcceptedReply(accept.RequestId, repeated: true, before.IsDelivered) with
-                    {
-                        WasPaidBeforeRecovery = !mayStart,
-                        IsRunningElsewhere = !isSameProcess && IsRunning(before),
-                    }
-                )
-                : RefuseVoucher(
-                    accept.RequestId,
-                    ErrorCodes.Conflict,
-                    before.IsVoided
-                        ? "This request ID can no longer be paid, because an earlier status query already reported the request as unpaid. "
-                            + "Retry with a new request ID."
-                        : "This request was already paid with a different voucher or at a lower price. Retry with a new request ID."
-                );
+            return DecideRepeated(accept, before);
         }
 
         if (RefuseIfClosed(accept.RequestId) is { } ended)
@@ -353,7 +307,8 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         }
 
         // Every amount is at most 2^53, so the sums cannot overflow.
-        var (balance, required) = (Math.Max(AcceptedMicro, cumulative) - SpentMicro, SpentMicro + accept.Price.MicroUnits);
+        var balance = Math.Max(AcceptedMicro, cumulative) - SpentMicro;
+        var required = SpentMicro + accept.Price.MicroUnits;
         if (balance < accept.Price.MicroUnits || (accept.Price.IsZero && cumulative <= AcceptedMicro))
         {
             return cumulative <= AcceptedMicro
@@ -391,6 +346,37 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             Tool = accept.Tool,
         };
         return new PayeeDecision(taken, CreateChargedReply(accept.RequestId, cumulative, taken.PriceMicro));
+    }
+
+    private PayeeDecision DecideRepeated(PayeeChannelCommands.Accept accept, PayeeRequest before)
+    {
+        // A command is resent with the same lease if its reply may have been lost. Its sender has not started the tool yet.
+        // A late retry must not start the tool, because the run would outlast the journaled lease.
+        var isSameProcess = before.Run?.Process == accept.Run?.Process;
+        var delay = accept.Run?.Deadline - before.Run?.Deadline;
+        var mayStart = isSameProcess && (delay == TimeSpan.Zero || (before.IsPaidSinceRecovery && !(delay > MaxStartDelay)));
+
+        // A payment at one price cannot be reused for a more expensive call.
+        if (!before.IsVoided && before.CumulativeMicro == accept.Voucher.CumulativeMicro && accept.Price.MicroUnits <= before.PriceMicro)
+        {
+            return new PayeeDecision(
+                null,
+                CreateAcceptedReply(accept.RequestId, repeated: true, before.IsDelivered) with
+                {
+                    WasPaidBeforeRecovery = !mayStart,
+                    IsRunningElsewhere = !isSameProcess && IsRunning(before),
+                }
+            );
+        }
+
+        return RefuseVoucher(
+            accept.RequestId,
+            ErrorCodes.Conflict,
+            before.IsVoided
+                ? "This request ID can no longer be paid, because an earlier status query already reported the request as unpaid. "
+                    + "Retry with a new request ID."
+                : "This request was already paid with a different voucher or at a lower price. Retry with a new request ID."
+        );
     }
 
     public PayeeDecision Decide(PayeeChannelCommands.AddToBalance take)
@@ -466,18 +452,29 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         return new PayeeDecision(voided, Apply(voided).ToView(resolve.RequestId));
     }
 
-    public PayeeDecision? Validate(string requestId, Amount price, string? memo) =>
-        requestId.Length is 0 or > ChannelLimits.MaxRequestIdLength
-            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.")
-        : memo?.Length > ChannelLimits.MaxMemoLength
-            ? RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemoLength} characters long.")
-        : price.Currency != Currency
-            ? RefuseVoucher(
+    public PayeeDecision? Validate(string requestId, Amount price, string? memo)
+    {
+        if (requestId.Length is 0 or > ChannelLimits.MaxRequestIdLength)
+        {
+            return RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The request ID must be 1 to {ChannelLimits.MaxRequestIdLength} characters long.");
+        }
+
+        if (memo?.Length > ChannelLimits.MaxMemoLength)
+        {
+            return RefuseVoucher(requestId, ErrorCodes.InvalidParams, $"The memo must be at most {ChannelLimits.MaxMemoLength} characters long.");
+        }
+
+        if (price.Currency != Currency)
+        {
+            return RefuseVoucher(
                 requestId,
                 ErrorCodes.ChannelRefused,
                 $"The price is in {price.Currency}, but the channel uses {Currency}. Open a channel in {price.Currency}."
-            )
-        : null;
+            );
+        }
+
+        return null;
+    }
 
     public PayeeDecision? Validate(Voucher voucher, string? requestId) =>
         _isSigned!.Value(voucher)
@@ -490,15 +487,24 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             );
 
     /// <summary>Returns a refusal if the channel is closing, is closed, or has a pending on-chain close request. Otherwise returns null.</summary>
-    private PayeeDecision? RefuseIfClosed(string? requestId) =>
-        Phase != ChannelPhase.Open ? RefuseVoucher(requestId, ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel.")
-        : CloseRequestedAt > 0
-            ? RefuseVoucher(
+    private PayeeDecision? RefuseIfClosed(string? requestId)
+    {
+        if (Phase != ChannelPhase.Open)
+        {
+            return RefuseVoucher(requestId, ErrorCodes.ChannelNotFound, "The channel is closed. Open a new channel.");
+        }
+
+        if (CloseRequestedAt > 0)
+        {
+            return RefuseVoucher(
                 requestId,
                 ErrorCodes.ChannelNotFound,
                 "The payer has requested to close the channel in the escrow, so vouchers are no longer accepted. Open a new channel."
-            )
-        : null;
+            );
+        }
+
+        return null;
+    }
 
     /// <summary>Returns a refusal if a refund, withdrawal or reorganization has left too little of the deposit to back a prepaid amount.</summary>
     private PayeeDecision? RefuseIfUnfunded(string requestId, ulong amountMicro) =>
@@ -577,11 +583,8 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
         }
 
         var micro = refund.Amount.MicroUnits;
-        var isLostOutput =
-            Requests.TryGet(refund.RequestId, out var request)
-            && refund.IsAbandoned
-            && !request.IsMetering
-            && micro <= Math.Min(request.MaxRefundMicro, request.PriceMicro);
+        Requests.TryGet(refund.RequestId, out var request);
+        var isLostOutput = IsLostOutput(refund, request);
         if (request is null || request.IsVoided || refund.Amount != ToAmount(isLostOutput ? micro : request.PriceMicro) || refund.Amount.IsZero)
         {
             return Refuse(ErrorCodes.Conflict, "No payment of that amount was found for the call.");
@@ -592,25 +595,41 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             return new PayeeDecision(null, new CallRefunded(ChannelId, refund.RequestId, refund.Amount, before.ToByteArray()));
         }
 
-        // The payer may have the result. The actor limits that risk with quotas. An amount that was claimed on chain cannot be refunded.
-        // Streams and manual payments are never marked as delivered, so they must be excluded explicitly.
-        var isClaimed = SpentMicro < micro + Math.Max(SettledMicro, Escrow.Claim?.TotalMicro ?? 0);
-        if (refund.IsAbandoned ? !(request.ForRun || isLostOutput) || isClaimed : request.IsDelivered)
+        if (!IsRefundable(refund, request))
         {
             return Refuse(ErrorCodes.AlreadyServed, "The call was already served.");
         }
 
-        return Phase != ChannelPhase.Open || CloseRequestedAt > 0
-            ? Refuse(ErrorCodes.ChannelNotFound, "The channel was closed while the call was running.")
-            : new PayeeDecision(
-                new PayeeChannelEvents.Refunded(refund.RequestId, micro, ByteString.CopyFrom(refund.Record), refund.Tool ?? request.Tool)
-                {
-                    Outcome = refund.Outcome,
-                    WasServed = request.IsDelivered || refund.IsCanceled || isLostOutput,
-                    IsPartial = micro < request.PriceMicro,
-                },
-                new CallRefunded(ChannelId, refund.RequestId, refund.Amount, refund.Record)
-            );
+        if (Phase != ChannelPhase.Open || CloseRequestedAt > 0)
+        {
+            return Refuse(ErrorCodes.ChannelNotFound, "The channel was closed while the call was running.");
+        }
+
+        return new PayeeDecision(
+            new PayeeChannelEvents.Refunded(refund.RequestId, micro, ByteString.CopyFrom(refund.Record), refund.Tool ?? request.Tool)
+            {
+                Outcome = refund.Outcome,
+                WasServed = request.IsDelivered || refund.IsCanceled || isLostOutput,
+                IsPartial = micro < request.PriceMicro,
+            },
+            new CallRefunded(ChannelId, refund.RequestId, refund.Amount, refund.Record)
+        );
+    }
+
+    private static bool IsLostOutput(PayeeChannelCommands.Refund refund, PayeeRequest? request) =>
+        refund.IsAbandoned && request is { IsMetering: false } && refund.Amount.MicroUnits <= Math.Min(request.MaxRefundMicro, request.PriceMicro);
+
+    private bool IsRefundable(PayeeChannelCommands.Refund refund, PayeeRequest request)
+    {
+        if (!refund.IsAbandoned)
+        {
+            return !request.IsDelivered;
+        }
+
+        // The payer may have the result. The actor limits that risk with quotas. An amount that was claimed on chain cannot be refunded.
+        // Streams and manual payments are never marked as delivered, so they must be excluded explicitly.
+        var isClaimed = SpentMicro < refund.Amount.MicroUnits + Math.Max(SettledMicro, Escrow.Claim?.TotalMicro ?? 0);
+        return !isClaimed && (request.ForRun || IsLostOutput(refund, request));
     }
 
     /// <summary>
@@ -623,6 +642,36 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
 
     public ulong GetIdleSince(ulong now) => Escrow.ActiveAt == 0 || ChargedMicro != Escrow.ChargedMicro ? now : Escrow.ActiveAt;
 
+    private PayeeChannelState ApplyVoucher(PayeeChannelEvents.VoucherTaken e)
+    {
+        var request = new PayeeRequest(e.PriceMicro, e.CumulativeMicro, IsDelivered: false, IsRecovered) { ForRun = e.ForRun, Run = e.Run };
+        return this with
+        {
+            AcceptedMicro = Math.Max(AcceptedMicro, e.CumulativeMicro),
+            SpentMicro = SpentMicro + e.PriceMicro,
+            Vouchers = Vouchers + 1,
+            HighestSignature = e.CumulativeMicro > AcceptedMicro ? e.Signature : HighestSignature,
+            VoidedSinceVoucher = 0,
+            Requests = e.RequestId.Length == 0 ? Requests : Requests.With(e.RequestId, request),
+        };
+    }
+
+    private PayeeChannelState ApplyRefund(PayeeChannelEvents.Refunded e)
+    {
+        var next = this with { SpentMicro = SpentMicro - e.AmountMicro, CallRefundsMicro = CallRefundsMicro + e.AmountMicro };
+        if (!Requests.TryGet(e.RequestId, out var request))
+        {
+            return next;
+        }
+
+        var wasServed = request.IsDelivered || request.MaxRefundMicro > 0;
+        return next with
+        {
+            ServedMicro = wasServed ? ServedMicro - Math.Min(e.AmountMicro, ServedMicro) : ServedMicro,
+            Requests = Requests.With(e.RequestId, request with { IsDelivered = true, Refund = e.Record }),
+        };
+    }
+
     private PayeeChannelState ApplyObservation(PayeeChannelEvents.EscrowObserved seen) =>
         this with
         {
@@ -634,10 +683,7 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
             {
                 ObservedAt = seen.At,
                 WithdrawableAt = seen.WithdrawableAt,
-                UnclaimedSince =
-                    Math.Min(SpentMicro, seen.DepositMicro) <= seen.SettledMicro ? 0
-                    : Escrow.UnclaimedSince == 0 || seen.SettledMicro > SettledMicro ? seen.At
-                    : Escrow.UnclaimedSince,
+                UnclaimedSince = GetUnclaimedSince(seen),
                 ActiveAt = seen.DepositMicro > DepositMicro ? seen.At : GetIdleSince(seen.At),
                 ChargedMicro = ChargedMicro,
                 MaxDepositMicro = Math.Max(Escrow.MaxDepositMicro, Math.Max(DepositMicro, seen.DepositMicro)),
@@ -647,6 +693,17 @@ internal sealed record PayeeChannelState(ChannelId ChannelId, VoucherVerifierFac
                 TransactionHash = seen.TransactionHash ?? Escrow.TransactionHash,
             },
         };
+
+    private ulong GetUnclaimedSince(PayeeChannelEvents.EscrowObserved seen)
+    {
+        var isFullyClaimed = Math.Min(SpentMicro, seen.DepositMicro) <= seen.SettledMicro;
+        if (isFullyClaimed)
+        {
+            return 0;
+        }
+
+        return Escrow.UnclaimedSince == 0 || seen.SettledMicro > SettledMicro ? seen.At : Escrow.UnclaimedSince;
+    }
 
     public Voucher ToVoucher(ulong cumulativeMicro, ByteString signature) =>
         new()

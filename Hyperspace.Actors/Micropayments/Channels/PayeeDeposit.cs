@@ -92,10 +92,16 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
 
     public async Flow<object> TopUpAsync(PayeeChannelCommands.TopUp topUp)
     {
-        var refusal =
-            State.OnChain && topUp.DepositMicro > State.DepositMicro ? await ObserveAsync(State.Terms)
-            : State.Decide(topUp).Event is not null ? await AdmitAsync(topUp.PayerId, State.ToAmount(topUp.DepositMicro))
-            : null;
+        Refusal? refusal = null;
+        if (State.OnChain && topUp.DepositMicro > State.DepositMicro)
+        {
+            refusal = await ObserveAsync(State.Terms);
+        }
+        else if (State.Decide(topUp).Event is not null)
+        {
+            refusal = await AdmitAsync(topUp.PayerId, State.ToAmount(topUp.DepositMicro));
+        }
+
         return refusal ?? await actor.ReplyAsync(State.Decide(topUp));
     }
 
@@ -124,7 +130,8 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     /// <summary>Reads the escrow and records its state, by default with <see cref="PayeeDepositRules.Observe"/>. Returns null on success.</summary>
     public async Flow<Refusal?> ObserveAsync(ChannelTerms? terms, Func<EscrowChannel?, ulong, PayeeDecision>? observe = null)
     {
-        var (number, at) = (++_startedReads, Now);
+        var number = ++_startedReads;
+        var at = Now;
         var (escrow, refusal) = await actor.AwaitAsync(ReadAsync(State, terms), e => (null, new Refusal(ErrorCodes.PeerUnreachable, e.Message)));
         if (refusal is not null)
         {
@@ -162,7 +169,8 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
     /// <summary>Reads the escrow if terms are given, admits a new channel, and then decides again on the current state.</summary>
     private async Flow<object> OpenAsync(ChannelTerms? terms, Func<EscrowChannel?, PayeeDecision> decide, bool mustBeFirst = false)
     {
-        var (refusal, escrow) = (terms is null ? null : await ObserveAsync(terms), _newest.Escrow);
+        var refusal = terms is null ? null : await ObserveAsync(terms);
+        var escrow = _newest.Escrow;
         if (refusal is null && decide(escrow).Event is var evt && (evt is ChannelBatch batch ? batch.Events[0] : evt) is PayeeChannelEvents.Opened opened)
         {
             var credit = new Amount(opened.OnChain ? 0 : opened.Terms.DepositMicro, Currency.Parse(opened.Terms.Currency));
@@ -178,10 +186,21 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
         if (!credit.IsZero && payee.Quotas.IsStranger(payer.Value))
         {
             // The channel and the channel list each write a row. An opening also counts its large terms and the two rows of the close.
-            var taken =
-                State.Terms is not null ? payee.Quotas.StrangerJournal.TakeAsync(2 * PayeeChannelActor.RowBytes).AsTask()
-                : _openingQuota is { IsCompleted: false } or { IsCompletedSuccessfully: true, Result: null } ? _openingQuota
-                : _openingQuota = payee.Quotas.StrangerJournal.TakeAsync(6 * PayeeChannelActor.RowBytes).AsTask();
+            Task<Refusal?> taken;
+            if (State.Terms is not null)
+            {
+                taken = payee.Quotas.StrangerJournal.TakeAsync(2 * PayeeChannelActor.RowBytes).AsTask();
+            }
+            else if (_openingQuota is { IsCompleted: false } or { IsCompletedSuccessfully: true, Result: null })
+            {
+                taken = _openingQuota;
+            }
+            else
+            {
+                taken = payee.Quotas.StrangerJournal.TakeAsync(6 * PayeeChannelActor.RowBytes).AsTask();
+                _openingQuota = taken;
+            }
+
             if (await actor.AwaitAsync(taken) is { } refusal)
             {
                 return refusal.Code == ErrorCodes.StrangerQuotaExceeded ? new Refusal(ErrorCodes.ChannelRefused, refusal.Message) : refusal;
@@ -210,10 +229,12 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
 
         // A refund is signed only together with the full claim. If the deposit was misreported as too low, a refund would give away the rest of the earnings.
         var claim = state.GetFinalClaim();
-        var closing =
-            payee.Escrows.Find(state.Terms!) is not { } escrow ? Task.FromResult(Escrows.NotConfigured(state.Terms!))
-            : claim.TotalMicro < state.FinalMicro ? escrow.ClaimAsync([claim with { Attempt = state.ClosingAttempts }])
-            : escrow.CloseAsync(claim, state.ClosingAttempts);
+        var closing = payee.Escrows.Find(state.Terms!) switch
+        {
+            null => Task.FromResult(Escrows.NotConfigured(state.Terms!)),
+            var escrow when claim.TotalMicro < state.FinalMicro => escrow.ClaimAsync([claim with { Attempt = state.ClosingAttempts }]),
+            var escrow => escrow.CloseAsync(claim, state.ClosingAttempts),
+        };
         var result = await actor.AwaitAsync(closing, e => EscrowResult.Pending(e.Message));
         if (result.Refusal is null)
         {
@@ -252,10 +273,8 @@ internal sealed class PayeeDeposit(PayeeChannelActor actor, PayeeContext payee, 
             }
 
             // Each failed transfer adds journal events and can cost gas.
-            var delay =
-                endedMicro is not null ? ChannelLimits.PayoutRetryDelay
-                : error is null ? PayoutPollInterval
-                : ChannelLimits.CloseRetryDelay;
+            var pendingDelay = error is null ? PayoutPollInterval : ChannelLimits.CloseRetryDelay;
+            var delay = endedMicro is null ? pendingDelay : ChannelLimits.PayoutRetryDelay;
             var settledMicro = State.SettledMicro;
             await Machine.UntilAsync(() => endedMicro > 0 || State.SettledMicro > settledMicro, delay);
         }

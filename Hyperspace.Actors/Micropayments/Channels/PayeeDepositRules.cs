@@ -216,61 +216,85 @@ internal static class PayeeDepositRules
             );
         }
 
-        // Only our own escrow pays the full signed amount. Credit and the batch escrow settle the amount spent.
-        var paysVoucher = state.OnChain && !state.IsBatch;
-        var (final, signature) =
-            state.Phase == ChannelPhase.Closing
-                ? (state.FinalMicro, state.FinalSignature)
-                : (paysVoucher ? state.AcceptedMicro : state.MinFinalMicro, state.HighestSignature);
-        if (close.FinalVoucher is { } voucher)
+        if (close.FinalVoucher is { } voucher && state.ValidateFinalVoucher(voucher, close) is { } invalid)
         {
-            if (state.Validate(voucher, requestId: null) is { } invalidSignature)
-            {
-                return invalidSignature;
-            }
-
-            if (voucher.CumulativeMicro < state.MinFinalMicro)
-            {
-                return state.RefuseVoucher(
-                    null,
-                    ErrorCodes.PaymentInsufficient,
-                    $"The final voucher is too low. "
-                        + $"The payer has spent {state.ToAmount(state.SpentMicro)}, and {state.ToAmount(state.SettledMicro)} has already been "
-                        + $"settled. Sign a voucher for {state.ToAmount(state.MinFinalMicro)}.",
-                    state.MinFinalMicro
-                );
-            }
-
-            if (voucher.CumulativeMicro > state.DepositMicro && !state.IsBatch)
-            {
-                return state.RefuseOverDeposit(null, voucher.CumulativeMicro);
-            }
-
-            // The payer must have seen every refund before it signs an amount that is paid in full.
-            if (paysVoucher && close.CallRefundsMicro < state.CallRefundsMicro && voucher.CumulativeMicro > state.MinFinalMicro)
-            {
-                return state.RefuseVoucher(
-                    null,
-                    ErrorCodes.PaymentStaleVoucher,
-                    $"The final voucher is too high, "
-                        + $"because it does not deduct the {state.ToAmount(state.CallRefundsMicro)} that was refunded for failed calls. "
-                        + $"Sign a voucher for {state.ToAmount(state.MinFinalMicro)}.",
-                    state.MinFinalMicro
-                );
-            }
-
-            (final, signature) = (paysVoucher ? voucher.CumulativeMicro : state.MinFinalMicro, voucher.Signature);
+            return invalid;
         }
 
-        var remaining =
-            state.Phase == ChannelPhase.Closing ? state.Escrow.RemainingMicro
-            : state.IsReusable && close.RefundMicro is { } refund ? Subtract(Subtract(state.DepositMicro, final), refund)
-            : 0;
+        var (final, signature) = state.GetFinalAmount(close.FinalVoucher);
+        var remaining = 0UL;
+        if (state.Phase == ChannelPhase.Closing)
+        {
+            remaining = state.Escrow.RemainingMicro;
+        }
+        else if (state.IsReusable && close.RefundMicro is { } refund)
+        {
+            remaining = Subtract(Subtract(state.DepositMicro, final), refund);
+        }
+
         var begun = new PayeeChannelEvents.ClosingBegun(final, signature) { RemainingMicro = remaining };
 
         // A credit channel needs no transaction, so it closes immediately.
         object evt = state.OnChain ? begun : new ChannelBatch([begun, new PayeeChannelEvents.Closed(final, state.DepositMicro - final)]);
         return new PayeeDecision(evt, state.Apply(evt).ToView());
+    }
+
+    // Only our own escrow pays the full signed amount. Credit and the batch escrow settle the amount spent.
+    private static bool PaysFullVoucher(this PayeeChannelState state) => state.OnChain && !state.IsBatch;
+
+    private static (ulong Micro, ByteString Signature) GetFinalAmount(this PayeeChannelState state, Voucher? voucher)
+    {
+        if (voucher is not null)
+        {
+            return (state.PaysFullVoucher() ? voucher.CumulativeMicro : state.MinFinalMicro, voucher.Signature);
+        }
+
+        if (state.Phase == ChannelPhase.Closing)
+        {
+            return (state.FinalMicro, state.FinalSignature);
+        }
+
+        return (state.PaysFullVoucher() ? state.AcceptedMicro : state.MinFinalMicro, state.HighestSignature);
+    }
+
+    private static PayeeDecision? ValidateFinalVoucher(this PayeeChannelState state, Voucher voucher, PayeeChannelCommands.Close close)
+    {
+        if (state.Validate(voucher, requestId: null) is { } invalidSignature)
+        {
+            return invalidSignature;
+        }
+
+        if (voucher.CumulativeMicro < state.MinFinalMicro)
+        {
+            return state.RefuseVoucher(
+                null,
+                ErrorCodes.PaymentInsufficient,
+                $"The final voucher is too low. "
+                    + $"The payer has spent {state.ToAmount(state.SpentMicro)}, and {state.ToAmount(state.SettledMicro)} has already been "
+                    + $"settled. Sign a voucher for {state.ToAmount(state.MinFinalMicro)}.",
+                state.MinFinalMicro
+            );
+        }
+
+        if (voucher.CumulativeMicro > state.DepositMicro && !state.IsBatch)
+        {
+            return state.RefuseOverDeposit(null, voucher.CumulativeMicro);
+        }
+
+        // The payer must have seen every refund before it signs an amount that is paid in full.
+        if (state.PaysFullVoucher() && close.CallRefundsMicro < state.CallRefundsMicro && voucher.CumulativeMicro > state.MinFinalMicro)
+        {
+            return state.RefuseVoucher(
+                null,
+                ErrorCodes.PaymentStaleVoucher,
+                $"The final voucher is too high, "
+                    + $"because it does not deduct the {state.ToAmount(state.CallRefundsMicro)} that was refunded for failed calls. "
+                    + $"Sign a voucher for {state.ToAmount(state.MinFinalMicro)}.",
+                state.MinFinalMicro
+            );
+        }
+
+        return null;
     }
 
     private static ulong GetDeposit(EscrowChannel? escrow) => escrow is null ? 0 : (ulong)UInt128.Min(escrow.Deposit, Amount.MaxMicroUnits);
@@ -303,12 +327,20 @@ internal static class PayeeDepositRules
             _ => null,
         };
 
-    private static string? ValidateOffer(ChannelTerms terms, PaymentTerms localTerms) =>
-        !terms.Receiver.Equals(localTerms.Receiver)
-            ? $"The channel's receiver is {Hex.Encode(terms.Receiver.Span)}, but must be {Hex.Encode(localTerms.Receiver.Span)}."
-        : terms.WithdrawDelaySeconds < localTerms.WithdrawDelaySeconds
-            ? $"The channel's withdrawal delay is {terms.WithdrawDelaySeconds} s, but must be at least {localTerms.WithdrawDelaySeconds} s."
-        : null;
+    private static string? ValidateOffer(ChannelTerms terms, PaymentTerms localTerms)
+    {
+        if (!terms.Receiver.Equals(localTerms.Receiver))
+        {
+            return $"The channel's receiver is {Hex.Encode(terms.Receiver.Span)}, but must be {Hex.Encode(localTerms.Receiver.Span)}.";
+        }
+
+        if (terms.WithdrawDelaySeconds < localTerms.WithdrawDelaySeconds)
+        {
+            return $"The channel's withdrawal delay is {terms.WithdrawDelaySeconds} s, but must be at least {localTerms.WithdrawDelaySeconds} s.";
+        }
+
+        return null;
+    }
 
     private static bool HasThisId(this PayeeChannelState state, ChannelTerms terms) =>
         ChannelIds.AreWellFormed(terms) && ChannelIds.ToId(ChannelIds.Compute(terms)) == state.ChannelId;
@@ -419,16 +451,28 @@ internal static class PayeeDepositRules
         }
 
         var held = Subtract(seen.DepositMicro, seen.SettledMicro);
-        var error =
-            held > state.Escrow.RemainingMicro || seen.SettledMicro < Math.Min(state.FinalMicro, seen.DepositMicro)
-                ? $"The escrow still holds {state.ToAmount(held)} after the channel was closed."
+        string? error = null;
+        if (held > state.Escrow.RemainingMicro || seen.SettledMicro < Math.Min(state.FinalMicro, seen.DepositMicro))
+        {
+            error = $"The escrow still holds {state.ToAmount(held)} after the channel was closed.";
+        }
+        else if (!state.IsReusable && seen.LostMicro > 0 && now < state.GetIdleSince(now) + state.WithdrawDelaySeconds)
+        {
             // No withdrawal can complete this soon after a payment, so a faulty node or a reorganization is more likely. Closing would forfeit the claim.
-            : !state.IsReusable && seen.LostMicro > 0 && now < state.GetIdleSince(now) + state.WithdrawDelaySeconds
-                ? $"The escrow reports {state.ToAmount(seen.LostMicro)} less than the payer has spent."
-            : null;
-        return error is not null ? state.Persist(new ChannelBatch([seen, new PayeeChannelEvents.ClosingFailed(error)]))
-            : state.IsReusable ? state.Persist(new ChannelBatch([seen, new PayeeChannelEvents.Reopened()]))
-            : state.End(seen);
+            error = $"The escrow reports {state.ToAmount(seen.LostMicro)} less than the payer has spent.";
+        }
+
+        if (error is not null)
+        {
+            return state.Persist(new ChannelBatch([seen, new PayeeChannelEvents.ClosingFailed(error)]));
+        }
+
+        if (state.IsReusable)
+        {
+            return state.Persist(new ChannelBatch([seen, new PayeeChannelEvents.Reopened()]));
+        }
+
+        return state.End(seen);
     }
 
     public static PayeeDecision Decide(this PayeeChannelState state, EarningsCommands.Get _, ulong now) =>
@@ -480,22 +524,25 @@ internal static class PayeeDepositRules
             PayoutDueMicro = state.Escrow.PayoutDueMicro,
             PayoutError = state.Escrow.PayoutError,
         };
-        return !state.OnChain || state.Phase == ChannelPhase.Closed
-            ? earnings
-            : earnings with
-            {
-                IsReusable = state.IsReusable,
-                HeldMicro = Subtract(state.DepositMicro, state.SettledMicro),
-                UnclaimedMicro = state.UnclaimedMicro,
-                ClaimableMicro = Subtract(state.GetNextClaim(now)?.TotalMicro ?? 0, state.SettledMicro),
-                IsClaiming = state.Escrow.Claim is not null,
-                UnclaimedSince = state.Escrow.UnclaimedSince,
-                IdleSince = state.GetIdleSince(now),
-                ObservedAt = state.LastReadAt,
-                WithdrawableAt = state.CloseRequestedAt == 0 ? 0 : Math.Max(state.Escrow.WithdrawableAt, state.CloseRequestedAt + state.WithdrawDelaySeconds),
-                WithdrawDelaySeconds = state.WithdrawDelaySeconds,
-                Error = state.Escrow.Error,
-            };
+        if (!state.OnChain || state.Phase == ChannelPhase.Closed)
+        {
+            return earnings;
+        }
+
+        return earnings with
+        {
+            IsReusable = state.IsReusable,
+            HeldMicro = Subtract(state.DepositMicro, state.SettledMicro),
+            UnclaimedMicro = state.UnclaimedMicro,
+            ClaimableMicro = Subtract(state.GetNextClaim(now)?.TotalMicro ?? 0, state.SettledMicro),
+            IsClaiming = state.Escrow.Claim is not null,
+            UnclaimedSince = state.Escrow.UnclaimedSince,
+            IdleSince = state.GetIdleSince(now),
+            ObservedAt = state.LastReadAt,
+            WithdrawableAt = state.CloseRequestedAt == 0 ? 0 : Math.Max(state.Escrow.WithdrawableAt, state.CloseRequestedAt + state.WithdrawDelaySeconds),
+            WithdrawDelaySeconds = state.WithdrawDelaySeconds,
+            Error = state.Escrow.Error,
+        };
     }
 
     /// <summary>Returns the highest claim that is possible now, or null if it would pay out nothing.</summary>
@@ -516,11 +563,13 @@ internal static class PayeeDepositRules
 
         // Our own escrow pays a voucher in full, so the claim waits until the voucher is earned, but not for ever.
         var isOverdue = state.Escrow.UnclaimedSince > 0 && now >= state.Escrow.UnclaimedSince + (ulong)ChannelLimits.MaxUnclaimedAge.TotalSeconds;
-        PayeeChannelEvents.ClaimBegun? claim =
-            state.IsBatch ? new(Math.Min(earned, state.DepositMicro), state.AcceptedMicro, state.HighestSignature)
-            : state.Phase == ChannelPhase.Closing ? new(state.FinalMicro, state.FinalMicro, state.FinalSignature)
-            : earned >= state.AcceptedMicro || isEnding || isOverdue ? new(state.AcceptedMicro, state.AcceptedMicro, state.HighestSignature)
-            : null;
+        PayeeChannelEvents.ClaimBegun? claim = state switch
+        {
+            { IsBatch: true } => new(Math.Min(earned, state.DepositMicro), state.AcceptedMicro, state.HighestSignature),
+            { Phase: ChannelPhase.Closing } => new(state.FinalMicro, state.FinalMicro, state.FinalSignature),
+            _ when earned >= state.AcceptedMicro || isEnding || isOverdue => new(state.AcceptedMicro, state.AcceptedMicro, state.HighestSignature),
+            _ => null,
+        };
         return claim?.TotalMicro > state.SettledMicro && claim.TotalMicro <= state.DepositMicro ? claim : null;
     }
 

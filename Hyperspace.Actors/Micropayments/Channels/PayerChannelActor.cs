@@ -31,12 +31,17 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
             snapshot => ((PayerChannelSnapshot)snapshot).State with { Window = payer.Options.VoucherWindow }
         )
     {
-        (_services, _registry) = (services, registry);
+        _services = services;
+        _registry = registry;
         Serve<IPayerChannelMessage>(command =>
-            Unanswered.Count >= 2 * ChannelLimits.MaxWaiting ? Machine.ReplyAsync(Busy)
-            : command is PayerChannelCommands.Send send ? SendAsync(send)
-            : Payer.Handle(command)
-        );
+        {
+            if (Unanswered.Count >= 2 * ChannelLimits.MaxWaiting)
+            {
+                return Machine.ReplyAsync(Busy);
+            }
+
+            return command is PayerChannelCommands.Send send ? SendAsync(send) : Payer.Handle(command);
+        });
     }
 
     protected override int TrackedRequestCount => State.Requests.Count;
@@ -115,7 +120,9 @@ internal sealed class PayerChannelActor : PayChannelActor<PayerChannelState>
             return refusal;
         }
 
-        var (self, terms, known) = (Self, State.Terms!, send.SessionId is null ? null : State.FindVoucher(send.RequestId));
+        var self = Self;
+        var terms = State.Terms!;
+        var known = send.SessionId is null ? null : State.FindVoucher(send.RequestId);
         if (known is { PriceMicro: var priceMicro } && priceMicro != send.Amount.MicroUnits)
         {
             return PayerChannelState.PriceMismatch(send.RequestId);

@@ -143,10 +143,23 @@ internal sealed record EarlierChannel(
     /// The amount of this peer's credit with the payee that the channel uses. This is the deposit while the channel is open, and the settled amount after
     /// it is closed. It is zero if an escrow holds the deposit.
     /// </summary>
-    public ulong CreditMicro =>
-        Funded ? 0
-        : IsClosed ? SettledMicro
-        : DepositMicro;
+    public ulong CreditMicro
+    {
+        get
+        {
+            if (Funded)
+            {
+                return 0;
+            }
+
+            if (IsClosed)
+            {
+                return SettledMicro;
+            }
+
+            return DepositMicro;
+        }
+    }
 
     /// <summary>
     /// Returns the amount of the voucher that closes the channel: the total paid, less any refunds that the payee reports and the payer missed. The payee

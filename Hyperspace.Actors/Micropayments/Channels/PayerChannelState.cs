@@ -272,10 +272,7 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
                         used.Vouchers
                     )
                     {
-                        Phase =
-                            used.IsClosed ? ChannelPhase.Closed
-                            : IsReplaced(index) ? ChannelPhase.Replaced
-                            : ChannelPhase.Open,
+                        Phase = GetEarlierPhase(index),
                         OnChain = used.Funded,
                         Problem = used is { Funded: true, IsClosed: false } ? Problem : null,
                         ChainId = used.Terms.ChainId,
@@ -286,6 +283,16 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             ),
             .. Terms is null && !EarlierChannels.IsEmpty ? Array.Empty<PayerChannelView>() : [ToView()],
         ]);
+
+    private ChannelPhase GetEarlierPhase(int index)
+    {
+        if (EarlierChannels[index].IsClosed)
+        {
+            return ChannelPhase.Closed;
+        }
+
+        return IsReplaced(index) ? ChannelPhase.Replaced : ChannelPhase.Open;
+    }
 
     private static ulong GetCost(PayerChannelEvents.Resolved resolved, PayerChannelEvents.VoucherIssued inFlight) =>
         resolved.CostMicro > 0 ? Math.Min(resolved.CostMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
@@ -371,25 +378,39 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             return new PayDecision.Wait();
         }
 
-        // A payment carries the payee's credit terms. A funded channel has the terms of an escrow instead.
-        var sameTerms =
-            Terms is not null
-            && Terms.Payee.Equals(pay.Terms.Payee)
-            && (UsesEscrow || (Terms.Token.Equals(pay.Terms.Token) && Terms.Escrow.Equals(pay.Terms.Escrow) && Terms.ChainId == pay.Terms.ChainId));
         if (IsOpeningWithVouchers)
         {
             // A rejected opening is never repeated under the same channel ID, because a delayed voucher would become valid.
             return InFlight.IsEmpty ? new PayDecision.QueryCredit() : new PayDecision.Wait();
         }
 
-        if (!IsOpen)
+        return IsOpen ? DecideVoucher(pay) : DecideOpening(pay);
+    }
+
+    // A payment carries the payee's credit terms. A funded channel has the terms of an escrow instead.
+    private bool HasSameTerms(PayerChannelCommands.Pay pay) =>
+        Terms is not null
+        && Terms.Payee.Equals(pay.Terms.Payee)
+        && (UsesEscrow || (Terms.Token.Equals(pay.Terms.Token) && Terms.Escrow.Equals(pay.Terms.Escrow) && Terms.ChainId == pay.Terms.ChainId));
+
+    private PayDecision DecideOpening(PayerChannelCommands.Pay pay)
+    {
+        if (HasSameTerms(pay) && pay.Price.MicroUnits <= DepositMicro)
         {
-            return sameTerms && pay.Price.MicroUnits <= DepositMicro ? new PayDecision.Open()
-                : Funded ? new PayDecision.Refuse(FundingInProgress)
-                : new PayDecision.QueryCredit();
+            return new PayDecision.Open();
         }
 
-        if (!sameTerms)
+        if (Funded)
+        {
+            return new PayDecision.Refuse(FundingInProgress);
+        }
+
+        return new PayDecision.QueryCredit();
+    }
+
+    private PayDecision DecideVoucher(PayerChannelCommands.Pay pay)
+    {
+        if (!HasSameTerms(pay))
         {
             return Refuse(
                 ErrorCodes.ChannelRefused,
@@ -406,13 +427,20 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             );
         }
 
-        return !InFlight.IsEmpty ? new PayDecision.Wait()
-            : pay.IsDepositOnly
-                ? Refuse(
-                    ErrorCodes.PaymentOverDeposit,
-                    $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel."
-                )
-            : new PayDecision.QueryCredit();
+        if (!InFlight.IsEmpty)
+        {
+            return new PayDecision.Wait();
+        }
+
+        if (pay.IsDepositOnly)
+        {
+            return Refuse(
+                ErrorCodes.PaymentOverDeposit,
+                $"The channel has only {ToAmount(DepositMicro - Math.Min(AcceptedMicro, DepositMicro))} remaining. Top up the channel."
+            );
+        }
+
+        return new PayDecision.QueryCredit();
     }
 
     /// <summary>
@@ -476,24 +504,41 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         }
 
         var increase = Math.Min(Math.Max(missing, depositMicro), credit.RoomMicro);
-        return Funded ? (new PayerChannelEvents.ClosingBegun(), null)
-            : isTopUp ? (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + increase, Amount.MaxMicroUnits)), null)
-            : (Propose(pay, payer, random, increase), null);
+        if (Funded)
+        {
+            return (new PayerChannelEvents.ClosingBegun(), null);
+        }
+
+        if (isTopUp)
+        {
+            return (new PayerChannelEvents.TopUpBegun(Math.Min(DepositMicro + increase, Amount.MaxMicroUnits)), null);
+        }
+
+        return (Propose(pay, payer, random, increase), null);
     }
 
     /// <summary>
     /// Finds the accepted or pending voucher for a request, in the current channel or an earlier one. Returns the channel's terms and the voucher's amounts, or
     /// null if there is no such voucher.
     /// </summary>
-    public (ChannelTerms Terms, ulong PriceMicro, ulong CumulativeMicro)? FindVoucher(string requestId) =>
-        InFlight.TryGetValue(requestId, out var inFlight) ? (Terms!, inFlight.PriceMicro, inFlight.CumulativeMicro)
-        : Requests.TryGet(requestId, out var resolved) && resolved.Accepted
-            ? (
+    public (ChannelTerms Terms, ulong PriceMicro, ulong CumulativeMicro)? FindVoucher(string requestId)
+    {
+        if (InFlight.TryGetValue(requestId, out var inFlight))
+        {
+            return (Terms!, inFlight.PriceMicro, inFlight.CumulativeMicro);
+        }
+
+        if (Requests.TryGet(requestId, out var resolved) && resolved.Accepted)
+        {
+            return (
                 resolved.ChannelIndex < EarlierChannels.Count ? EarlierChannels[resolved.ChannelIndex].Terms : Terms!,
                 resolved.PriceMicro,
                 resolved.CumulativeMicro
-            )
-        : null;
+            );
+        }
+
+        return null;
+    }
 
     /// <summary>Returns the outcome of a request from the payer's records, or null if the payee must be queried.</summary>
     public PaymentStatus? GetOutcome(string requestId)
@@ -503,13 +548,17 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             return null;
         }
 
-        return Requests.TryGet(requestId, out var resolved)
-                ? CreateStatus(requestId, resolved.Accepted, resolved.CostMicro) with
-                {
-                    Refunded = ToAmount(resolved.RefundedMicro),
-                }
-            : Requests.HasEvicted ? null
-            : CreateStatus(requestId, accepted: false, 0);
+        if (Requests.TryGet(requestId, out var resolved))
+        {
+            return CreateStatus(requestId, resolved.Accepted, resolved.CostMicro) with { Refunded = ToAmount(resolved.RefundedMicro) };
+        }
+
+        if (Requests.HasEvicted)
+        {
+            return null;
+        }
+
+        return CreateStatus(requestId, accepted: false, 0);
     }
 
     /// <summary>Returns the event that records whether a request's pending voucher was accepted, or null if the request has no pending voucher.</summary>
@@ -535,12 +584,8 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         var isReportedPaid = standing.Known && standing.RequestPaid;
         var cost = isReportedPaid && standing.RequestMicro > 0 ? Math.Min(standing.RequestMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
         var accepted = isReportedPaid || held >= AcceptedMicro + inFlight.PriceMicro;
-        return new PayerChannelEvents.Resolved(
-            requestId,
-            accepted,
-            held > AcceptedMicro + (accepted ? cost : 0) ? held : 0,
-            cost < inFlight.PriceMicro ? cost : 0
-        );
+        var expected = AcceptedMicro + (accepted ? cost : 0);
+        return new PayerChannelEvents.Resolved(requestId, accepted, held > expected ? held : 0, cost < inFlight.PriceMicro ? cost : 0);
     }
 
     /// <summary>Decides whether to increase the payment for a running stream. Returns the event to persist or a refusal.</summary>
@@ -592,10 +637,15 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         InFlight.ContainsKey(abandon.RequestId) ? new(abandon.RequestId, abandon.Received.MicroUnits) : null;
 
     /// <summary>Returns the event that records a stream's final cost, or null if the stream has no pending payment.</summary>
-    public PayerChannelEvents.Resolved? Resolve(MeteringCommands.EndStream end) =>
-        InFlight.TryGetValue(end.RequestId, out var inFlight)
-            ? new PayerChannelEvents.Resolved(end.RequestId, !end.Cost.IsZero, 0, end.Cost.MicroUnits < inFlight.PriceMicro ? end.Cost.MicroUnits : 0)
-            : null;
+    public PayerChannelEvents.Resolved? Resolve(MeteringCommands.EndStream end)
+    {
+        if (!InFlight.TryGetValue(end.RequestId, out var inFlight))
+        {
+            return null;
+        }
+
+        return new PayerChannelEvents.Resolved(end.RequestId, !end.Cost.IsZero, 0, end.Cost.MicroUnits < inFlight.PriceMicro ? end.Cost.MicroUnits : 0);
+    }
 
     /// <summary>
     /// Estimates how much credit this peer has left with the payee, using only local records. Only channels without an escrow use credit. An open channel uses
@@ -664,10 +714,20 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
         return ValidateTerms(pay.Terms) ?? (IsOpen ? null : ValidateBinding(Payee, pay.Terms, pay.PayeeBinding));
     }
 
-    public Refusal? ValidateKey(ChannelKey key, Currency currency) =>
-        key != ChannelKey ? new Refusal(ErrorCodes.InvalidParams, $"Channel key mismatch: expected {ChannelKey}, but got {key}.")
-        : currency != key.Currency ? new Refusal(ErrorCodes.InvalidParams, $"The channel uses {key.Currency}, not {currency}.")
-        : null;
+    public Refusal? ValidateKey(ChannelKey key, Currency currency)
+    {
+        if (key != ChannelKey)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, $"Channel key mismatch: expected {ChannelKey}, but got {key}.");
+        }
+
+        if (currency != key.Currency)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, $"The channel uses {key.Currency}, not {currency}.");
+        }
+
+        return null;
+    }
 
     public static Refusal? ValidateTerms(PaymentTerms terms) =>
         terms.Payee.Length != Secp256k1.AddressSize || terms.Token.Length != Secp256k1.AddressSize || terms.Escrow.Length != Secp256k1.AddressSize
@@ -675,16 +735,23 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
             : null;
 
     /// <summary>Returns a refusal unless the binding proves that the payee owns the wallet in the terms.</summary>
-    public static Refusal? ValidateBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding) =>
-        IdentityBindings.Verify(binding, out var reason) is { } bound
-        && bound.Peer.ToString() == payeePeerId
-        && bound.Address.Span.SequenceEqual(terms.Payee.Span)
-            ? null
-            : new Refusal(
-                ErrorCodes.ChannelRefused,
-                $"Could not verify that the payee owns the wallet named in its payment terms{(reason.Length > 0 ? ": " + reason : "")}. "
-                    + $"Nothing was signed. Discover the peer again."
-            );
+    public static Refusal? ValidateBinding(string payeePeerId, PaymentTerms terms, IdentityBinding binding)
+    {
+        if (
+            IdentityBindings.Verify(binding, out var reason) is { } bound
+            && bound.Peer.ToString() == payeePeerId
+            && bound.Address.Span.SequenceEqual(terms.Payee.Span)
+        )
+        {
+            return null;
+        }
+
+        return new Refusal(
+            ErrorCodes.ChannelRefused,
+            $"Could not verify that the payee owns the wallet named in its payment terms{(reason.Length > 0 ? ": " + reason : "")}. "
+                + $"Nothing was signed. Discover the peer again."
+        );
+    }
 
     private static PayDecision.Refuse Refuse(string code, string message) => new(new Refusal(code, message));
 
@@ -704,10 +771,8 @@ internal sealed record PayerChannelState(ChannelKey ChannelKey)
 
     private PayerChannelState ApplyRefund(PayerChannelEvents.Refunded refunded, PayerRequest failed)
     {
-        var (requests, awaited) = (
-            Requests.With(refunded.RequestId, failed with { RefundedMicro = refunded.AmountMicro }),
-            AwaitedRefunds.Remove(refunded.RequestId)
-        );
+        var requests = Requests.With(refunded.RequestId, failed with { RefundedMicro = refunded.AmountMicro });
+        var awaited = AwaitedRefunds.Remove(refunded.RequestId);
         if (failed.ChannelIndex >= EarlierChannels.Count)
         {
             return this with

@@ -116,7 +116,8 @@ internal sealed class PayerClosing(PayerMachine machine)
     /// <summary>Makes one attempt to close the current or a replaced channel, once all of its vouchers are resolved. Returns its view or a refusal.</summary>
     private async Flow<object> AttemptAsync(ChannelTerms terms)
     {
-        var (id, failure) = (ChannelIds.ToId(ChannelIds.Compute(terms)), await machine.Outcomes.ReconcileAsync());
+        var id = ChannelIds.ToId(ChannelIds.Compute(terms));
+        var failure = await machine.Outcomes.ReconcileAsync();
         _ = machine.CommitAsync();
         await machine.UntilAsync(() => failure is not null || State.InFlight.IsEmpty || !IsClosing(terms));
         failure ??= await ClaimRefundsAsync(terms);
@@ -139,10 +140,16 @@ internal sealed class PayerClosing(PayerMachine machine)
             machine.Append(State.FindReplaced(id) is { Funded: false } replaced ? PayerDepositRules.DecideClosed(replaced, standing) : null);
         }
 
-        var (view, reason) = (FindView(id)!, PayerMachine.Truncate(reply.RefusedMessage));
-        if (view.Phase == ChannelPhase.Closed || reply.RefusedCode.Length == 0 || (channel.Funded && IsClosing(terms)))
+        var view = FindView(id)!;
+        var reason = PayerMachine.Truncate(reply.RefusedMessage);
+        if (view.Phase == ChannelPhase.Closed)
         {
-            return await machine.ReplyAsync(view.Phase == ChannelPhase.Closed ? view : view with { Phase = ChannelPhase.Closing });
+            return await machine.ReplyAsync(view);
+        }
+
+        if (reply.RefusedCode.Length == 0 || (channel.Funded && IsClosing(terms)))
+        {
+            return await machine.ReplyAsync(view with { Phase = ChannelPhase.Closing });
         }
 
         await machine.CommitAsync(IsClosing(terms) ? new PayerChannelEvents.ClosingRefused(reason) : null);
@@ -202,14 +209,16 @@ internal sealed class PayerClosing(PayerMachine machine)
     /// <summary>Checks the deposits until none is left. Checks are frequent while a change is expected, and then back off.</summary>
     private async Flow MonitorAsync()
     {
-        var (timeouts, vouchers) = (machine.Context.Timeouts, 0L);
+        var timeouts = machine.Context.Timeouts;
+        var vouchers = 0L;
         var interval = Min(IdleTimeout / 4, timeouts.MaxBackoff);
         for (var delay = State.IdleSince == 0 ? Min(timeouts.MinBackoff, interval) : interval; State.HasDeposit; delay = Min(delay * 1.25, interval))
         {
             await machine.UntilAsync(() => _expectsChange, delay);
             if (_expectsChange)
             {
-                (delay, _expectsChange) = (timeouts.MinBackoff, false);
+                delay = timeouts.MinBackoff;
+                _expectsChange = false;
                 continue;
             }
 
@@ -227,7 +236,8 @@ internal sealed class PayerClosing(PayerMachine machine)
     /// <summary>Reads the escrow, and takes the next step that returns the deposit.</summary>
     private async Flow ReclaimAsync(ChannelTerms terms)
     {
-        var (state, read) = (State, await machine.RunAsync(new PayerEffect.ReadEscrow(terms)));
+        var state = State;
+        var read = await machine.RunAsync(new PayerEffect.ReadEscrow(terms));
         var escrow = read as EscrowChannel;
         var step = read is Refusal ? ReclaimStep.Wait : state.DecideReclaim(escrow, PayeeTimeout, machine.Now);
         var hash = step == ReclaimStep.End ? await machine.RunAsync(new PayerEffect.FindTransaction(terms)) as string : null;

@@ -101,16 +101,23 @@ internal static class PayerDepositRules
         bool isOverdue
     )
     {
-        var (reply, hash, isTopUp) = (response.Value, deposit?.TransactionHash, state is { IsOpen: true, IsFunding: false });
+        var reply = response.Value;
+        var hash = deposit?.TransactionHash;
+        var isTopUp = state is { IsOpen: true, IsFunding: false };
         object done = state.IsOpen ? new PayerChannelEvents.TopUpEnded(state.ToppingUpMicro, hash, state.IsFunding) : new PayerChannelEvents.Confirmed(hash);
         object undone = state.IsOpen ? new PayerChannelEvents.TopUpEnded(state.DepositMicro) : new PayerChannelEvents.Withdrawn();
+        if (deposit is { Refusal: { } pending, IsFailed: false })
+        {
+            return (null, pending);
+        }
+
         if (deposit?.Refusal is { } unfunded)
         {
             // A channel that started on credit closes, and its vouchers remain a debt.
-            return (deposit.IsFailed ? (state.IsFunding ? ThenClose(undone) : undone) : null, unfunded);
+            return (state.IsFunding ? ThenClose(undone) : undone, unfunded);
         }
 
-        if (reply?.Standing is { Known: true } standing && (isTopUp ? standing.DepositMicro >= state.ToppingUpMicro : standing.Open))
+        if (reply?.Standing is { } standing && state.IsAcknowledged(standing, isTopUp))
         {
             return (done, null);
         }
@@ -124,12 +131,20 @@ internal static class PayerDepositRules
             return (isFinal ? ThenClose(done) : null, new Refusal(code, $"{text} {reason}"));
         }
 
-        var (action, remedy) = isTopUp ? ("increase the deposit", "The request will be retried automatically") : ("open a channel", "Try again");
-        return reply is null
-            ? (null, new Refusal(code, $"Could not reach the payee to {action}. Nothing was signed. {remedy}. Reason: {reason}"))
-            : (undone, new Refusal(code, $"The payee refused to {action}. Nothing was signed. Reason: {reason}"));
+        return (reply is null ? null : undone, new Refusal(code, DescribeCreditFailure(isTopUp, wasReached: reply is not null, reason)));
 
         static ChannelBatch ThenClose(object evt) => new([evt, new PayerChannelEvents.ClosingBegun()]);
+    }
+
+    private static bool IsAcknowledged(this PayerChannelState state, ChannelStanding standing, bool isTopUp) =>
+        standing.Known && (isTopUp ? standing.DepositMicro >= state.ToppingUpMicro : standing.Open);
+
+    private static string DescribeCreditFailure(bool isTopUp, bool wasReached, string reason)
+    {
+        var (action, remedy) = isTopUp ? ("increase the deposit", "The request will be retried automatically") : ("open a channel", "Try again");
+        return wasReached
+            ? $"The payee refused to {action}. Nothing was signed. Reason: {reason}"
+            : $"Could not reach the payee to {action}. Nothing was signed. {remedy}. Reason: {reason}";
     }
 
     /// <summary>Returns the next step for the <see cref="PayerChannelState.Reclaimable"/> channel.</summary>
@@ -140,7 +155,8 @@ internal static class PayerDepositRules
     public static ReclaimStep DecideReclaim(this PayerChannelState state, EscrowChannel? escrow, TimeSpan closeTimeout, ulong now)
     {
         var terms = state.Reclaimable!.Terms;
-        var (isBatch, isReplaced) = (terms.Domain == (uint)ChannelDomain.Batch, !terms.Equals(state.Terms));
+        var isBatch = terms.Domain == (uint)ChannelDomain.Batch;
+        var isReplaced = !terms.Equals(state.Terms);
         var delay = isBatch ? terms.WithdrawDelaySeconds : (ulong)EscrowCalls.CloseGraceSeconds;
         return escrow switch
         {
@@ -250,7 +266,9 @@ internal static class PayerDepositRules
     public static ChannelTerms CreateFundedTerms(ChannelKey key, PaymentTerms offer, ReadOnlySpan<byte> payer, ReadOnlySpan<byte> random, ulong depositMicro)
     {
         var terms = CreateTerms(key, offer, payer, random, depositMicro);
-        (terms.Domain, terms.Receiver, terms.WithdrawDelaySeconds) = (offer.Domain, offer.Receiver, offer.WithdrawDelaySeconds);
+        terms.Domain = offer.Domain;
+        terms.Receiver = offer.Receiver;
+        terms.WithdrawDelaySeconds = offer.WithdrawDelaySeconds;
         terms.AuthorizedSigner = offer.Domain == (uint)ChannelDomain.Batch ? terms.Payer : terms.AuthorizedSigner;
         return terms;
     }
@@ -282,18 +300,26 @@ internal static class PayerDepositRules
     /// <summary>
     /// Decides whether to start closing the channel. Returns the event to persist or a refusal. Both are null if the channel is already closing.
     /// </summary>
-    public static (PayerChannelEvents.ClosingBegun? Event, Refusal? Refusal) Decide(this PayerChannelState state, PayerChannelCommands.Close close) =>
-        state.IsOpenChannel(close.ChannelId)
-            ? state.ToppingUpMicro > 0
-                ? (
-                    null,
-                    new Refusal(
-                        ErrorCodes.Conflict,
-                        $"A top-up to {state.ToAmount(state.ToppingUpMicro)} is in progress. Close the channel after the top-up completes."
-                    )
+    public static (PayerChannelEvents.ClosingBegun? Event, Refusal? Refusal) Decide(this PayerChannelState state, PayerChannelCommands.Close close)
+    {
+        if (!state.IsOpenChannel(close.ChannelId))
+        {
+            return (null, NotOpen);
+        }
+
+        if (state.ToppingUpMicro > 0)
+        {
+            return (
+                null,
+                new Refusal(
+                    ErrorCodes.Conflict,
+                    $"A top-up to {state.ToAmount(state.ToppingUpMicro)} is in progress. Close the channel after the top-up completes."
                 )
-                : (state.IsClosing ? null : new PayerChannelEvents.ClosingBegun(), null)
-            : (null, NotOpen);
+            );
+        }
+
+        return (state.IsClosing ? null : new PayerChannelEvents.ClosingBegun(), null);
+    }
 
     /// <summary>Finds a channel that has been replaced by a newer one but is not closed yet. Returns null if no such channel has the specified ID.</summary>
     public static EarlierChannel? FindReplaced(this PayerChannelState state, ChannelId channelId) =>

@@ -57,7 +57,8 @@ internal sealed class PayerDeposits(PayerMachine machine)
         var current = (State.HasDeposit, IsPending && State.UsesEscrow);
         if (!IsPlanning && (IsReportDue || _reported != current))
         {
-            (IsReportDue, _reported) = (false, current);
+            IsReportDue = false;
+            _reported = current;
             _ = ReportAsync(State.ToDepositReport());
         }
     }
@@ -78,7 +79,8 @@ internal sealed class PayerDeposits(PayerMachine machine)
     /// <summary>Reacts to a refused voucher. The payee may have closed the channel, or used up its credit allowance.</summary>
     public void OnVoucherRefused()
     {
-        (_nextCheck, _isCreditRefused) = (default, true);
+        _nextCheck = default;
+        _isCreditRefused = true;
         _ = machine.Closing.DetectClosureAsync();
     }
 
@@ -99,7 +101,21 @@ internal sealed class PayerDeposits(PayerMachine machine)
     /// </summary>
     public async Flow<object?> FundAsync(ulong priceMicro, bool isStream)
     {
-        var result = IsPending ? await ExecuteAsync() : await (_planning = IsPlanning ? _planning! : PlanAsync(priceMicro, isStream));
+        object? result;
+        if (IsPending)
+        {
+            result = await ExecuteAsync();
+        }
+        else
+        {
+            if (!IsPlanning)
+            {
+                _planning = PlanAsync(priceMicro, isStream);
+            }
+
+            result = await _planning!;
+        }
+
         if ((result as Refusal ?? (result as CreditReport)?.Obstacle) is { } obstacle && (result is CreditReport || State.Funded))
         {
             // Funds can arrive at any moment. Other obstacles last longer, and an unreachable node delays the payment that checks.
@@ -264,6 +280,11 @@ internal sealed class PayerDeposits(PayerMachine machine)
             return null;
         }
 
+        return RecordAttempt(deposit, response);
+    }
+
+    private Refusal? RecordAttempt(EscrowResult? deposit, Reply<ChannelReply> response)
+    {
         var (evt, refusal) = State.DecideDeposited(deposit, response, State.IsIdleFor(machine.Closing.PayeeTimeout, machine.Now));
         machine.SetProblem(evt is null && State.UsesEscrow ? $"The deposit with {State.Payee} is not complete. {refusal!.Message}" : null);
         machine.Append(evt);

@@ -16,7 +16,10 @@ internal sealed class PayerMachine : ChannelMachine<PayerChannelState>
         : base(new PayerChannelState(key) { Window = context.Options.VoucherWindow }, (state, e) => state.Apply(e))
     {
         Context = context;
-        (Vouchers, Outcomes, Deposits, Closing) = (new(this), new(this), new(this), new(this));
+        Vouchers = new(this);
+        Outcomes = new(this);
+        Deposits = new(this);
+        Closing = new(this);
     }
 
     public PayerContext Context { get; }

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Hyperspace.Actors.Chain;
+using Hyperspace.Actors.Common;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.State;
@@ -201,8 +202,15 @@ internal sealed class PayerOutcomes(PayerMachine machine)
     }
 
     /// <summary>Returns null once the journal is reconciled, or the reason why the attempt failed.</summary>
-    public async Flow<Refusal?> ReconcileAsync() =>
-        IsReconciled ? null : await (_reconciling = _reconciling is { IsCompleted: false } ? _reconciling : ReconcileOnceAsync());
+    public async Flow<Refusal?> ReconcileAsync()
+    {
+        if (IsReconciled)
+        {
+            return null;
+        }
+
+        return await (_reconciling = _reconciling is { IsCompleted: false } ? _reconciling : ReconcileOnceAsync());
+    }
 
     private async Flow<Refusal?> ReconcileOnceAsync()
     {
@@ -231,19 +239,10 @@ internal sealed class PayerOutcomes(PayerMachine machine)
             return response.Refusal;
         }
 
-        var channels = new List<ProvenChannel>();
-        foreach (var channel in reply.Channels.Take(ChannelLimits.MaxChannelsReported))
+        var verified = await VerifyChannelsAsync(reply);
+        if (verified.Value is not { } channels)
         {
-            // Deposits are read from the chain instead of trusting the payee. An unreadable earlier channel is checked again after the next restart.
-            var escrow = State.RequiresEscrowCheck(channel) ? await machine.RunAsync(new PayerEffect.ReadEscrow(channel.Terms)) : null;
-            if (escrow is not Refusal { Code: not ErrorCodes.ChannelRefused } unreadable)
-            {
-                channels.AddRange((escrow is null ? channel : State.ApplyEscrowState(channel, escrow as EscrowChannel)) is { } verified ? [verified] : []);
-            }
-            else if (!State.IsEarlier(channel))
-            {
-                return unreadable;
-            }
+            return verified.Refusal;
         }
 
         var current = channels.Find(channel => State.IsCurrentChannel(channel.Standing))?.Standing;
@@ -267,13 +266,52 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         foreach (var (request, status) in query.Requests.Zip(reply.Requests))
         {
             // Each status applies to its own request only. Channel totals are compared when no vouchers are in flight.
-            (var refundsMicro, status.ChannelId) = (status.CallRefundsMicro, request.ChannelId);
-            (status.SpentMicro, status.CallRefundsMicro, status.Closed) = (0, 0, false);
+            var refundsMicro = status.CallRefundsMicro;
+            status.ChannelId = request.ChannelId;
+            status.SpentMicro = 0;
+            status.CallRefundsMicro = 0;
+            status.Closed = false;
             _postponedQueries.Remove(request.RequestId, out var sessionId);
             _ = RecordAsync(request, status, sessionId, refundsMicro);
         }
 
-        var missing = State.Reconcile(channels, reply.Binding, machine.Context.Identity.Wallet.Address);
+        RecoverMissingEvents(channels, reply.Binding, closingHash);
+        machine.Append(State is { IsOpeningWithVouchers: true, InFlight.IsEmpty: true } ? new PayerChannelEvents.Withdrawn() : null);
+        machine.Vouchers.Credit = machine.Deposits.IsAutomatic ? null : new CreditReport(reply.Credit);
+        _ = MarkReconciledAsync();
+        return null;
+    }
+
+    private async Flow<Reply<List<ProvenChannel>>> VerifyChannelsAsync(ChannelTermsReply reply)
+    {
+        var channels = new List<ProvenChannel>();
+        foreach (var channel in reply.Channels.Take(ChannelLimits.MaxChannelsReported))
+        {
+            // Deposits are read from the chain instead of trusting the payee. An unreadable earlier channel is checked again after the next restart.
+            var escrow = State.RequiresEscrowCheck(channel) ? await machine.RunAsync(new PayerEffect.ReadEscrow(channel.Terms)) : null;
+            if (escrow is null)
+            {
+                channels.Add(channel);
+            }
+            else if (escrow is Refusal { Code: not ErrorCodes.ChannelRefused } unreadable)
+            {
+                if (!State.IsEarlier(channel))
+                {
+                    return unreadable;
+                }
+            }
+            else if (State.ApplyEscrowState(channel, escrow as EscrowChannel) is { } verified)
+            {
+                channels.Add(verified);
+            }
+        }
+
+        return channels;
+    }
+
+    private void RecoverMissingEvents(List<ProvenChannel> channels, IdentityBinding? binding, string? closingHash)
+    {
+        var missing = State.Reconcile(channels, binding, machine.Context.Identity.Wallet.Address);
         if (missing?.Events is [PayerChannelEvents.Closed] or [PayerChannelEvents.ClosingBegun, PayerChannelEvents.Closed])
         {
             missing = new([.. missing.Events.Select(e => e is PayerChannelEvents.Closed closed ? closed with { TransactionHash = closingHash } : e)]);
@@ -285,10 +323,6 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         }
 
         _ = machine.CommitAsync(missing);
-        machine.Append(State is { IsOpeningWithVouchers: true, InFlight.IsEmpty: true } ? new PayerChannelEvents.Withdrawn() : null);
-        machine.Vouchers.Credit = machine.Deposits.IsAutomatic ? null : new CreditReport(reply.Credit);
-        _ = MarkReconciledAsync();
-        return null;
     }
 
     private async Flow MarkReconciledAsync()
@@ -340,6 +374,12 @@ internal sealed class PayerOutcomes(PayerMachine machine)
         }
 
         machine.Append(resolved);
+        await RecordRefundAsync(id, standing, sessionId, refundsMicro);
+    }
+
+    /// <summary>Records whether the payee has refunded a request, and replies with the request's status.</summary>
+    private async Flow RecordRefundAsync(string id, ChannelStanding standing, SessionId? sessionId, ulong? refundsMicro)
+    {
         if (TryRefund(id, standing.RequestRefund, sessionId, refundsMicro))
         {
             await machine.CommitAsync();

@@ -54,9 +54,12 @@ internal static class PayerRecoveryRules
         // The refund may already be included in a total that reconciliation recovered.
         var amount =
             totalMicro is { } total && state.HasRecoveredRefunds ? Math.Min(refund.AmountMicro, total - Math.Min(refunded, total)) : refund.AmountMicro;
-        return amount > 0 && amount <= accepted && refund.AmountMicro <= failed.CostMicro && refund.ChannelId.Span.SequenceEqual(id)
-            ? new PayerChannelEvents.Refunded(refund.RequestId, amount, record, sessionId, state.IsEarlier(failed) ? ChannelIds.ToId(id) : null)
-            : null;
+        if (amount > 0 && amount <= accepted && refund.AmountMicro <= failed.CostMicro && refund.ChannelId.Span.SequenceEqual(id))
+        {
+            return new PayerChannelEvents.Refunded(refund.RequestId, amount, record, sessionId, state.IsEarlier(failed) ? ChannelIds.ToId(id) : null);
+        }
+
+        return null;
     }
 
     /// <summary>Returns whether a request was paid and has not been refunded.</summary>
@@ -165,28 +168,34 @@ internal static class PayerRecoveryRules
         }
 
         var standing = reported.Standing.Clone();
-        (standing.OnChain, standing.Open, standing.Closed) = (true, standing.Open && !escrowChannel.Finalized, escrowChannel.Finalized);
+        standing.OnChain = true;
+        standing.Open = standing.Open && !escrowChannel.Finalized;
+        standing.Closed = escrowChannel.Finalized;
         standing.DepositMicro = (ulong)UInt128.Min(escrowChannel.Deposit, Amount.MaxMicroUnits);
         standing.SettledMicro = (ulong)UInt128.Min(escrowChannel.Settled, Amount.MaxMicroUnits);
-        if (reported.Terms.Domain == (uint)ChannelDomain.Batch)
+        var verified = new ProvenChannel { Terms = reported.Terms, Standing = standing };
+        return reported.Terms.Domain == (uint)ChannelDomain.Batch ? state.ApplyBatchRules(reported, verified, escrowChannel) : verified;
+    }
+
+    private static ProvenChannel? ApplyBatchRules(this PayerChannelState state, ProvenChannel reported, ProvenChannel verified, EscrowChannel escrowChannel)
+    {
+        var standing = verified.Standing;
+
+        // Anyone can fund a channel. Another party's deposit must not end an opening whose authorization can still be executed.
+        var known = state.FindChannel(standing.ChannelId);
+        if (known is not null && !state.IsEarlier(reported) && !state.IsOpen && escrowChannel.Deposit < known.Terms.DepositMicro)
         {
-            // Anyone can fund a channel. Another party's deposit must not end an opening whose authorization can still be executed.
-            var known = state.FindChannel(standing.ChannelId);
-            if (known is not null && !state.IsEarlier(reported) && !state.IsOpen && escrowChannel.Deposit < known.Terms.DepositMicro)
-            {
-                return null;
-            }
-
-            // This escrow never finalizes a channel, so a pending top-up can still arrive. A refund lowers its deposit.
-            standing.Closed = reported.Standing.Closed && escrowChannel.Deposit == escrowChannel.Settled && state.ToppingUpMicro == 0;
-            standing.Closing |= reported.Standing.Closed;
-
-            // The channel ID does not cover the initial deposit, so the payee's figure is used only for an unknown channel that is closed.
-            var initialMicro = known?.Terms.DepositMicro ?? (standing.Closed ? reported.Terms.DepositMicro : 0);
-            standing.DepositMicro = Math.Max(standing.DepositMicro, escrowChannel.RefundNonce > 0 ? initialMicro : 0);
+            return null;
         }
 
-        return new ProvenChannel { Terms = reported.Terms, Standing = standing };
+        // This escrow never finalizes a channel, so a pending top-up can still arrive. A refund lowers its deposit.
+        standing.Closed = reported.Standing.Closed && escrowChannel.Deposit == escrowChannel.Settled && state.ToppingUpMicro == 0;
+        standing.Closing |= reported.Standing.Closed;
+
+        // The channel ID does not cover the initial deposit, so the payee's figure is used only for an unknown channel that is closed.
+        var initialMicro = known?.Terms.DepositMicro ?? (standing.Closed ? reported.Terms.DepositMicro : 0);
+        standing.DepositMicro = Math.Max(standing.DepositMicro, escrowChannel.RefundNonce > 0 ? initialMicro : 0);
+        return verified;
     }
 
     /// <summary>
@@ -236,7 +245,8 @@ internal static class PayerRecoveryRules
 
     private static PayerChannelState Reconcile(this PayerChannelState state, ProvenChannel channel, List<object> events)
     {
-        var (standing, id) = (channel.Standing, ChannelIds.ToId(channel.Standing.ChannelId.Span));
+        var standing = channel.Standing;
+        var id = ChannelIds.ToId(channel.Standing.ChannelId.Span);
         void Add(object e)
         {
             events.Add(e);
@@ -255,14 +265,7 @@ internal static class PayerRecoveryRules
 
         if (state.Terms is null || ChannelIds.ToId(ChannelIds.Compute(state.Terms)) != id)
         {
-            // An open channel is replaced only by another open channel with a proven payment from this peer. A funded channel can also be replaced by a later
-            // credit channel that has since closed. A channel that is being funded or topped up in the escrow is never replaced.
-            if (
-                !state.IsMissing(channel)
-                || ((state.IsOpen || standing.SpentMicro > 0) && !IsProven(standing, channel.Terms))
-                || (state.UsesEscrow && (!state.IsOpen || state.ToppingUpMicro > 0))
-                || (state.IsOpen && !standing.Open && !(state.Funded && standing is { Closed: true, OnChain: false }))
-            )
+            if (!state.MayAdopt(channel))
             {
                 return state;
             }
@@ -280,13 +283,12 @@ internal static class PayerRecoveryRules
             Add(payment);
         }
 
-        // A pending deposit completes by itself, because it must still notify the payee and record its transaction.
-        if (state.IsFunding || (state is { Funded: true, ToppingUpMicro: > 0 } && !standing.Closed && standing.DepositMicro <= state.ToppingUpMicro))
+        if (state.HasPendingDeposit(standing))
         {
             return state;
         }
 
-        if (state.ToppingUpMicro > 0 ? standing.DepositMicro >= state.ToppingUpMicro || standing.Closed : standing.DepositMicro > state.DepositMicro)
+        if (state.HasTopUpEnded(standing))
         {
             Add(new PayerChannelEvents.TopUpEnded(Math.Max(standing.DepositMicro, state.DepositMicro)));
         }
@@ -304,6 +306,33 @@ internal static class PayerRecoveryRules
 
         return state;
     }
+
+    /// <summary>Returns whether a channel that the payee reports may become the current channel.</summary>
+    private static bool MayAdopt(this PayerChannelState state, ProvenChannel channel)
+    {
+        var standing = channel.Standing;
+        var needsProof = state.IsOpen || standing.SpentMicro > 0;
+        if (!state.IsMissing(channel) || (needsProof && !IsProven(standing, channel.Terms)))
+        {
+            return false;
+        }
+
+        var isDepositing = state.UsesEscrow && (!state.IsOpen || state.ToppingUpMicro > 0);
+        if (isDepositing)
+        {
+            return false;
+        }
+
+        // An open channel is replaced only by another open channel. A funded channel can also be replaced by a later credit channel that has since closed.
+        return !state.IsOpen || standing.Open || (state.Funded && standing is { Closed: true, OnChain: false });
+    }
+
+    // A pending deposit completes by itself, because it must still notify the payee and record its transaction.
+    private static bool HasPendingDeposit(this PayerChannelState state, ChannelStanding standing) =>
+        state.IsFunding || (state is { Funded: true, ToppingUpMicro: > 0 } && !standing.Closed && standing.DepositMicro <= state.ToppingUpMicro);
+
+    private static bool HasTopUpEnded(this PayerChannelState state, ChannelStanding standing) =>
+        state.ToppingUpMicro > 0 ? standing.DepositMicro >= state.ToppingUpMicro || standing.Closed : standing.DepositMicro > state.DepositMicro;
 
     /// <summary>
     /// Checks a channel that the payee reported. Returns true if the channel connects the two specified wallets and has terms that this peer could have
@@ -344,7 +373,8 @@ internal static class PayerRecoveryRules
     /// </summary>
     private static IEnumerable<object> GetMissingPayments(this PayerChannelState state, ChannelStanding standing)
     {
-        var (payeeTotal, localTotal) = (standing.SpentMicro + standing.CallRefundsMicro, state.AcceptedMicro + state.CallRefundsMicro);
+        var payeeTotal = standing.SpentMicro + standing.CallRefundsMicro;
+        var localTotal = state.AcceptedMicro + state.CallRefundsMicro;
         if (payeeTotal <= localTotal || !IsProven(standing, state.Terms!))
         {
             return [];

@@ -60,7 +60,8 @@ internal sealed record RecentRequests<T>
     /// </summary>
     private RecentRequests<T> WithoutOldest()
     {
-        var (order, secondChance) = (Order.Dequeue(out var oldest), SecondChance);
+        var order = Order.Dequeue(out var oldest);
+        var secondChance = SecondChance;
         while (secondChance.Contains(oldest))
         {
             secondChance = secondChance.Remove(oldest);

@@ -49,9 +49,18 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
     public ChargeActor(PayerKey payerKey, PayOptions options, ChargeTimeouts times, TimeProvider time, IReadOnlyActorRegistry registry, ChargeSettler settler)
         : base("charge-" + payerKey, Journals.Payments)
     {
-        (_state, _options, _times, _time, _registry, _settler) = (new ChargeState(payerKey), options, times, time, registry, settler);
+        _state = new ChargeState(payerKey);
+        _options = options;
+        _times = times;
+        _time = time;
+        _registry = registry;
+        _settler = settler;
 
-        Recover<SnapshotOffer>(offer => (_state, _snapshotAt) = (((ChargeSnapshot)offer.Snapshot).State, offer.Metadata.SequenceNr));
+        Recover<SnapshotOffer>(offer =>
+        {
+            _state = ((ChargeSnapshot)offer.Snapshot).State;
+            _snapshotAt = offer.Metadata.SequenceNr;
+        });
         Recover<RecoveryCompleted>(_ =>
         {
             Context.SetReceiveTimeout(IdleTimeout);
@@ -184,7 +193,8 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
             return;
         }
 
-        (_writing, _replies) = (_replies, []);
+        _writing = _replies;
+        _replies = [];
         if (_events.Count == 0)
         {
             SendReplies();
@@ -192,7 +202,8 @@ internal sealed partial class ChargeActor : JournaledActor, IWithTimers
         }
 
         var events = _events;
-        (_events, _pendingWrites) = ([], events.Count);
+        _events = [];
+        _pendingWrites = events.Count;
         PersistAllAsync(events, evt =>
         {
             if (evt is ChargeEvents.Served served)

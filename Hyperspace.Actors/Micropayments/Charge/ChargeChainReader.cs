@@ -41,7 +41,8 @@ internal sealed class ChargeChainReader(IEvmNode node, ChargeAuthorization autho
     /// </summary>
     public async Task<bool> IsNonceUsedAsync(EvmBlock? confirmed = null)
     {
-        var (owner, nonce) = (Hex.Parse(authorization.From), Hex.Parse(authorization.Nonce));
+        var owner = Hex.Parse(authorization.From);
+        var nonce = Hex.Parse(authorization.Nonce);
         var (contract, data, bit) = authorization.Settler is null
             ? (Hex.Parse(authorization.Token), TokenCalls.AuthorizationState(owner, nonce), 0)
             : (Permit2Authorization.Permit2.ToArray(), Permit2Calls.NonceBitmap(owner, nonce), nonce[^1]);

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Hyperspace.Actors.Chain;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Evm;
 using Hyperspace.Contracts.Chain;
@@ -36,35 +37,44 @@ internal sealed class ChargeSettler(
             ? settler != Hex.Encode(wallet.Span)
             : chain.FacilitatorUrl is not null
                 && (await AskChainAsync(new ChainCommands.Get(payment.IntentId)) is not { Value: { } sent } || GasFunds.IsShortage(sent.Error));
-        if (usesFacilitator)
+        if (usesFacilitator && await SendToFacilitatorAsync(payment, chain, node, reader) is { } result)
         {
-            var (gas, revert) = await reader.SimulateAsync();
-            if (revert is not null)
-            {
-                return await ConfirmAsync(payment, node, reader) ?? ToView(payment, ChainIntentStatus.Rejected, error: revert);
-            }
-
-            var (payload, requirements) = ChargeTransactionBuilder.CreateFacilitatorRequest(payment, chain.Token);
-            var reply = chain.FacilitatorUrl is { } url
-                ? await FacilitatorClient.SettleAsync(url, payload, requirements, default)
-                : throw new IOException($"Only the facilitator {authorization.Settler} can settle the payment. Restore its facilitatorUrl in chains.json.");
-            if (reply.MayHaveSubmitted && await PollAsync(() => reader.IsNonceUsedAsync()))
-            {
-                return await ConfirmAsync(payment, node, reader, reply.TransactionHash) ?? ToView(payment, ChainIntentStatus.Pending);
-            }
-
-            var obstacle = authorization.Settler is null
-                ? await GasFunds.CheckAsync(node, wallet, chain.ChainId, gas, await node.GetGasPriceAsync(default), default)
-                : "No other account can settle an upto payment.";
-            if (obstacle is not null)
-            {
-                throw new IOException($"{reply.Error ?? "The facilitator reported success, but the chain does not show the transaction."} {obstacle}");
-            }
+            return result;
         }
 
         // The wallet's transaction also fails if another account has submitted the same authorization first.
         var view = await SendFromWalletAsync(payment);
         return view.Status is ChainIntentStatus.Reverted or ChainIntentStatus.Rejected ? await ConfirmAsync(payment, node, reader) ?? view : view;
+    }
+
+    /// <summary>Submits a payment through the facilitator. Returns null if that failed and the wallet can submit the payment instead.</summary>
+    private async Task<ChainIntentView?> SendToFacilitatorAsync(ChargePayment payment, ChainOptions chain, IEvmNode node, ChargeChainReader reader)
+    {
+        var authorization = payment.Authorization;
+        var (gas, revert) = await reader.SimulateAsync();
+        if (revert is not null)
+        {
+            return await ConfirmAsync(payment, node, reader) ?? ToView(payment, ChainIntentStatus.Rejected, error: revert);
+        }
+
+        var (payload, requirements) = ChargeTransactionBuilder.CreateFacilitatorRequest(payment, chain.Token);
+        var reply = chain.FacilitatorUrl is { } url
+            ? await FacilitatorClient.SettleAsync(url, payload, requirements, default)
+            : throw new IOException($"Only the facilitator {authorization.Settler} can settle the payment. Restore its facilitatorUrl in chains.json.");
+        if (reply.MayHaveSubmitted && await PollAsync(() => reader.IsNonceUsedAsync()))
+        {
+            return await ConfirmAsync(payment, node, reader, reply.TransactionHash) ?? ToView(payment, ChainIntentStatus.Pending);
+        }
+
+        var obstacle = authorization.Settler is null
+            ? await GasFunds.CheckAsync(node, wallet, chain.ChainId, gas, await node.GetGasPriceAsync(default), default)
+            : "No other account can settle an upto payment.";
+        if (obstacle is not null)
+        {
+            throw new IOException($"{reply.Error ?? "The facilitator reported success, but the chain does not show the transaction."} {obstacle}");
+        }
+
+        return null;
     }
 
     /// <summary>Returns the outcome of a payment whose nonce is used, or null if the nonce is unused.</summary>

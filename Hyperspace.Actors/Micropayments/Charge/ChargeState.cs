@@ -75,7 +75,11 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
     private Currency Currency => Currency.Parse(PayerKey.Value[(PayerKey.Value.IndexOf(':', StringComparison.Ordinal) + 1)..]);
 
-    public ChargeDecision Decide(ChargeCommands.Accept accept, PayOptions options, DateTimeOffset now)
+    public ChargeDecision Decide(ChargeCommands.Accept accept, PayOptions options, DateTimeOffset now) =>
+        DecideRepeated(accept) ?? DecideNew(accept, options, now);
+
+    /// <summary>Decides on a known idempotency key or authorization. Returns null for a new payment.</summary>
+    private ChargeDecision? DecideRepeated(ChargeCommands.Accept accept)
     {
         var authorization = accept.Authorization;
         if (accept.IdempotencyKey is { } key && Keys.TryGet(key, out var paidBy) && Payments.TryGetValue(paidBy, out var original))
@@ -94,21 +98,33 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
         if (Payments.TryGetValue(authorization.PaymentId, out var known))
         {
-            return known.Fingerprint != accept.Fingerprint
-                    ? Refuse(
-                        ErrorCodes.Conflict,
-                        "This payment credential was already used to pay for a different request. Nothing more was charged. "
-                            + "Use a new challenge to pay for this request."
-                    )
-                : !accept.IsSecret && (Submitted.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed)
-                    ? Refuse(
-                        ErrorCodes.AlreadyServed,
-                        "This request was already paid and served, and was not charged again. To retrieve the response, send the original "
-                            + "Idempotency-Key. The payment credential alone is not enough, because it is now public on the blockchain."
-                    )
-                : new ChargeDecision(null, CreateRepeatedReply(known));
+            if (known.Fingerprint != accept.Fingerprint)
+            {
+                return Refuse(
+                    ErrorCodes.Conflict,
+                    "This payment credential was already used to pay for a different request. Nothing more was charged. "
+                        + "Use a new challenge to pay for this request."
+                );
+            }
+
+            if (!accept.IsSecret && (Submitted.Contains(authorization.PaymentId) || known.Settlement is SettlementStatus.Settled or SettlementStatus.Failed))
+            {
+                return Refuse(
+                    ErrorCodes.AlreadyServed,
+                    "This request was already paid and served, and was not charged again. To retrieve the response, send the original "
+                        + "Idempotency-Key. The payment credential alone is not enough, because it is now public on the blockchain."
+                );
+            }
+
+            return new ChargeDecision(null, CreateRepeatedReply(known));
         }
 
+        return null;
+    }
+
+    private ChargeDecision DecideNew(ChargeCommands.Accept accept, PayOptions options, DateTimeOffset now)
+    {
+        var authorization = accept.Authorization;
         var micro = authorization.Value.MicroUnits;
         if (authorization.PayerKey != PayerKey || micro is 0 or > Amount.MaxMicroUnits)
         {
@@ -283,7 +299,8 @@ internal sealed record ChargeState(PayerKey PayerKey)
         {
             case ChargeEvents.Accepted e:
                 var id = e.Authorization.PaymentId;
-                var (state, accepted) = (Prune(e.At), new ChargePayment(e.Authorization, e.Fingerprint, e.IdempotencyKey, e.At));
+                var state = Prune(e.At);
+                var accepted = new ChargePayment(e.Authorization, e.Fingerprint, e.IdempotencyKey, e.At);
                 return state.AddUnsettled(accepted) with
                 {
                     Payments = state.Payments.Add(id, accepted),
@@ -349,7 +366,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
     private ChargeState AddUnsettled(ChargePayment payment)
     {
-        var (authorization, tokenKey, micro) = (payment.Authorization, (payment.Authorization.ChainId, payment.Authorization.Token), payment.Micro);
+        var authorization = payment.Authorization;
+        var tokenKey = (payment.Authorization.ChainId, payment.Authorization.Token);
+        var micro = payment.Micro;
         return this with
         {
             Open = Open.Add(authorization.PaymentId),
@@ -360,7 +379,9 @@ internal sealed record ChargeState(PayerKey PayerKey)
 
     private ChargeState RemoveUnsettled(ChargePayment payment)
     {
-        var (authorization, tokenKey, micro) = (payment.Authorization, (payment.Authorization.ChainId, payment.Authorization.Token), payment.Micro);
+        var authorization = payment.Authorization;
+        var tokenKey = (payment.Authorization.ChainId, payment.Authorization.Token);
+        var micro = payment.Micro;
         var remaining = UnsettledByToken[tokenKey] - micro;
         return this with
         {

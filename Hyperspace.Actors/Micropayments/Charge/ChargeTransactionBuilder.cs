@@ -22,7 +22,8 @@ internal static class ChargeTransactionBuilder
     /// <summary>Creates a facilitator's settlement request. An MPP charge is sent as the equivalent x402 <c>exact</c> payment.</summary>
     public static (JsonObject Payload, JsonObject Requirements) CreateFacilitatorRequest(ChargePayment payment, ChainToken token)
     {
-        var (a, signature) = (payment.Authorization, Hex.Parse(payment.Authorization.Signature));
+        var a = payment.Authorization;
+        var signature = Hex.Parse(payment.Authorization.Signature);
         var exact = new X402Requirements(a.ChainId, payment.Micro, Hex.Parse(a.Token), Hex.Parse(a.To), FacilitatorTimeoutSeconds, token.Name, token.Version);
         return a.Settler is null
             ? (new JsonObject { ["signature"] = a.Signature, ["authorization"] = new SignedTransfer(ToTransfer(a), signature).ToJson() }, exact.ToJson())

@@ -159,6 +159,12 @@ internal sealed class ChargeVerifier(
             );
         }
 
+        return VerifyMppPayload(credential, target, route);
+    }
+
+    private (VerifiedCharge? Charge, PaymentProblem? Problem) VerifyMppPayload(MppCredential credential, ChainOptions target, ChargeRoute route)
+    {
+        var challenge = credential.Challenge;
         if (EvmCharge.ReadPayload(credential.Payload) is not { } transfer)
         {
             return Reject(
@@ -171,7 +177,7 @@ internal sealed class ChargeVerifier(
 
         if (
             credential.Source is { } source
-            && !source.Equals(EvmText.FormatSource(chainId, transfer.Authorization.From.Span), StringComparison.OrdinalIgnoreCase)
+            && !source.Equals(EvmText.FormatSource(target.ChainId, transfer.Authorization.From.Span), StringComparison.OrdinalIgnoreCase)
         )
         {
             return Reject(
@@ -185,14 +191,15 @@ internal sealed class ChargeVerifier(
         }
 
         var (charge, problem) = Verify(transfer, target, route, PaymentProtocol.Mpp);
-        return
-            charge is not null
-            && !(
-                DateTimeOffset.TryParse(challenge.Expires, CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var expires)
-                && time.GetUtcNow() <= expires + ChargeState.ClockSkew
-            )
-            ? (charge with { ExpiryProblem = PaymentProblem.Expired("The challenge has expired. Use the challenge in this response.") }, null)
-            : (charge, problem);
+        var isCurrent =
+            DateTimeOffset.TryParse(challenge.Expires, CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind, out var expires)
+            && time.GetUtcNow() <= expires + ChargeState.ClockSkew;
+        if (charge is not null && !isCurrent)
+        {
+            return (charge with { ExpiryProblem = PaymentProblem.Expired("The challenge has expired. Use the challenge in this response.") }, null);
+        }
+
+        return (charge, problem);
     }
 
     /// <summary>Verifies an x402 payment (<c>PAYMENT-SIGNATURE</c>) for a priced URL.</summary>
@@ -272,12 +279,12 @@ internal sealed class ChargeVerifier(
         Permit2Authorization? permit = null
     )
     {
-        var (authorization, payTo, now) = (transfer.Authorization, GetPayTo(chain), time.GetUtcNow());
+        var authorization = transfer.Authorization;
+        var payTo = GetPayTo(chain);
+        var now = time.GetUtcNow();
         var token = _domains.GetValue(chain, static c => new TokenDomain(c.Token.Name, c.Token.Version, c.ChainId, c.Token.Address.Span));
-        var (maxValidAfter, minValidBefore) = (
-            (ulong)(now + ChargeState.MaxStartDelay).ToUnixTimeSeconds(),
-            Math.Max((ulong)now.ToUnixTimeSeconds(), authorization.ValidAfter) + (ulong)options.MinValidity.TotalSeconds
-        );
+        var maxValidAfter = (ulong)(now + ChargeState.MaxStartDelay).ToUnixTimeSeconds();
+        var minValidBefore = Math.Max((ulong)now.ToUnixTimeSeconds(), authorization.ValidAfter) + (ulong)options.MinValidity.TotalSeconds;
         return authorization switch
         {
             _ when route.IsMetered && permit is null => Reject(

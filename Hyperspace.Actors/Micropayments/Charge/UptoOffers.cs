@@ -45,7 +45,9 @@ internal sealed class UptoOffers(IChains chains, IEvmNodes nodes, ReadOnlyMemory
             return PaymentProblem.InvalidChallenge("The permit's facilitator is not offered. Nothing was charged. Choose an option from this response.");
         }
 
-        var (node, permit2, micro) = (nodes.FindNode(authorization.ChainId)!, Permit2Authorization.Permit2, authorization.Value.MicroUnits);
+        var node = nodes.FindNode(authorization.ChainId)!;
+        var permit2 = Permit2Authorization.Permit2;
+        var micro = authorization.Value.MicroUnits;
         var query = TokenCalls.Allowance(Hex.Parse(authorization.From), permit2.Span);
         var word = await node.CallAsync(lookup.Chain.Token.Address, query, default).ConfigureAwait(false);
         var allowance = word.Length == 32 ? new AbiWords(word).UInt256(0) : throw new IOException("The node returned an invalid allowance.");

@@ -51,7 +51,9 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     public FetchActor(FetchServices services, IChains? chains, FetchTimeouts times)
         : base("fetches", Journals.Payments)
     {
-        (_services, _chains, _times) = (services, chains, times);
+        _services = services;
+        _chains = chains;
+        _times = times;
 
         Recover<SnapshotOffer>(offer => _state = ((FetchSnapshot)offer.Snapshot).ToState());
         Recover<IFetchEvent>(evt => _state = _state.Apply(evt));
@@ -191,15 +193,13 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
     {
         var key = resolve.ChannelKey[FetchCommands.ChannelPrefix.Length..];
         var known = _state.Find(key, resolve.ReservationId);
-        var outcome = known is null
-            ? _running.ContainsKey(key)
-                ? PaymentOutcome.Unknown
-                : PaymentOutcome.Refused
-            : known.IsOpen
-                ? PaymentOutcome.Unknown
-                : known.Outcome == FetchOutcome.Paid
-                    ? PaymentOutcome.Accepted
-                    : PaymentOutcome.Refused;
+        var outcome = known switch
+        {
+            null when _running.ContainsKey(key) => PaymentOutcome.Unknown,
+            { IsOpen: true } => PaymentOutcome.Unknown,
+            { Outcome: FetchOutcome.Paid } => PaymentOutcome.Accepted,
+            _ => PaymentOutcome.Refused,
+        };
         Sender.Tell(
             new PaymentStatus(
                 resolve.ReservationId,
@@ -323,14 +323,23 @@ internal sealed class FetchActor : JournaledActor, IWithTimers
 
         // A used authorization is final immediately. An unused authorization is final only after it expires.
         var isUsed = await chain.IsAuthorizationUsedAsync(signed.Payer, signed.Nonce, cancellationToken).ConfigureAwait(false);
-        return isUsed ? new FetchEvents.Paid(signed.Key, signed.Number, null)
-            : hasExpired ? new FetchEvents.Unused(signed.Key, signed.Number)
-            : null;
+        if (isUsed)
+        {
+            return new FetchEvents.Paid(signed.Key, signed.Number, null);
+        }
+
+        if (hasExpired)
+        {
+            return new FetchEvents.Unused(signed.Key, signed.Number);
+        }
+
+        return null;
     }
 
     private Task ChargeSessionAsync(Authorization known)
     {
-        var (signed, startedAt) = (known.Signed, DateTimeOffset.FromUnixTimeMilliseconds(known.Signed.AtMs));
+        var signed = known.Signed;
+        var startedAt = DateTimeOffset.FromUnixTimeMilliseconds(known.Signed.AtMs);
         var reservation = _services.GetReservation(signed.SessionId, signed.ReservationId, new Uri(signed.Resource), signed.Resource, null, startedAt);
         var lost = ErrorText.Format(ErrorCodes.ToolFailed, $"The payment was confirmed by {known.OutcomeSource}, but the server's response was lost.");
         return known.Outcome == FetchOutcome.Paid

@@ -141,7 +141,11 @@ internal sealed partial class FetchCall
             await CommitAsync(GetReservation(signed), cost, response).ConfigureAwait(false);
         }
 
-        return (known.Outcome, response) switch
+        return CreatePaidReply(known, response, failure);
+    }
+
+    private Reply<FetchResponse> CreatePaidReply(Authorization known, BufferedHttpResponse? response, string? failure) =>
+        (known.Outcome, response) switch
         {
             (FetchOutcome.Paid, { IsSuccess: true } or { Status: not 402 }) when response is not null => CreateResponse(response, FetchPayment.Paid, known),
             (FetchOutcome.Refused or FetchOutcome.Unused, not null) => CreateResponse(response, FetchPayment.Refused, known),
@@ -154,8 +158,7 @@ internal sealed partial class FetchCall
                 ErrorCodes.PaymentPending,
                 $"A payment of {known.Amount} was sent, but its outcome is unknown{FormatCause(response, failure)}. The amount stays reserved until "
                     + $"the authorization has expired (at {known.ExpiresAt:O}) and {known.OutcomeSource} has confirmed the outcome. "
-                    + $"Retry with idempotency key '{signed.Key}' to resend the same payment. If you use a different key, you may pay twice."
+                    + $"Retry with idempotency key '{known.Signed.Key}' to resend the same payment. If you use a different key, you may pay twice."
             ),
         };
-    }
 }

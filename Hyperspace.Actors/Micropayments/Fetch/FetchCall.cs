@@ -126,7 +126,8 @@ internal sealed partial class FetchCall(FetchServices services, IActorRef journa
     /// <summary>Returns the reservation of an authorization, or a new one.</summary>
     private Reservation GetReservation(FetchEvents.Authorized? signed = null)
     {
-        var (id, input) = (signed?.ReservationId ?? $"fetch-{Reservation.NewId()}", $"{call.Method} {call.Url.GetLeftPart(UriPartial.Path)}");
+        var id = signed?.ReservationId ?? $"fetch-{Reservation.NewId()}";
+        var input = $"{call.Method} {call.Url.GetLeftPart(UriPartial.Path)}";
         return services.GetReservation(signed?.SessionId ?? command.SessionId, id, call.Url, input, ComputeFingerprint(command), _startedAt);
     }
 

@@ -201,7 +201,8 @@ internal sealed record FetchState
 
     private FetchState With(FetchEvents.Minted minted)
     {
-        var (call, index) = (Calls[minted.Key], minted.Number - 1);
+        var call = Calls[minted.Key];
+        var index = minted.Number - 1;
         var ready = call[index] with { Signed = call[index].Signed with { Credential = minted.Credential } };
         return this with { Calls = Calls.SetItem(minted.Key, call.SetItem(index, ready)) };
     }

@@ -77,7 +77,9 @@ internal static class MppOffers
             throw new FormatException("Only tokens with 6 decimals are supported.");
         }
 
-        var (id, realm, header) = (challenge.Id, challenge.Realm, GetCredentialHeader(challenge));
+        var id = challenge.Id;
+        var realm = challenge.Realm;
+        var header = GetCredentialHeader(challenge);
         var chainId = JsonObjectMembers.GetUInt64(details, "chainId") ?? throw new FormatException("The challenge's chain ID is invalid.");
         return new TokenOffer(
             PaymentOffer.Mpp,

@@ -41,11 +41,7 @@ internal static class OfferSelector
         foreach (var offer in Read(response, body, withAuthorization, now, reasons).OrderBy(offer => offer is StripeOffer))
         {
             var chain = chains.FirstOrDefault(c => c.ChainId == offer.ChainId);
-            var reason =
-                offer is TokenOffer token ? Validate(token, chain, maxPrice.Currency)
-                : !hasStripe ? StripeNotConfigured
-                : maxPrice.Currency.Code is not ("USDC" or "USD") ? $"The price is in USD, but the maximum price was given in {maxPrice.Currency}."
-                : null;
+            var reason = offer is TokenOffer token ? Validate(token, chain, maxPrice.Currency) : ValidateCardPayment(hasStripe, maxPrice.Currency);
             if (reason is null && offer.Micro <= maxPrice.MicroUnits)
             {
                 return (offer, chain, null);
@@ -66,15 +62,45 @@ internal static class OfferSelector
         );
     }
 
-    private static string? Validate(TokenOffer offer, ChainOptions? chain, Currency currency) =>
-        chain is null ? $"Chain {offer.ChainId} is not configured."
-        : !chain.Token.Address.Span.SequenceEqual(offer.Token) ? $"Token {Evm.Hex.Encode(offer.Token)} is not the configured token for chain {offer.ChainId}."
-        : offer.TokenName is { } name && name != chain.Token.Name
-            ? "The token name in the server's payment offer does not match the token name configured for the chain."
-        : offer.TokenVersion is { } version && version != chain.Token.Version
-            ? "The token version in the server's payment offer does not match the token version configured for the chain."
-        : chain.Token.Currency != currency.Code ? $"The price is in {chain.Token.Currency}, but the maximum price was given in {currency}."
-        : null;
+    private static string? ValidateCardPayment(bool hasStripe, Currency currency)
+    {
+        if (!hasStripe)
+        {
+            return StripeNotConfigured;
+        }
+
+        return currency.Code is "USDC" or "USD" ? null : $"The price is in USD, but the maximum price was given in {currency}.";
+    }
+
+    private static string? Validate(TokenOffer offer, ChainOptions? chain, Currency currency)
+    {
+        if (chain is null)
+        {
+            return $"Chain {offer.ChainId} is not configured.";
+        }
+
+        if (!chain.Token.Address.Span.SequenceEqual(offer.Token))
+        {
+            return $"Token {Evm.Hex.Encode(offer.Token)} is not the configured token for chain {offer.ChainId}.";
+        }
+
+        if (offer.TokenName is { } name && name != chain.Token.Name)
+        {
+            return "The token name in the server's payment offer does not match the token name configured for the chain.";
+        }
+
+        if (offer.TokenVersion is { } version && version != chain.Token.Version)
+        {
+            return "The token version in the server's payment offer does not match the token version configured for the chain.";
+        }
+
+        if (chain.Token.Currency != currency.Code)
+        {
+            return $"The price is in {chain.Token.Currency}, but the maximum price was given in {currency}.";
+        }
+
+        return null;
+    }
 
     private static List<PaymentOffer> Read(BufferedHttpResponse response, byte[] body, bool withAuthorization, DateTimeOffset now, List<string> reasons)
     {

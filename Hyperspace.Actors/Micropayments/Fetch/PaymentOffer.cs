@@ -50,11 +50,20 @@ internal abstract record PaymentOffer(string Wire, ulong ChainId, byte[] Token, 
 
     /// <summary>Validates an authorization's expiry time and returns it in Unix seconds.</summary>
     /// <exception cref="FormatException">The time is in the past or is more than <see cref="MaxValidity"/> in the future.</exception>
-    public static ulong ReadExpiry(DateTimeOffset end, DateTimeOffset now) =>
-        end <= now ? throw new FormatException("The offer has expired.")
-        : end - now > MaxValidity
-            ? throw new FormatException($"The authorization would be valid for longer than the maximum of {MaxValidity.TotalMinutes} minutes.")
-        : (ulong)end.ToUnixTimeSeconds();
+    public static ulong ReadExpiry(DateTimeOffset end, DateTimeOffset now)
+    {
+        if (end <= now)
+        {
+            throw new FormatException("The offer has expired.");
+        }
+
+        if (end - now > MaxValidity)
+        {
+            throw new FormatException($"The authorization would be valid for longer than the maximum of {MaxValidity.TotalMinutes} minutes.");
+        }
+
+        return (ulong)end.ToUnixTimeSeconds();
+    }
 
     /// <summary>Truncates an untrusted string for use in an error message.</summary>
     public static string Truncate(string text) => text.Length <= 80 ? text : text[..80] + "…";

@@ -39,10 +39,23 @@ internal static class RequestHeaders
         Reserved.Contains(name) || name.Length is 0 or > 128 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 
     /// <summary>Returns an error message if the headers are not allowed, or null if they are valid.</summary>
-    public static string? Validate(IReadOnlyDictionary<string, string> headers) =>
-        headers.Count > MaxHeaders || headers.Sum(h => h.Key.Length + h.Value.Length) > MaxCharacters
-            ? $"A request can have at most {MaxHeaders} headers, with a total of {MaxCharacters} characters."
-        : headers.Keys.FirstOrDefault(IsReserved) is { } reserved ? $"The header '{PaymentOffer.Truncate(reserved)}' is reserved or has an invalid name."
-        : headers.Values.Any(v => v.Any(char.IsControl)) ? "Header values must not contain control characters."
-        : null;
+    public static string? Validate(IReadOnlyDictionary<string, string> headers)
+    {
+        if (headers.Count > MaxHeaders || headers.Sum(h => h.Key.Length + h.Value.Length) > MaxCharacters)
+        {
+            return $"A request can have at most {MaxHeaders} headers, with a total of {MaxCharacters} characters.";
+        }
+
+        if (headers.Keys.FirstOrDefault(IsReserved) is { } reserved)
+        {
+            return $"The header '{PaymentOffer.Truncate(reserved)}' is reserved or has an invalid name.";
+        }
+
+        if (headers.Values.Any(v => v.Any(char.IsControl)))
+        {
+            return "Header values must not contain control characters.";
+        }
+
+        return null;
+    }
 }

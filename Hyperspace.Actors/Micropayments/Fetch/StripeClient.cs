@@ -63,10 +63,17 @@ internal sealed class StripeClient : IDisposable
             Headers = { { "Idempotency-Key", idempotencyKey } },
         };
         var token = await SendAsync(request, cancellationToken).ConfigureAwait(false);
-        return token["status"]?.ToString() == "requires_action"
-                ? throw new HttpRequestException("Stripe requires confirmation from the cardholder, such as 3-D Secure.")
-            : token["id"]?.ToString() is { Length: > 0 and <= 255 } id && id.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') ? id
-            : throw new HttpRequestException("Stripe's response does not contain a token.");
+        if (token["status"]?.ToString() == "requires_action")
+        {
+            throw new HttpRequestException("Stripe requires confirmation from the cardholder, such as 3-D Secure.");
+        }
+
+        if (token["id"]?.ToString() is { Length: > 0 and <= 255 } id && id.All(c => char.IsAsciiLetterOrDigit(c) || c == '_'))
+        {
+            return id;
+        }
+
+        throw new HttpRequestException("Stripe's response does not contain a token.");
     }
 
     /// <summary>
@@ -92,9 +99,17 @@ internal sealed class StripeClient : IDisposable
             token = await SendAsync(revoke, cancellationToken).ConfigureAwait(false);
         }
 
-        return IsUsed(token) ? new FetchEvents.Paid(signed.Key, signed.Number, null)
-            : IsExpiredOrRevoked(token) || hasExpired ? new FetchEvents.Unused(signed.Key, signed.Number)
-            : null;
+        if (IsUsed(token))
+        {
+            return new FetchEvents.Paid(signed.Key, signed.Number, null);
+        }
+
+        if (IsExpiredOrRevoked(token) || hasExpired)
+        {
+            return new FetchEvents.Unused(signed.Key, signed.Number);
+        }
+
+        return null;
     }
 
     // A seller can also charge the card outside Stripe ("resolved"). Stripe has no record of that amount, so assume the full amount was charged.

@@ -45,7 +45,11 @@ internal sealed class Entry
     /// <summary>The maximum length of a memo, in characters. Longer memos are truncated.</summary>
     public const int MaxMemoLength = 256;
 
-    private Entry(string memo, IReadOnlyList<EntryLine> lines) => (Memo, Lines) = (memo, lines);
+    private Entry(string memo, IReadOnlyList<EntryLine> lines)
+    {
+        Memo = memo;
+        Lines = lines;
+    }
 
     /// <summary>The currency of transaction fees. Unlike other currencies, its amounts are counted in wei instead of micro-units.</summary>
     public static Currency Wei { get; } = Currency.Parse("WEI");
@@ -75,7 +79,12 @@ internal sealed class Entry
             );
         }
 
-        return nonZero.Count == 0 ? null : new Entry(memo.Length <= MaxMemoLength ? memo : memo[..MaxMemoLength], nonZero);
+        if (nonZero.Count == 0)
+        {
+            return null;
+        }
+
+        return new Entry(memo.Length <= MaxMemoLength ? memo : memo[..MaxMemoLength], nonZero);
     }
 
     /// <summary>Returns two lines that debit one account and credit another. A negative amount reverses the direction.</summary>

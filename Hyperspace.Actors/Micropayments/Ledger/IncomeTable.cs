@@ -113,7 +113,10 @@ internal sealed class IncomeTable(LedgerFile file)
         while (reader.Read())
         {
             var name = by == IncomeBy.Day ? FormatDay(reader.GetInt64(0)) : reader.GetString(0);
-            var (micro, paid, claimable, currency) = (reader.GetInt64(2), reader.GetInt64(4), reader.GetInt64(5), reader.GetString(1));
+            var micro = reader.GetInt64(2);
+            var paid = reader.GetInt64(4);
+            var claimable = reader.GetInt64(5);
+            var currency = reader.GetString(1);
             sums.Add(
                 new IncomeSum(
                     name.Length > 0 ? name : null,

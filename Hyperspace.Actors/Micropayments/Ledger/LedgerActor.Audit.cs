@@ -22,7 +22,8 @@ internal sealed partial class LedgerActor
         }
 
         _auditing = true;
-        var (before, replyTo) = (ledger.Queries.GetChannelBooks(), _replyTo);
+        var before = ledger.Queries.GetChannelBooks();
+        var replyTo = _replyTo;
         _registry
             .Get<ActorKeys.Channels>()
             .AskAsync<object>(new GetChannelTotals(), ChannelsTimeout, _stopping.Token)
@@ -61,7 +62,8 @@ internal sealed partial class LedgerActor
             return;
         }
 
-        var (account, stopping) = (received.Audit.Account, _stopping.Token);
+        var account = received.Audit.Account;
+        var stopping = _stopping.Token;
         var auditor = new LedgerAuditor(_services.Options);
         var running = Task.Run(() => auditor.Run(account, new ChannelStatements(received.Before, totals), stopping), stopping);
         running.PipeTo(received.ReplyTo, Self, failure: e =>

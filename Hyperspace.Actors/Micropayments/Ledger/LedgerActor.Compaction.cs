@@ -32,14 +32,16 @@ internal sealed partial class LedgerActor
 
     private Compacted? BeginCompaction(LedgerStore ledger, long limit)
     {
-        var (current, position) = (ledger.Tables.GetCheckpoint(), LedgerCompaction.FindPosition(ledger.Tables, limit));
+        var current = ledger.Tables.GetCheckpoint();
+        var position = LedgerCompaction.FindPosition(ledger.Tables, limit);
         if (_compacting || position <= current)
         {
             return new Compacted(current);
         }
 
         _compacting = true;
-        var (replyTo, stopping) = (_replyTo, _stopping.Token);
+        var replyTo = _replyTo;
+        var stopping = _stopping.Token;
         Task.Run(() => LedgerCompaction.Prepare(_services.Options, position, stopping), stopping)
             .PipeTo(
                 Self,
@@ -74,7 +76,8 @@ internal sealed partial class LedgerActor
             {
                 // Reopening rebuilds the ledger if only the checkpoint was saved.
                 _ledger?.Dispose();
-                (_ledger, reply) = (null, ToStorageRefusal(e));
+                _ledger = null;
+                reply = ToStorageRefusal(e);
             }
         }
 

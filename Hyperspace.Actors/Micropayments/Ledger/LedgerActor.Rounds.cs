@@ -20,14 +20,16 @@ internal sealed partial class LedgerActor
     /// </summary>
     private object? CloseNextRound(LedgerStore ledger, LedgerCommands.CloseRound? request)
     {
+        object retry = request is null ? Tick.Instance : request;
         if (_closing)
         {
             // Requeue the request until the round that is closing has been persisted.
-            Self.Tell(request is null ? Tick.Instance : request, _replyTo);
+            Self.Tell(retry, _replyTo);
             return null;
         }
 
-        var (period, now) = (_services.Options.SettlementPeriod, _services.Time.GetUtcNow());
+        var period = _services.Options.SettlementPeriod;
+        var now = _services.Time.GetUtcNow();
         var start = ledger.Queries.GetFirstPaymentTimeAfter(_state.Through) is { } first ? _state.GetRoundStart(first, period) : long.MaxValue;
         var isOver = start != long.MaxValue && RoundState.IsDue(start, now, period, early: false);
         if (start != long.MaxValue && !isOver)
@@ -38,20 +40,24 @@ internal sealed partial class LedgerActor
         if (!isOver && (request is null || start == long.MaxValue || !RoundState.IsDue(start, now, period, early: true)))
         {
             Publish();
-            return request is null
-                ? null
-                : new Refusal(
-                    ErrorCodes.Conflict,
-                    start == long.MaxValue
-                        ? "There is no settlement round to close: no channel payments have been made since the last round."
-                        : $"The current settlement round is already closed. Payments made since then belong to round "
-                            + $"{RoundState.FormatName(start)}, which has not started yet and therefore cannot be closed."
-                );
+            if (request is null)
+            {
+                return null;
+            }
+
+            return new Refusal(
+                ErrorCodes.Conflict,
+                start == long.MaxValue
+                    ? "There is no settlement round to close: no channel payments have been made since the last round."
+                    : $"The current settlement round is already closed. Payments made since then belong to round "
+                        + $"{RoundState.FormatName(start)}, which has not started yet and therefore cannot be closed."
+            );
         }
 
         var through = isOver ? ledger.Queries.GetLastOrderingBefore(_state.Through, start + (long)period.TotalMilliseconds) : ledger.Position.Ordering;
         var closed = new LedgerEvents.RoundClosed(start, through, ledger.Queries.ComputeRound(_state.Through, through, ledger.Queries.GetNetPosition));
-        var (replyTo, self) = (_replyTo, Self);
+        var replyTo = _replyTo;
+        var self = Self;
         _closing = true;
         PersistEvent(closed, replyTo, () =>
         {
@@ -59,7 +65,7 @@ internal sealed partial class LedgerActor
             FaultPoints.Hit("ledger.round-closed");
             if (isOver)
             {
-                self.Tell(request is null ? Tick.Instance : request, replyTo);
+                self.Tell(retry, replyTo);
             }
             else
             {

@@ -58,7 +58,8 @@ internal sealed partial class LedgerActor : JournaledActor, IWithTimers
     public LedgerActor(LedgerServices services, IReadOnlyActorRegistry registry)
         : base("ledger", Journals.Payments)
     {
-        (_services, _registry) = (services, registry);
+        _services = services;
+        _registry = registry;
         Recover<SnapshotOffer>(offer => _state = ((RoundSnapshot)offer.Snapshot).State);
         Recover<LedgerEvents.RoundClosed>(e => _state = _state.Apply(e));
         Recover<LedgerEvents.RoundPublished>(e => _state = _state.Apply(e));
@@ -115,7 +116,8 @@ internal sealed partial class LedgerActor : JournaledActor, IWithTimers
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
-        (_closing, _publishing) = (false, false);
+        _closing = false;
+        _publishing = false;
         ScheduleTick();
     }
 

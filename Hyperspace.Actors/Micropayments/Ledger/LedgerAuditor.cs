@@ -119,14 +119,17 @@ internal sealed class LedgerAuditor(PeerOptions options)
         var where = account is null ? "" : $"WHERE {accountColumn} = $account";
         using var left = ReadRows(ledger, columns, table, where, keys, account).GetEnumerator();
         using var right = ReadRows(rebuilt, columns, table, where, keys, account).GetEnumerator();
-        var (hasLeft, hasRight) = (left.MoveNext(), right.MoveNext());
+        var hasLeft = left.MoveNext();
+        var hasRight = right.MoveNext();
         while ((hasLeft || hasRight) && _differences.Count < MaxDifferences)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var order =
-                !hasLeft ? 1
-                : !hasRight ? -1
-                : CompareKeys(left.Current, right.Current, keyColumns);
+            var order = (hasLeft, hasRight) switch
+            {
+                (false, _) => 1,
+                (_, false) => -1,
+                _ => CompareKeys(left.Current, right.Current, keyColumns),
+            };
             if (order < 0)
             {
                 AddDifference($"{table}: the ledger has row ({FormatRow(left.Current)}), which the journal does not produce.");
@@ -140,7 +143,8 @@ internal sealed class LedgerAuditor(PeerOptions options)
                 AddDifference($"{table}: the ledger has row ({FormatRow(left.Current)}), but the journal produces ({FormatRow(right.Current)}).");
             }
 
-            (hasLeft, hasRight) = (order <= 0 ? left.MoveNext() : hasLeft, order >= 0 ? right.MoveNext() : hasRight);
+            hasLeft = order <= 0 ? left.MoveNext() : hasLeft;
+            hasRight = order >= 0 ? right.MoveNext() : hasRight;
         }
     }
 
@@ -234,7 +238,8 @@ internal sealed class LedgerAuditor(PeerOptions options)
                 .Where(id => account is null || account == "channel:" + id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..])
         )
         {
-            var (ledgerFigures, channelFigures) = (ChannelFigures.From(after.GetValueOrDefault(id)), views.GetValueOrDefault(id));
+            var ledgerFigures = ChannelFigures.From(after.GetValueOrDefault(id));
+            var channelFigures = views.GetValueOrDefault(id);
             if (ledgerFigures != ChannelFigures.From(statements.Before.GetValueOrDefault(id)))
             {
                 _busy++;

@@ -26,7 +26,11 @@ internal sealed class LedgerCompaction : IDisposable
     private long _firstDailyIncome;
     private long _lastRoundMs;
 
-    private LedgerCompaction(LedgerFile totals, long position) => (_totals, _position) = (totals, position);
+    private LedgerCompaction(LedgerFile totals, long position)
+    {
+        _totals = totals;
+        _position = position;
+    }
 
     /// <summary>
     /// Returns the last journal position, up to <paramref name="limit"/>, at which compaction would not split a settlement round. Open rounds and audits

@@ -37,7 +37,8 @@ public static class LedgerExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
-                    var (ledger, services) = (registry.Get<ActorKeys.Ledger>(), CreateServices(resolver));
+                    var ledger = registry.Get<ActorKeys.Ledger>();
+                    var services = CreateServices(resolver);
                     services.Rpc.Handle(RpcMethods.SettlementPut, new SettlementReceiver(services, ledger).ServeAsync);
                     system.ActorOf(ActorProps.Create(() => new LedgerTimer(ledger)), "ledger-waker");
                 }

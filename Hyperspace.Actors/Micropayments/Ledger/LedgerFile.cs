@@ -72,7 +72,12 @@ internal sealed class LedgerFile : IDisposable
         CREATE INDEX heard_by_arrival ON heard (known, arrival);
         """;
 
-    private LedgerFile(string path, SqliteConnection connection) => (Path, Connection, Prepared) = (path, connection, new SqliteStatements(connection));
+    private LedgerFile(string path, SqliteConnection connection)
+    {
+        Path = path;
+        Connection = connection;
+        Prepared = new SqliteStatements(connection);
+    }
 
     /// <summary>
     /// The ledger tables that are copied to PostgreSQL if the peer has such a database. Only data that cannot be rebuilt from the journal is copied.

@@ -163,6 +163,11 @@ internal sealed class LedgerPage(LedgerFile file)
         }
 
         using var reader = file.Prepared.Read("SELECT sequence_nr, book FROM books WHERE id = $0", id);
-        return reader.Read() ? (reader.GetInt64(0), reader.IsDBNull(1) ? null : Book.Parse(reader.GetString(1))) : (0, null);
+        if (!reader.Read())
+        {
+            return (0, null);
+        }
+
+        return (reader.GetInt64(0), reader.IsDBNull(1) ? null : Book.Parse(reader.GetString(1)));
     }
 }

@@ -75,7 +75,8 @@ internal sealed class LedgerProjection(JournalReader journal, LedgerFile file)
     /// </summary>
     public bool TryResume()
     {
-        var (position, checkpoint) = (file.GetPosition(), LedgerCheckpoint.Read(journal));
+        var position = file.GetPosition();
+        var checkpoint = LedgerCheckpoint.Read(journal);
         if (position.Ordering == 0)
         {
             checkpoint?.Restore(file);

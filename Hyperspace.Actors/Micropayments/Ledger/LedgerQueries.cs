@@ -209,7 +209,8 @@ internal sealed class LedgerQueries(LedgerFile file)
     private static LedgerBalance ReadBalance(SqliteDataReader reader)
     {
         var currency = reader.GetString(1);
-        var (debits, credits) = (LedgerPage.ParseAmount(reader.GetString(2)), LedgerPage.ParseAmount(reader.GetString(3)));
+        var debits = LedgerPage.ParseAmount(reader.GetString(2));
+        var credits = LedgerPage.ParseAmount(reader.GetString(3));
         return new LedgerBalance(
             reader.GetString(0),
             new LedgerAmount(LedgerPage.FormatAmount(debits - credits), currency),

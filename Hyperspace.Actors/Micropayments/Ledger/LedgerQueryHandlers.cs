@@ -26,10 +26,20 @@ internal static class LedgerQueryHandlers
 
     public static object Handle(IncomeTable income, LedgerCommands.GetIncome m) => ValidateLimit(m.Limit) ?? (object)income.Sum(m.By, m.Since, m.Limit);
 
-    public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m, params IEnumerable<ReceivedSettlement> fromCircles) =>
-        m.Round is null ? settlements.Read(null, m.PeerId, fromCircles)
-        : RoundState.Parse(m.Round) is { } start ? settlements.Read(start, m.PeerId, fromCircles)
-        : new Refusal(ErrorCodes.InvalidParams, $"Invalid round '{m.Round}': expected the round's start time in UTC, such as 20261123T075000Z.");
+    public static object Handle(SettlementTable settlements, LedgerCommands.GetSettlements m, params IEnumerable<ReceivedSettlement> fromCircles)
+    {
+        if (m.Round is null)
+        {
+            return settlements.Read(null, m.PeerId, fromCircles);
+        }
+
+        if (RoundState.Parse(m.Round) is { } start)
+        {
+            return settlements.Read(start, m.PeerId, fromCircles);
+        }
+
+        return new Refusal(ErrorCodes.InvalidParams, $"Invalid round '{m.Round}': expected the round's start time in UTC, such as 20261123T075000Z.");
+    }
 
     private static Refusal? ValidateLimit(int limit) =>
         limit is >= 1 and <= LedgerQueries.MaxRows

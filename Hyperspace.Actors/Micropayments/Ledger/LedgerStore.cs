@@ -15,7 +15,8 @@ internal sealed class LedgerStore : IDisposable
 
     private LedgerStore(JournalReader journal, LedgerFile file, string self)
     {
-        (_journal, Tables) = (journal, file);
+        _journal = journal;
+        Tables = file;
         Projection = new LedgerProjection(journal, file);
         Queries = new LedgerQueries(file);
         Income = new IncomeTable(file);

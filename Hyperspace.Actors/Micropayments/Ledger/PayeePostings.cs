@@ -16,9 +16,11 @@ internal static class PayeePostings
     /// </summary>
     /// <param name="persistenceId">The entity's persistence ID, which ends with the channel ID.</param>
     /// <param name="opened">The event that opened the channel.</param>
-    public static Posting? FromEvent(string persistenceId, PayeeChannelEvents.Opened opened) =>
-        persistenceId.IndexOf("0x", StringComparison.Ordinal) is var at and >= 0 && Currency.TryParse(opened.Terms.Currency, out var currency)
-            ? new Posting(
+    public static Posting? FromEvent(string persistenceId, PayeeChannelEvents.Opened opened)
+    {
+        if (persistenceId.IndexOf("0x", StringComparison.Ordinal) is var at and >= 0 && Currency.TryParse(opened.Terms.Currency, out var currency))
+        {
+            return new Posting(
                 new PayeeBook(
                     new ChannelId(persistenceId[at..]),
                     opened.PayerPeerId,
@@ -36,8 +38,11 @@ internal static class PayeePostings
                             ? null
                             : Convert.ToHexStringLower(opened.Terms.Receiver.Span),
                 }
-            )
-            : null;
+            );
+        }
+
+        return null;
+    }
 
     /// <summary>Returns the ledger changes for an event on an open channel, or null if the event is unexpected.</summary>
     public static Posting? FromEvent(PayeeBook book, object evt) =>
@@ -79,9 +84,12 @@ internal static class PayeePostings
                         SettledMicro = e.SettledMicro,
                         LostMicro = e.LostMicro,
                     },
-                    e.LostMicro > book.LostMicro ? "lost: the deposit left the escrow before it was claimed"
-                        : e.LostMicro < book.LostMicro ? "recovered: the deposit is in the escrow again"
-                        : "settled in the escrow"
+                    e.LostMicro.CompareTo(book.LostMicro) switch
+                    {
+                        > 0 => "lost: the deposit left the escrow before it was claimed",
+                        < 0 => "recovered: the deposit is in the escrow again",
+                        0 => "settled in the escrow",
+                    }
                 )
                 .WithTransaction(book.ChainId, e.TransactionHash),
             PayeeChannelEvents.Closed e => PostClosed(book, book with { SettledMicro = e.SettledMicro }),
@@ -122,7 +130,8 @@ internal static class PayeePostings
     // A funded channel skips the clearing account, so that a call writes four lines on either type of channel.
     private static IReadOnlyList<EntryLine> Earn(PayeeBook book, Int128 micro)
     {
-        var (payer, channel) = (Account.Peer(book.Payer.Value), Account.Channel(book.ChannelId));
+        var payer = Account.Peer(book.Payer.Value);
+        var channel = Account.Channel(book.ChannelId);
         return book.OnChain
             ? [new(LineKind.Earned, payer, book.Currency, micro), new(LineKind.Spent, Account.Income, book.Currency, -micro)]
             :
@@ -135,16 +144,21 @@ internal static class PayeePostings
     private static IReadOnlyList<EntryLine> Secure(PayeeBook book, Int128 micro) =>
         micro == 0 ? [] : Entry.Transfer(LineKind.Funded, book.Currency, micro, Account.Claimable(book.Payer.Value), Account.Peer(book.Payer.Value));
 
-    private static IReadOnlyList<EntryLine> Settle(PayeeBook before, PayeeBook after) =>
-        after.OnChain
-            ? Entry.Transfer(
-                LineKind.Settled,
-                after.Currency,
-                (Int128)after.SettledMicro - before.SettledMicro,
-                after.Receiver is { } receiver
-                    ? Account.Address(after.ChainId, Convert.FromHexString(receiver))
-                    : Account.Wallet(after.ChainId, Convert.FromHexString(after.Token)),
-                Account.Peer(after.Payer.Value)
-            )
-            : [];
+    private static IReadOnlyList<EntryLine> Settle(PayeeBook before, PayeeBook after)
+    {
+        if (!after.OnChain)
+        {
+            return [];
+        }
+
+        return Entry.Transfer(
+            LineKind.Settled,
+            after.Currency,
+            (Int128)after.SettledMicro - before.SettledMicro,
+            after.Receiver is { } receiver
+                ? Account.Address(after.ChainId, Convert.FromHexString(receiver))
+                : Account.Wallet(after.ChainId, Convert.FromHexString(after.Token)),
+            Account.Peer(after.Payer.Value)
+        );
+    }
 }

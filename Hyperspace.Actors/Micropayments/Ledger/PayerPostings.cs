@@ -16,8 +16,9 @@ internal static class PayerPostings
     public static Posting? FromEvent(PayerBook? book, PayerChannelEvents.Proposed proposed)
     {
         var terms = proposed.Terms;
-        return Currency.TryParse(terms.Currency, out var currency) && ChannelIds.AreWellFormed(terms)
-            ? new Posting(
+        if (Currency.TryParse(terms.Currency, out var currency) && ChannelIds.AreWellFormed(terms))
+        {
+            return new Posting(
                 new PayerBook(
                     ChannelIds.ToId(ChannelIds.Compute(terms)),
                     proposed.PayeePeerId,
@@ -31,8 +32,10 @@ internal static class PayerPostings
                     DepositMicro = terms.DepositMicro,
                     Before = book is { IsOpen: true } ? book : book?.Before,
                 }
-            )
-            : null;
+            );
+        }
+
+        return null;
     }
 
     /// <summary>Returns the ledger changes for an event on a proposed or open channel, or null if the event is unexpected.</summary>
@@ -106,10 +109,8 @@ internal static class PayerPostings
     private static Posting PostResolved(PayerBook book, VoucherInFlight inFlight, PayerChannelEvents.Resolved e)
     {
         // A completed stream can cost less than the amount signed for it.
-        var paidMicro =
-            !e.Accepted ? 0
-            : e.CostMicro > 0 ? Math.Min(e.CostMicro, inFlight.PriceMicro)
-            : inFlight.PriceMicro;
+        var costMicro = e.CostMicro > 0 ? Math.Min(e.CostMicro, inFlight.PriceMicro) : inFlight.PriceMicro;
+        var paidMicro = e.Accepted ? costMicro : 0;
         var after = book with
         {
             Flying = book.Flying.Remove(inFlight),

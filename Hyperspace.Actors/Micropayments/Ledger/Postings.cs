@@ -43,13 +43,35 @@ internal static class Postings
     /// Returns the key of the ledger's state for the channel, payment or transaction that an event is about. The key is the persistence ID of the entity that
     /// wrote the event. If that entity manages several payments or transactions, a suffix tells them apart.
     /// </summary>
-    public static string GetBookId(string persistenceId, object evt) =>
-        evt is IChainEvent intent ? $"{persistenceId}/{intent.IntentId}"
-        : evt is IFetchEvent fetch ? string.Create(CultureInfo.InvariantCulture, $"{persistenceId}/{fetch.Key}/{fetch.Number}")
-        : ChargePostings.GetPaymentId(evt) is { } payment ? $"{persistenceId}/{payment}"
-        : evt is PayerChannelEvents.Refunded { EarlierChannelId: { } earlier } ? $"{persistenceId}/{earlier}"
-        : evt is PayerChannelEvents.EarlierClosed closed ? $"{persistenceId}/{closed.ChannelId}"
-        : persistenceId;
+    public static string GetBookId(string persistenceId, object evt)
+    {
+        if (evt is IChainEvent intent)
+        {
+            return $"{persistenceId}/{intent.IntentId}";
+        }
+
+        if (evt is IFetchEvent fetch)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{persistenceId}/{fetch.Key}/{fetch.Number}");
+        }
+
+        if (ChargePostings.GetPaymentId(evt) is { } payment)
+        {
+            return $"{persistenceId}/{payment}";
+        }
+
+        if (evt is PayerChannelEvents.Refunded { EarlierChannelId: { } earlier })
+        {
+            return $"{persistenceId}/{earlier}";
+        }
+
+        if (evt is PayerChannelEvents.EarlierClosed closed)
+        {
+            return $"{persistenceId}/{closed.ChannelId}";
+        }
+
+        return persistenceId;
+    }
 
     /// <summary>Returns the ledger changes for an event, or null if the event is inconsistent with the earlier events.</summary>
     /// <param name="persistenceId">The persistence ID of the entity that wrote the event.</param>
@@ -103,7 +125,8 @@ internal static class Postings
 
     private static Posting FromTransfer(TokenTransfer e)
     {
-        var (recipient, wallet) = (Account.Address(e.Order.ChainId, Hex.Parse(e.Order.To)), Account.Wallet(e.Order.ChainId, Hex.Parse(e.Token)));
+        var recipient = Account.Address(e.Order.ChainId, Hex.Parse(e.Order.To));
+        var wallet = Account.Wallet(e.Order.ChainId, Hex.Parse(e.Token));
         var entry = Entry.Create($"transfer {e.Order.Id}", Entry.Transfer(LineKind.Sent, e.Currency, e.Order.AmountMicro, recipient, wallet));
         return new Posting(null, entry).WithTransaction(e.Order.ChainId, e.TransactionHash);
     }

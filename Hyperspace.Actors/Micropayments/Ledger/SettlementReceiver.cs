@@ -19,7 +19,9 @@ internal sealed class SettlementReceiver(LedgerServices services, IActorRef ledg
     /// <summary>Validates the caller's settlement, and responds after the ledger has stored it.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (caller, self, now) = (call.Caller.ToString(), services.Identity.PeerId.ToString(), services.Time.GetUtcNow());
+        var caller = call.Caller.ToString();
+        var self = services.Identity.PeerId.ToString();
+        var now = services.Time.GetUtcNow();
         lock (_gate)
         {
             if (services.Directory?.IsTrusted(caller) != true && !_strangers.TryTake(caller, now))

@@ -188,16 +188,7 @@ public static class SettlementRecords
         var seen = new HashSet<(string, string)>(settlement.Lines.Count);
         foreach (var line in settlement.Lines)
         {
-            if (
-                line.Counterparty.Length > MaxPeerIdLength
-                || !PeerId.TryParse(line.Counterparty, out var peer)
-                || peer.ToString() != line.Counterparty
-                || line.Counterparty == author
-                || !Currency.TryParse(line.Currency, out _)
-                || line.NetMicro == long.MinValue
-                || line.PositionMicro == long.MinValue
-                || !seen.Add((line.Counterparty, line.Currency))
-            )
+            if (!IsValidLine(line, author) || !seen.Add((line.Counterparty, line.Currency)))
             {
                 return "each line must have a unique, valid counterparty and currency, and the counterparty cannot be the author";
             }
@@ -205,4 +196,12 @@ public static class SettlementRecords
 
         return null;
     }
+
+    private static bool IsValidLine(SettlementLine line, string author) =>
+        line.Counterparty.Length <= MaxPeerIdLength
+        && PeerId.TryParse(line.Counterparty, out var peer)
+        && peer.ToString() == line.Counterparty
+        && line.Counterparty != author
+        && Currency.TryParse(line.Currency, out _)
+        && line is { NetMicro: not long.MinValue, PositionMicro: not long.MinValue };
 }

@@ -115,7 +115,8 @@ internal sealed class Meter(Payment payment, Func<TokenUsage, Amount> getCost, A
                 yield return Fail(ended);
             }
 
-            (Usage, _owed) = (usage, owed);
+            Usage = usage;
+            _owed = owed;
             yield return next;
             if (BatchTokens > 0 && usage.Output - chargedTokens >= BatchTokens)
             {

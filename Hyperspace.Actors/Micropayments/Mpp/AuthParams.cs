@@ -25,7 +25,9 @@ internal static partial class AuthParams
         Dictionary<string, string>? current = null;
         foreach (Match match in Element().Matches(header))
         {
-            var (name, quoted, bare) = (match.Groups["name"].Value, match.Groups["quoted"], match.Groups["bare"]);
+            var name = match.Groups["name"].Value;
+            var quoted = match.Groups["quoted"];
+            var bare = match.Groups["bare"];
             if (name.Length == 0)
             {
                 throw new FormatException($"The WWW-Authenticate header is malformed at position {match.Index}.");

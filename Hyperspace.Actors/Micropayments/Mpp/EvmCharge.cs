@@ -87,7 +87,8 @@ internal sealed record SignedTransfer(TransferAuthorization Authorization, ReadO
         };
         if (type is not null)
         {
-            (json["type"], json["signature"]) = (type, Hex.Encode(Signature.Span));
+            json["type"] = type;
+            json["signature"] = Hex.Encode(Signature.Span);
         }
 
         return json;

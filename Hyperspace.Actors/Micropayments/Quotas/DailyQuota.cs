@@ -64,7 +64,9 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
                 return false;
             }
 
-            (_spare, _taken, _isActive) = (_spare - units, _taken + units, true);
+            _spare = _spare - units;
+            _taken = _taken + units;
+            _isActive = true;
             return true;
         }
     }
@@ -112,7 +114,8 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
             {
                 // Blocks grow with use and hold whole payments, so a crash wastes little, and nothing if payments are large.
                 var extra = Math.Min(_taken, limit / BlocksPerLimit) / units * units;
-                var (lease, day) = (new QuotaCommands.Lease(kind, units - spare, units - spare + extra), _localDay);
+                var lease = new QuotaCommands.Lease(kind, units - spare, units - spare + extra);
+                var day = _localDay;
                 _leasing = Task.Run(() => LeaseAsync(lease, units, day));
             }
 
@@ -131,7 +134,8 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
             // A small refund extends the lease, which saves a write. The leader credits any other refund, and never goes below zero.
             var spare = GetSpare();
             var local = _idleTimer is not null && units <= _taken && spare + units <= limit / BlocksPerLimit ? units : 0;
-            (_spare, _taken) = (spare + local, _taken - Math.Min(units, _taken));
+            _spare = spare + local;
+            _taken = _taken - Math.Min(units, _taken);
             Adjust(-(long)(units - local), day: null);
         }
     }
@@ -189,7 +193,9 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
                 return spare + command.MinUnits == units ? CreateRefusal(units, ToView(lease.UsedUnits).Used, QuotaState.GetEnd(lease.Day)) : null;
             }
 
-            (_spare, _leaseDay, _isActive) = (spare + lease.Units, lease.Day, true);
+            _spare = spare + lease.Units;
+            _leaseDay = lease.Day;
+            _isActive = true;
             _idleTimer ??= time.CreateTimer(_ => ReturnLeaseIfIdle(), null, IdleTimeout, IdleTimeout);
             return null;
         }
@@ -214,7 +220,9 @@ internal sealed class DailyQuota(QuotaKind kind, ulong limit, IReadOnlyActorRegi
     {
         if (QuotaState.GetDay(time.GetUtcNow()) is var today && today != _localDay)
         {
-            (_localDay, _spare, _taken) = (today, 0, 0);
+            _localDay = today;
+            _spare = 0;
+            _taken = 0;
         }
 
         return _spare;

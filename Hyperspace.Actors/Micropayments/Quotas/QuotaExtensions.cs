@@ -17,7 +17,8 @@ internal static class QuotaExtensions
                 "quotas",
                 (_, _, resolver) =>
                 {
-                    var (quotas, time) = (resolver.GetService<DailyQuotas>(), resolver.GetService<TimeProvider>());
+                    var quotas = resolver.GetService<DailyQuotas>();
+                    var time = resolver.GetService<TimeProvider>();
                     return _ => ActorProps.Create(() => new QuotaActor(quotas, time));
                 },
                 _ => QuotaActor.EntityId

@@ -151,14 +151,7 @@ internal sealed class MppSessionVerifier(
             return (null, PaymentProblem.Unsupported("This resource requires a payment session. Use evm/session or tempo/session."));
         }
 
-        // A valid ID proves that the challenge's other parameters are unchanged since it was issued.
-        if (
-            !key.Verify(challenge)
-            || challenge.Realm != _realm
-            || CanonicalJson.FromBase64Url(challenge.Opaque ?? "") is not { } bound
-            || JsonObjectMembers.GetString(bound, "resource") != route.Path
-            || (route.Fingerprint is not null && JsonObjectMembers.GetString(bound, "request") != route.Fingerprint)
-        )
+        if (!WasIssuedFor(challenge, route))
         {
             return (
                 null,
@@ -184,6 +177,19 @@ internal sealed class MppSessionVerifier(
             );
         }
 
+        return ReadPayload(credential, profile, chainId);
+    }
+
+    // A valid ID proves that the challenge's other parameters are unchanged since it was issued.
+    private bool WasIssuedFor(MppChallenge challenge, SessionRoute route) =>
+        key.Verify(challenge)
+        && challenge.Realm == _realm
+        && CanonicalJson.FromBase64Url(challenge.Opaque ?? "") is { } bound
+        && JsonObjectMembers.GetString(bound, "resource") == route.Path
+        && (route.Fingerprint is null || JsonObjectMembers.GetString(bound, "request") == route.Fingerprint);
+
+    private static (SessionCredential? Credential, PaymentProblem? Problem) ReadPayload(MppCredential credential, SessionProfile profile, ulong chainId)
+    {
         var payload = credential.Payload;
         if (
             ParseAction(JsonObjectMembers.GetString(payload, "action")) is not { } action
@@ -213,7 +219,7 @@ internal sealed class MppSessionVerifier(
             };
         }
 
-        return (new SessionCredential(challenge.Id, profile, chainId, action, ChannelIds.ToId(channelId), voucher), null);
+        return (new SessionCredential(credential.Challenge.Id, profile, chainId, action, ChannelIds.ToId(channelId), voucher), null);
     }
 
     private static SessionAction? ParseAction(string? text) =>

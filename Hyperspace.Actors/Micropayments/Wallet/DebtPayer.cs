@@ -49,13 +49,24 @@ internal sealed class DebtPayer(IChains chains, IPeerDirectory directory, Credit
     {
         var owed = (await accounts.GetOwedToAsync(creditor)).FirstOrDefault(amount => amount.Currency == transfer.Currency, Amount.Zero(transfer.Currency));
         var (debt, address) = await QuoteAsync(creditor, owed, cancellationToken);
-        var problem =
-            address is null ? debt.Problem
-            : debt.Payable < transfer.Amount ? $"The debt is now {debt.Payable}, not {transfer.Amount}. Run 'hyperspace ledger settle' again."
-            : debt.To != transfer.Order.To || debt.ChainId != transfer.Order.ChainId
-                ? "The creditor's address has changed. Run 'hyperspace ledger settle' again."
-            : address.Expires < transfer.ValidBefore ? "The creditor's quote expires too early. Check the clocks of both computers."
-            : null;
+        string? problem = null;
+        if (address is null)
+        {
+            problem = debt.Problem;
+        }
+        else if (debt.Payable < transfer.Amount)
+        {
+            problem = $"The debt is now {debt.Payable}, not {transfer.Amount}. Run 'hyperspace ledger settle' again.";
+        }
+        else if (debt.To != transfer.Order.To || debt.ChainId != transfer.Order.ChainId)
+        {
+            problem = "The creditor's address has changed. Run 'hyperspace ledger settle' again.";
+        }
+        else if (address.Expires < transfer.ValidBefore)
+        {
+            problem = "The creditor's quote expires too early. Check the clocks of both computers.";
+        }
+
         return problem is null ? transfer with { DebtAddress = address } : new Refusal(ErrorCodes.Conflict, $"Nothing was sent. {problem}");
     }
 

@@ -78,7 +78,8 @@ internal sealed class DebtRpc(IChains chains, IEvmNodes nodes, PeerIdentity iden
             return new DebtNoticeReply();
         }
 
-        var (logs, block) = (new TransferLogs(node, token.Address), await node.Confirmed.GetAsync(cancellationToken));
+        var logs = new TransferLogs(node, token.Address);
+        var block = await node.Confirmed.GetAsync(cancellationToken);
         var nonce = TransferNonces.ForDebt(debtor, creditor: identity.PeerId.ToString(), notice.TransferId);
 
         // A relay could add its own tiny transfer with the same nonce to the transaction.

@@ -88,13 +88,16 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
     /// </summary>
     public async Task<TokenTransfer> AdvanceAsync(TokenTransfer transfer, CancellationToken cancellationToken)
     {
-        var (order, token, nonce) = (transfer.Order, Hex.Parse(transfer.Token), Hex.Parse(transfer.Nonce));
+        var order = transfer.Order;
+        var token = Hex.Parse(transfer.Token);
+        var nonce = Hex.Parse(transfer.Nonce);
         if (chains.Find(order.ChainId) is not { } reader || nodes.FindNode(order.ChainId) is not { } node)
         {
             return transfer with { Error = ChainRefusals.NotConfigured(order.ChainId).Message };
         }
 
-        var (logs, block) = (new TransferLogs(node, token), await node.Confirmed.GetAsync(cancellationToken));
+        var logs = new TransferLogs(node, token);
+        var block = await node.Confirmed.GetAsync(cancellationToken);
         if (await logs.IsUsedAsync(block, Address, nonce, cancellationToken))
         {
             var hash = await logs.FindTransactionAsync(Address, nonce, transfer.FirstBlock, block.Number, cancellationToken);
@@ -117,19 +120,27 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
             return transfer with { Status = TokenTransferStatus.Failed, Error = "The transfer expired before it reached the chain. No tokens moved." };
         }
 
+        if (!reader.Options.Token.Address.Span.SequenceEqual(token))
+        {
+            return transfer with { Error = $"The token {transfer.Token} is no longer configured, so the transfer will expire." };
+        }
+
+        if (await reader.IsAuthorizationUsedAsync(Address, nonce, cancellationToken))
+        {
+            return transfer with { Error = null };
+        }
+
         return transfer with
         {
-            Error =
-                !reader.Options.Token.Address.Span.SequenceEqual(token) ? $"The token {transfer.Token} is no longer configured, so the transfer will expire."
-                : await reader.IsAuthorizationUsedAsync(Address, nonce, cancellationToken) ? null
-                : await SubmitAsync(transfer, reader, node, cancellationToken),
+            Error = await SubmitAsync(transfer, reader, node, cancellationToken),
         };
     }
 
     /// <summary>Submits a transfer. Returns null if a transaction is pending, or else an error message.</summary>
     private async Task<string?> SubmitAsync(TokenTransfer transfer, IChainReader reader, IEvmNode node, CancellationToken cancellationToken)
     {
-        var (chain, order) = (reader.Options, transfer.Order);
+        var chain = reader.Options;
+        var order = transfer.Order;
         var authorization = new TransferAuthorization(Address, Hex.Parse(order.To), order.AmountMicro, 0, transfer.ValidBefore, Hex.Parse(transfer.Nonce));
         var signature = identity.Wallet.SignDigest(
             authorization.Digest(new TokenDomain(chain.Token.Name, chain.Token.Version, chain.ChainId, chain.Token.Address.Span))
@@ -143,7 +154,8 @@ internal sealed class TokenSender(IChains chains, IEvmNodes nodes, PeerIdentity 
         }
         else if (chain.FacilitatorUrl is { } url)
         {
-            var (token, seconds) = (chain.Token, (ulong)WalletLimits.TransferLifetime.TotalSeconds);
+            var token = chain.Token;
+            var seconds = (ulong)WalletLimits.TransferLifetime.TotalSeconds;
             var terms = new X402Requirements(chain.ChainId, order.AmountMicro, token.Address, authorization.To, seconds, token.Name, token.Version);
             var reply = await FacilitatorClient.SettleAsync(
                 url,

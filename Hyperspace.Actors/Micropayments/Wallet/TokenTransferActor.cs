@@ -28,7 +28,8 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
     public TokenTransferActor(TokenSender sender, DebtPayer debts)
         : base(Id, Journals.Payments)
     {
-        (_sender, _debts) = (sender, debts);
+        _sender = sender;
+        _debts = debts;
         Recover<SnapshotOffer>(offer => _state = (TokenTransferState)offer.Snapshot);
         Recover<TokenTransfer>(transfer => _state = _state.Apply(transfer));
         Recover<RecoveryCompleted>(_ => RetryAll(PollInterval));
@@ -173,10 +174,12 @@ internal sealed class TokenTransferActor : JournaledActor, IWithTimers
         }
 
         _state = _state.Apply(next);
-        var max =
-            next.Error is null ? PollInterval
-            : next.Status == TokenTransferStatus.Pending ? MaxSubmitBackoff
-            : MaxNoticeBackoff;
+        var max = next switch
+        {
+            { Error: null } => PollInterval,
+            { Status: TokenTransferStatus.Pending } => MaxSubmitBackoff,
+            _ => MaxNoticeBackoff,
+        };
         var delay = backoff < max ? backoff : max;
         Timers.StartSingleTimer(id, new Advance(id, delay * 2), delay);
     }

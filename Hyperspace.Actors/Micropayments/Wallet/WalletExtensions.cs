@@ -19,8 +19,12 @@ internal static class WalletExtensions
             .WithJournalFormat("hyperspace-wallet", SerializerIds.Wallet, TokenTransferState.Format)
             .WithLocalSingleton<ActorKeys.TokenTransfers>(TokenTransferActor.Id, (system, registry, resolver) =>
             {
-                var (chains, nodes, time) = (resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>(), resolver.GetService<TimeProvider>());
-                var (identity, directory, rpc) = (resolver.GetService<PeerIdentity>(), resolver.GetService<IPeerDirectory>(), resolver.GetService<IRpc>());
+                var chains = resolver.GetService<IChains>();
+                var nodes = resolver.GetService<IEvmNodes>();
+                var time = resolver.GetService<TimeProvider>();
+                var identity = resolver.GetService<PeerIdentity>();
+                var directory = resolver.GetService<IPeerDirectory>();
+                var rpc = resolver.GetService<IRpc>();
                 var accounts = new CreditAccounts(registry);
                 new DebtRpc(chains, nodes, identity, directory, accounts, time).Register(rpc);
                 var sender = new TokenSender(chains, nodes, identity, new ChainSubmitter(registry), time);

@@ -29,10 +29,20 @@ internal sealed record ChannelClaimPolicy
         channel is { ClaimableMicro: > 0, Error: not null } and ({ WithdrawableAt: > 0 } or { Phase: ChannelPhase.Closing });
 
     /// <summary>Returns the interval between reads of a channel: a thousandth of its withdrawal delay, within the configured bounds.</summary>
-    public TimeSpan GetPollInterval(ChannelEarnings channel) =>
-        !channel.OnChain ? MaxPollInterval
-        : channel is { WithdrawableAt: > 0, UnclaimedMicro: > 0 } ? Interval
-        : TimeSpan.FromTicks(Math.Max(Interval.Ticks, Math.Min(MaxPollInterval.Ticks, (long)channel.WithdrawDelaySeconds * TimeSpan.TicksPerMillisecond)));
+    public TimeSpan GetPollInterval(ChannelEarnings channel)
+    {
+        if (!channel.OnChain)
+        {
+            return MaxPollInterval;
+        }
+
+        if (channel is { WithdrawableAt: > 0, UnclaimedMicro: > 0 })
+        {
+            return Interval;
+        }
+
+        return TimeSpan.FromTicks(Math.Max(Interval.Ticks, Math.Min(MaxPollInterval.Ticks, (long)channel.WithdrawDelaySeconds * TimeSpan.TicksPerMillisecond)));
+    }
 
     /// <summary>
     /// Returns whether a channel's escrow must be polled. An x402 client's empty, idle channel is not polled, because the client reports its next deposit.

@@ -40,7 +40,12 @@ internal sealed record UptoPayment(string? Url, string Network, Permit2Authoriza
         && json["payload"] is JsonObject payload
         && EvmText.TryParseBytes(GetString(payload, "signature"), Secp256k1.SignatureSize, out var signature)
         && payload["permit2Authorization"] is JsonObject permit
-        && permit["permitted"] is JsonObject permitted
+        && ReadPermit(permit) is { } authorization
+            ? new(url, network, authorization, signature)
+            : null;
+
+    private static Permit2Authorization? ReadPermit(JsonObject permit) =>
+        permit["permitted"] is JsonObject permitted
         && permit["witness"] is JsonObject witness
         && GetAddress(permit, "from") is { } owner
         && GetAddress(permit, "spender") is { } spender
@@ -51,7 +56,7 @@ internal sealed record UptoPayment(string? Url, string Network, Permit2Authoriza
         && EvmText.TryParseUnits(GetString(permitted, "amount"), out var amount)
         && EvmText.TryParseSeconds(GetString(witness, "validAfter"), out var validAfter)
         && EvmText.TryParseSeconds(GetString(permit, "deadline"), out var deadline)
-            ? new(url, network, new(new(owner, to, amount, validAfter, deadline, nonce), token, spender, settler), signature)
+            ? new(new(owner, to, amount, validAfter, deadline, nonce), token, spender, settler)
             : null;
 
     /// <summary>Creates the <c>payload</c> member of a payment.</summary>
@@ -81,11 +86,22 @@ internal sealed record UptoPayment(string? Url, string Network, Permit2Authoriza
         EvmText.TryParseBytes(GetString(json, name), Secp256k1.AddressSize, out var address) ? address : null;
 
     // The specification shows a hex nonce, and @x402/evm sends a decimal one.
-    private static byte[]? ReadNonce(string? text) =>
-        EvmText.TryParseBytes(text, NonceSize, out var nonce) ? nonce
-        : text is { Length: > 0 and <= MaxNonceDigits }
-        && text.All(char.IsAsciiDigit)
-        && BigInteger.Parse(text, CultureInfo.InvariantCulture).ToByteArray(isUnsigned: true, isBigEndian: true) is { Length: <= NonceSize } bytes
-            ? [.. new byte[NonceSize - bytes.Length], .. bytes]
-        : null;
+    private static byte[]? ReadNonce(string? text)
+    {
+        if (EvmText.TryParseBytes(text, NonceSize, out var nonce))
+        {
+            return nonce;
+        }
+
+        if (
+            text is { Length: > 0 and <= MaxNonceDigits }
+            && text.All(char.IsAsciiDigit)
+            && BigInteger.Parse(text, CultureInfo.InvariantCulture).ToByteArray(isUnsigned: true, isBigEndian: true) is { Length: <= NonceSize } bytes
+        )
+        {
+            return [.. new byte[NonceSize - bytes.Length], .. bytes];
+        }
+
+        return null;
+    }
 }
