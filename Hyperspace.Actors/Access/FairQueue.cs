@@ -77,8 +77,10 @@ internal sealed class FairQueue(Func<SlotUsage, bool> hasSlot, int maxQueued = i
 
     private void Count(Caller caller, int slots)
     {
-        (caller.Slots, caller.Turn) = (caller.Slots + slots, ++_turn);
-        (_total, _strangers) = (_total + slots, _strangers + (caller.IsStranger ? slots : 0));
+        caller.Slots = caller.Slots + slots;
+        caller.Turn = ++_turn;
+        _total = _total + slots;
+        _strangers = _strangers + (caller.IsStranger ? slots : 0);
     }
 
     private void Reject(Caller caller, TaskCompletionSource<IDisposable?> request)

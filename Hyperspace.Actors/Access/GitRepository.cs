@@ -24,11 +24,14 @@ public sealed partial class GitRepository
 
     private GitRepository(string root, string gitFolder, bool isWorktree)
     {
-        (Root, _gitFolder) = (root, gitFolder);
-        MainRoot =
-            !isWorktree ? root
-            : Path.GetFileName(gitFolder).StartsWith('.') ? Path.GetDirectoryName(gitFolder)!
-            : gitFolder;
+        Root = root;
+        _gitFolder = gitFolder;
+        MainRoot = root;
+        if (isWorktree)
+        {
+            MainRoot = Path.GetFileName(gitFolder).StartsWith('.') ? Path.GetDirectoryName(gitFolder)! : gitFolder;
+        }
+
         var remote = "";
         foreach (var line in ReadLines(Path.Combine(gitFolder, "config")).Select(line => line.Trim()))
         {
@@ -64,10 +67,17 @@ public sealed partial class GitRepository
         get
         {
             var remote = _remotes.GetValueOrDefault("upstream") ?? Remote;
-            var name =
-                remote.Length > 0 && !Path.IsPathRooted(remote)
-                    ? remote[(remote.IndexOf('/', StringComparison.Ordinal) + 1)..]
-                    : TrimGitSuffix(Path.GetFileName(remote.Length > 0 ? remote : MainRoot)) + (RootCommit.Length > 0 ? "@" + RootCommit[..7] : "");
+            string name;
+            if (remote.Length > 0 && !Path.IsPathRooted(remote))
+            {
+                name = remote[(remote.IndexOf('/', StringComparison.Ordinal) + 1)..];
+            }
+            else
+            {
+                name = TrimGitSuffix(Path.GetFileName(remote.Length > 0 ? remote : MainRoot));
+                name += RootCommit.Length > 0 ? "@" + RootCommit[..7] : "";
+            }
+
             name = string.Concat(name.ToLowerInvariant().Where(c => char.IsLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or '@').TakeLast(MaxNameLength));
             return name.Any(char.IsLetterOrDigit) ? name : null;
         }

@@ -118,10 +118,20 @@ public static class PeerDirectoryExtensions
         directory.Circles.FirstOrDefault(circle => circle.Members.Contains(peerId))?.Audience ?? Audience.Public;
 
     /// <summary>Returns the name of an audience for results: <c>private</c>, <c>public</c> or a circle's name.</summary>
-    public static string GetAudienceName(this IPeerDirectory directory, Audience audience) =>
-        audience.IsPublic ? PublicName
-        : audience.IsPrivate ? PrivateName
-        : directory.FindCircle(audience)?.Name ?? "a former circle";
+    public static string GetAudienceName(this IPeerDirectory directory, Audience audience)
+    {
+        if (audience.IsPublic)
+        {
+            return PublicName;
+        }
+
+        if (audience.IsPrivate)
+        {
+            return PrivateName;
+        }
+
+        return directory.FindCircle(audience)?.Name ?? "a former circle";
+    }
 
     private sealed class ScopedDirectory(IPeerDirectory all, ProjectScope scope) : IPeerDirectory
     {
@@ -133,10 +143,23 @@ public static class PeerDirectoryExtensions
 
         public long Version => all.Version;
 
-        public IReadOnlyList<CircleInfo> Circles =>
-            scope.IsUnrestricted ? all.Circles
-            : all.FindCircle(scope.Audience) is { } circle ? [circle]
-            : [];
+        public IReadOnlyList<CircleInfo> Circles
+        {
+            get
+            {
+                if (scope.IsUnrestricted)
+                {
+                    return all.Circles;
+                }
+
+                if (all.FindCircle(scope.Audience) is { } circle)
+                {
+                    return [circle];
+                }
+
+                return [];
+            }
+        }
 
         public IReadOnlyCollection<string> TrustedPeers => all.TrustedPeers;
 
@@ -153,9 +176,19 @@ public static class PeerDirectoryExtensions
                 var relation => relation,
             };
 
-        public string? GetDisplayName(string peerId) =>
-            all.GetDisplayName(peerId, scope.Audience) is { } name ? name
-            : !scope.IsUnrestricted && GetRelation(peerId) is PeerRelation.Stranger or PeerRelation.Reader ? null
-            : all.GetDisplayName(peerId);
+        public string? GetDisplayName(string peerId)
+        {
+            if (all.GetDisplayName(peerId, scope.Audience) is { } name)
+            {
+                return name;
+            }
+
+            if (!scope.IsUnrestricted && GetRelation(peerId) is PeerRelation.Stranger or PeerRelation.Reader)
+            {
+                return null;
+            }
+
+            return all.GetDisplayName(peerId);
+        }
     }
 }

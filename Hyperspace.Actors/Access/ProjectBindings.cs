@@ -50,8 +50,8 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         // A folder that this peer cannot see, such as one in a container, could be a clone of a bound project.
         var repository = GitRepository.Find(path);
-        var scope =
-            bindings.Count == 0 ? fallback : Find(path, 0) ?? (repository is not null || (Directory.Exists(path) && !MayBeRenamed(path)) ? fallback : Unbound);
+        var scope = bindings.Count == 0 ? fallback : Find(path, 0);
+        scope ??= repository is not null || (Directory.Exists(path) && !MayBeRenamed(path)) ? fallback : Unbound;
         string[] ids = repository is { Remote.Length: > 0 } ? [GetId(repository.Remote), GetId(repository.MainRoot)] : [GetId(repository?.MainRoot ?? path)];
         return scope with
         {
@@ -131,15 +131,11 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
 
         ProjectScope? FindInside(string root) => FindByPath(repository.Map(path!, root), root);
 
-        // Without a remote, a copy could be a new project from a template. It is the same project only if the original has moved.
         var self = Identify(repository);
         var related = _known.Value.FindAll(known =>
             repository.Remotes.Contains(known.Remote) || (self.RootCommit.Length > 0 && known.RootCommit == self.RootCommit)
         );
-        var clones = related
-            .Where(known => known.Remote == self.Remote && (self.Remote.Length > 0 || !Directory.Exists(known.Path)))
-            .Select(known => known.Path);
-        List<string> roots = [.. clones.Union([repository.Root, self.Path])];
+        List<string> roots = [.. related.Where(known => IsClone(known, self)).Select(known => known.Path).Union([repository.Root, self.Path])];
         var own = Combine([FindInside(repository.Root), FindInside(self.Path)]);
         if (own is { Audience.IsPrivate: false } && bindings.Any(b => b.Folder == self.Path && b.Repositories.Any(old => IsReplaced(old, self))))
         {
@@ -156,6 +152,10 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
         return scope ?? (related.Exists(known => FindByPath(known.Path) is { } other && other.Audience != fallback.Audience) ? Unbound : null);
     }
 
+    // Without a remote, a copy could be a new project from a template. It is the same project only if the original has moved.
+    private static bool IsClone(RepositoryIdentity known, RepositoryIdentity self) =>
+        known.Remote == self.Remote && (self.Remote.Length > 0 || !Directory.Exists(known.Path));
+
     // Returns the scope of the nearest bound parent, looking no higher than the given root.
     private ProjectScope? FindByPath(string? path, string root = "")
     {
@@ -165,9 +165,12 @@ public sealed class ProjectBindings(IReadOnlyList<ProjectBinding> bindings, Proj
             {
                 // Linux can mount a file system that ignores case, as WSL does.
                 var id = GetId(binding.Folder);
-                return IgnoresCase || binding.Folder == path
-                    ? new ProjectScope(binding.Audience.IsPrivate ? Audience.PrivateTo(id) : binding.Audience) { ProjectIds = [id] }
-                    : Unbound;
+                if (IgnoresCase || binding.Folder == path)
+                {
+                    return new ProjectScope(binding.Audience.IsPrivate ? Audience.PrivateTo(id) : binding.Audience) { ProjectIds = [id] };
+                }
+
+                return Unbound;
             }
         }
 

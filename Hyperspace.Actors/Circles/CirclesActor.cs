@@ -34,7 +34,8 @@ internal sealed class CirclesActor : JournaledActor
     public CirclesActor(CircleServices services)
         : base("circles", Journals.Default)
     {
-        (_services, _state) = (services, new CirclesState(services.Identity.PeerId.ToString()));
+        _services = services;
+        _state = new CirclesState(services.Identity.PeerId.ToString());
         _signer = CreateSigner(services.Identity.Keys);
         Recover<ICircleEvent>(evt => _state = _state.Apply(evt));
         Recover<RecoveryCompleted>(_ => services.Circles.Update(_state));
@@ -164,9 +165,11 @@ internal sealed class CirclesActor : JournaledActor
 
     private void Invite(CircleCommands.Invite invite)
     {
-        var (secret, circle) = (ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tickets.SecretBytes)), _state.FindByName(invite.Name));
+        var secret = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(Tickets.SecretBytes));
+        var circle = _state.FindByName(invite.Name);
         using var keys = Tickets.GetKeys(secret);
-        var (key, expiresAt) = (ByteString.CopyFrom(keys.PublicKey.Raw.Span), State.Now + invite.Lifetime);
+        var key = ByteString.CopyFrom(keys.PublicKey.Raw.Span);
+        var expiresAt = State.Now + invite.Lifetime;
         invite = circle is null || invite.DeviceOf is null ? invite : invite with { DeviceOf = _services.Circles.GetNames(circle).Resolve(invite.DeviceOf) };
         ExecuteAndAnnounce(invite.Name, State.Invite(invite, key, _signer), () =>
             new TicketIssued(_services.Joins.FormatTicket(circle!, secret), expiresAt, Tickets.GetId(key))

@@ -46,7 +46,8 @@ public static class CirclesExtensions
             .WithActors(
                 async (system, registry, resolver) =>
                 {
-                    var (services, directory) = (resolver.GetService<CircleServices>(), resolver.GetService<PeerDirectory>());
+                    var services = resolver.GetService<CircleServices>();
+                    var directory = resolver.GetService<PeerDirectory>();
                     directory.Changed += PeerCluster.For(system)?.Circles.Publish(system, () => directory.Copy.ToEntries());
 
                     var props = Supervision.RestartAfterStop(system, ActorProps.Create(() => new CirclesActor(services)), "log", CirclesActor.JournalFailed);

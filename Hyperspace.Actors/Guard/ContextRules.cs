@@ -54,13 +54,11 @@ internal static partial class ContextRules
             return false;
         }
 
-        var (isPassword, isOption, isVariable) = (kind.Groups["password"].Success, written[0] == '-', !written.Any(char.IsLower));
+        var isOption = written[0] == '-';
+        var isVariable = !written.Any(char.IsLower);
         if (!isOption && !match.Groups["assign"].Success)
         {
-            var hasVerb = match.Groups["verb"].Success;
-            return isPassword
-                ? ((hasVerb || value.Quote == '\'') && IsLiteral(text, value)) || IsGenerated(value.Head, MinPasswordLength)
-                : !kind.Groups["field"].Success && IsRandom(value.Head, hasVerb ? MinPasswordLength : MinKeyLength);
+            return IsSecretInProse(text, kind, value, hasVerb: match.Groups["verb"].Success);
         }
 
         // In Kubernetes and cloud tools, these fields name a resource.
@@ -70,15 +68,43 @@ internal static partial class ContextRules
         }
 
         var isSetting = match.Value[^1] == '=';
-        return isPassword || kind.Groups["key"].Success ? isSetting || (isOption ? IsArgument(text, match, value) : IsLiteral(text, value))
-            : kind.Groups["any"].Success ? isVariable && IsRandom(value.Head, MinKeyLength)
-            : IsGenerated(value.Head, MinPasswordLength) || (isVariable && isSetting && name.EndsWith("_token", StringComparison.Ordinal));
+        if (kind.Groups["password"].Success || kind.Groups["key"].Success)
+        {
+            return isSetting || (isOption ? IsArgument(text, match, value) : IsLiteral(text, value));
+        }
+
+        return kind.Groups["any"].Success
+            ? isVariable && IsRandom(value.Head, MinKeyLength)
+            : IsToken(name, value, isAssignedVariable: isVariable && isSetting);
     }
 
-    private static bool IsArgument(string text, Match match, NamedValue value) =>
-        match.Groups["login"].Success ? value.Head.Split([':', '%', ','], 2) is [_, [not '/', ..] password] && !IsPlaceholder(password)
-        : match.Groups["ambiguous"].Success ? value.Quote == '\'' || IsRandom(value.Head, MinPasswordLength)
-        : value.Head[0] != '-' && (value.IsQuoted || !Prose.Match(value.Head).Groups["word"].Success);
+    private static bool IsSecretInProse(string text, Match kind, NamedValue value, bool hasVerb)
+    {
+        if (kind.Groups["password"].Success)
+        {
+            return ((hasVerb || value.Quote == '\'') && IsLiteral(text, value)) || IsGenerated(value.Head, MinPasswordLength);
+        }
+
+        return !kind.Groups["field"].Success && IsRandom(value.Head, hasVerb ? MinPasswordLength : MinKeyLength);
+    }
+
+    private static bool IsToken(string name, NamedValue value, bool isAssignedVariable) =>
+        IsGenerated(value.Head, MinPasswordLength) || (isAssignedVariable && name.EndsWith("_token", StringComparison.Ordinal));
+
+    private static bool IsArgument(string text, Match match, NamedValue value)
+    {
+        if (match.Groups["login"].Success)
+        {
+            return value.Head.Split([':', '%', ','], 2) is [_, [not '/', ..] password] && !IsPlaceholder(password);
+        }
+
+        if (match.Groups["ambiguous"].Success)
+        {
+            return value.Quote == '\'' || IsRandom(value.Head, MinPasswordLength);
+        }
+
+        return value.Head[0] != '-' && (value.IsQuoted || !Prose.Match(value.Head).Groups["word"].Success);
+    }
 
     // A plain word is a value only if the clause ends after it: "the password is swordfish", but not "the password is part of the URL".
     private static bool IsLiteral(string text, NamedValue value) =>

@@ -125,9 +125,15 @@ public sealed partial class PersonalDataRedactor
     public string Apply(string text)
     {
         var safe = Redactor.Apply(text, _audience);
-        var withoutPaths = PathLike.Replace(safe, match => IsRepository().IsMatch(match.Value) ? "[redacted:repository]"
-            : IsPath(safe, match) ? GetPathPlaceholder(match.Value)
-            : match.Value);
+        var withoutPaths = PathLike.Replace(safe, match =>
+        {
+            if (IsRepository().IsMatch(match.Value))
+            {
+                return "[redacted:repository]";
+            }
+
+            return IsPath(safe, match) ? GetPathPlaceholder(match.Value) : match.Value;
+        });
         var withoutPeople = PersonWithAddress.Replace(withoutPaths, "[redacted:name] <[redacted:email]");
         return _names?.Replace(withoutPeople, match => IsName(withoutPeople, match) ? "[redacted:name]" : match.Value) ?? withoutPeople;
     }

@@ -58,7 +58,9 @@ public sealed partial class Redactor(Audience audience)
     public string Redact(string field, string text)
     {
         // Redacting one secret can expose an adjacent secret, so repeat until nothing changes.
-        var (kinds, view, previous) = (new List<string>(), Decode(text), "");
+        var kinds = new List<string>();
+        var view = Decode(text);
+        var previous = "";
         for (var round = 0; round < MaxRounds && text != previous; round++)
         {
             previous = text;
@@ -114,7 +116,8 @@ public sealed partial class Redactor(Audience audience)
             return (text, null);
         }
 
-        var (offsets, copied) = (new List<int>(text.Length + 1), 0);
+        var offsets = new List<int>(text.Length + 1);
+        var copied = 0;
         var decoded = JsonEscape.Replace(text, escape =>
         {
             var value = Regex.Unescape(escape.Value);

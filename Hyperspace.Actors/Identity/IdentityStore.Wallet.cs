@@ -42,10 +42,15 @@ public static partial class IdentityStore
     public static Secp256k1Wallet ParseWallet(string text)
     {
         var digits = text.AsSpan().Trim();
-        digits =
-            digits.StartsWith(WalletPrefix) ? digits[WalletPrefix.Length..]
-            : digits.StartsWith("0x") ? digits[2..]
-            : digits;
+        if (digits.StartsWith(WalletPrefix))
+        {
+            digits = digits[WalletPrefix.Length..];
+        }
+        else if (digits.StartsWith("0x"))
+        {
+            digits = digits[2..];
+        }
+
         return Hex.TryParse($"0x{digits}", out var key) && key.Length == 32
             ? Secp256k1Wallet.FromPrivateKey(key)
             : throw new FormatException("Expected a JSON keystore, or a private key of 64 hex digits.");
@@ -102,11 +107,17 @@ public static partial class IdentityStore
 
     /// <summary>Loads or creates the identity of a peer, which must be able to sign.</summary>
     /// <exception cref="IdentityStoreException">The files are unusable, or the wallet is encrypted and was not unlocked.</exception>
-    internal static PeerIdentity LoadForPeer(PeerOptions options, TimeProvider time) =>
-        LoadOrCreate(options.DataDirectory, time, options.WalletKey is { } key ? Secp256k1Wallet.FromPrivateKey(key.Span) : null)
-            is { Wallet: not LockedWallet } identity
-            ? identity
-            : throw new IdentityStoreException(LockedWallet.PasswordRequired);
+    internal static PeerIdentity LoadForPeer(PeerOptions options, TimeProvider time)
+    {
+        var wallet = options.WalletKey is { } key ? Secp256k1Wallet.FromPrivateKey(key.Span) : null;
+        var identity = LoadOrCreate(options.DataDirectory, time, wallet);
+        if (identity.Wallet is LockedWallet)
+        {
+            throw new IdentityStoreException(LockedWallet.PasswordRequired);
+        }
+
+        return identity;
+    }
 
     /// <summary>Decrypts the wallet key, and returns peer options that include the unlocked wallet.</summary>
     /// <exception cref="IdentityStoreException">The password is wrong, or the files are unusable.</exception>

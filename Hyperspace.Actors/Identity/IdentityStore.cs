@@ -141,16 +141,20 @@ public static partial class IdentityStore
             );
         }
 
-        return
+        if (
             IdentityBindings.Verify(binding, out var reason) is { } verified
             && verified.Peer == keys.PeerId
             && verified.Address.Span.SequenceEqual(wallet.Address.Span)
-            ? binding
-            : throw new IdentityStoreException(
-                $"The file {path} is not a valid binding: it does not prove that the keys in {KeyFile} and {WalletFile} belong to the same "
-                    + $"peer{(reason.Length > 0 ? $" ({reason})" : "")}. If a key is corrupt, restore it from a backup. "
-                    + $"If you replaced a key intentionally, delete {BindingFile} so that a new one is created."
-            );
+        )
+        {
+            return binding;
+        }
+
+        throw new IdentityStoreException(
+            $"The file {path} is not a valid binding: it does not prove that the keys in {KeyFile} and {WalletFile} belong to the same "
+                + $"peer{(reason.Length > 0 ? $" ({reason})" : "")}. If a key is corrupt, restore it from a backup. "
+                + $"If you replaced a key intentionally, delete {BindingFile} so that a new one is created."
+        );
     }
 
     private static byte[] Read(string path)

@@ -79,13 +79,17 @@ public static class Keystore
 
     private static byte[] DecryptKey(JsonObject crypto, string password)
     {
-        var (mac, iv, cipherText) = (GetBytes(crypto, "mac", 32), GetBytes(crypto["cipherparams"], "iv", 16), GetBytes(crypto, "ciphertext", 32));
+        var mac = GetBytes(crypto, "mac", 32);
+        var iv = GetBytes(crypto["cipherparams"], "iv", 16);
+        var cipherText = GetBytes(crypto, "ciphertext", 32);
         var kdf = crypto["kdfparams"];
         var salt = GetBytes(kdf, "salt");
         switch (GetString(crypto, "kdf"))
         {
             case "scrypt":
-                var (n, r, p) = (GetNumber(kdf, "n"), GetNumber(kdf, "r"), GetNumber(kdf, "p"));
+                var n = GetNumber(kdf, "n");
+                var r = GetNumber(kdf, "r");
+                var p = GetNumber(kdf, "p");
                 return n > 1 && int.IsPow2(n) && r is > 0 and <= 64 && p is > 0 and <= 64 && (long)n * r * p <= MaxScryptCost
                     ? new KeyStoreCrypto().DecryptScrypt(password, mac, iv, cipherText, n, p, r, salt, DerivedKeyBytes)
                     : throw new FormatException(
@@ -123,9 +127,8 @@ public static class Keystore
     private static byte[] GetBytes(JsonNode? parent, string member, int? length = null)
     {
         var text = GetString(parent, member);
-        return Hex.TryParse(text.StartsWith("0x", StringComparison.Ordinal) ? text : "0x" + text, out var bytes) && bytes.Length == (length ?? bytes.Length)
-            ? bytes
-            : throw CreateMemberError(member);
+        var prefixed = text.StartsWith("0x", StringComparison.Ordinal) ? text : "0x" + text;
+        return Hex.TryParse(prefixed, out var bytes) && bytes.Length == (length ?? bytes.Length) ? bytes : throw CreateMemberError(member);
     }
 
     private static FormatException CreateMemberError(string member) => new($"The keystore's member '{member}' is missing or invalid.");

@@ -16,7 +16,12 @@ public sealed class CircleModeration
     private readonly RecordStore _store;
     private readonly RecordExchange _records;
 
-    internal CircleModeration(string self, RecordStore store, RecordExchange records) => (_self, _store, _records) = (self, store, records);
+    internal CircleModeration(string self, RecordStore store, RecordExchange records)
+    {
+        _self = self;
+        _store = store;
+        _records = records;
+    }
 
     /// <summary>Returns the first records that await an admin's approval, and the number of all. Lessons come before notes and runs.</summary>
     public (IReadOnlyList<SignedEnvelope> Records, int Total) ListPending(IEnumerable<string> circleIds, int limit)
@@ -39,9 +44,12 @@ public sealed class CircleModeration
             .ListCircle(circleId)
             .Where(row => row.IsServed && row.Type is not (EnvelopeTypes.Tombstone or EnvelopeTypes.SkillFile) && !CirclePolicy.ControlTypes.Contains(row.Type))
             .SelectMany(row =>
-                row.Type == EnvelopeTypes.Skill && row.Slot.Split('#') is [var key, var version]
-                    ? [(key, null), (version, row.ReviewId)]
-                    : new[] { (Slot: row.Type == EnvelopeTypes.Capabilities ? row.ReviewId : row.Slot, Id: (string?)row.ReviewId) }
+                row.Type switch
+                {
+                    EnvelopeTypes.Skill when row.Slot.Split('#') is [var key, var version] => [(key, null), (version, row.ReviewId)],
+                    EnvelopeTypes.Capabilities => [(row.ReviewId, row.ReviewId)],
+                    _ => new (string Slot, string? Id)[] { (row.Slot, row.ReviewId) },
+                }
             )
             .Concat(_store.GetPolicy(circleId).RuledSlots.Select(slot => (Slot: slot, Id: (string?)null)));
 

@@ -88,7 +88,8 @@ internal sealed class CirclePolicy
     /// <param name="control">The circle's stored records of the <see cref="ControlTypes"/>, whatever their status.</param>
     public CirclePolicy(string self, CircleAuthors? authors, IReadOnlyList<SignedEnvelope> control)
     {
-        (_self, Authors) = (self, authors);
+        _self = self;
+        Authors = authors;
         var lists = control.Where(r => r.Type == EnvelopeTypes.RecordList).ToDictionary(r => r.Id, r => r.TryParse(RecordList.Parser) ?? new RecordList());
         foreach (var (author, listId) in authors?.Former ?? [])
         {
@@ -148,22 +149,40 @@ internal sealed class CirclePolicy
     /// <param name="record">The record, with its present status. A record that is not stored yet counts as erased.</param>
     public RecordStatus Decide(RecordHeader record)
     {
-        var (id, type, author, slot, _) = record;
+        var (_, type, author, _, _) = record;
         if (Authors is null || (IsTakenDown(record) && type != EnvelopeTypes.Tombstone && !ControlTypes.Contains(type)))
         {
             return author == _self ? RecordStatus.Private : RecordStatus.Erased;
         }
 
+        var isAccepted = IsAdmissible(record);
+        if (author == _self)
+        {
+            return isAccepted ? RecordStatus.Accepted : RecordStatus.Private;
+        }
+
+        if (!isAccepted)
+        {
+            return RecordStatus.Withheld;
+        }
+
+        if (AwaitsReview(record.ReviewId, type, author) || Authors.Blocked.Contains(author))
+        {
+            return RecordStatus.Pending;
+        }
+
+        return RecordStatus.Accepted;
+    }
+
+    private bool IsAdmissible(RecordHeader record)
+    {
+        var (id, type, author, _, _) = record;
+
         // Until all of a former author's lists have arrived, its stored records stay and no others are added.
-        var isAccepted =
-            IsAccepted(author, id)
+        return IsAccepted(author, id)
             || (type == EnvelopeTypes.RecordList && _namedLists.Contains(id))
-            || (type == EnvelopeTypes.MemberProfile && Authors.Readers.Contains(author))
+            || (type == EnvelopeTypes.MemberProfile && Authors!.Readers.Contains(author))
             || (record.IsServed && _undecidedAuthors.Contains(author));
-        return author == _self ? (isAccepted ? RecordStatus.Accepted : RecordStatus.Private)
-            : !isAccepted ? RecordStatus.Withheld
-            : AwaitsReview(record.ReviewId, type, author) || Authors.Blocked.Contains(author) ? RecordStatus.Pending
-            : RecordStatus.Accepted;
     }
 
     /// <summary>Returns whether a record needs an admin's approval before other members' agents receive it.</summary>
@@ -174,13 +193,21 @@ internal sealed class CirclePolicy
     public bool IsEndorsed(string id, string author) => Authors?.Admins.Contains(author) == true || _endorsed.Contains(id);
 
     /// <summary>Returns true if a slot was restored, false if it is taken down, and null if no admin has ruled on it.</summary>
-    public bool? GetRuling(string slot) =>
+    public bool? GetRuling(string slot)
+    {
         // A slot of the form A#B belongs to both A and B, so that one ruling covers a skill's versions and files.
-        slot.Contains('#', StringComparison.Ordinal) && slot.Split('#').Any(part => GetRuling(part) == false)
-            ? false
-        : _rulings.Contains(slot)
-            ? _rulings[slot].All(r => r.Ruling.Restores || _rulings[slot].Any(later => later.Ruling.Supersedes.Select(ToId).Contains(r.Id)))
-        : null;
+        if (slot.Contains('#', StringComparison.Ordinal) && slot.Split('#').Any(part => GetRuling(part) == false))
+        {
+            return false;
+        }
+
+        if (!_rulings.Contains(slot))
+        {
+            return null;
+        }
+
+        return _rulings[slot].All(r => r.Ruling.Restores || _rulings[slot].Any(later => later.Ruling.Supersedes.Select(ToId).Contains(r.Id)));
+    }
 
     /// <summary>Returns a ruling that supersedes all known rulings about a slot.</summary>
     public Ruling CreateRuling(string slot, bool restores, IEnumerable<string> authors) =>
@@ -198,7 +225,8 @@ internal sealed class CirclePolicy
 
     private void Accept(string author, string rootId, Dictionary<string, RecordList> lists)
     {
-        var (waiting, seen) = (new Queue<string>([rootId]), new HashSet<string>());
+        var waiting = new Queue<string>([rootId]);
+        var seen = new HashSet<string>();
         while (waiting.TryDequeue(out var id))
         {
             _namedLists.Add(id);

@@ -29,7 +29,12 @@ public sealed class ExposureLog
     private readonly ILogger _log;
     private List<(string Reader, long Hour, bool IsCalling)> _sessions = [];
 
-    internal ExposureLog(RecordExchange records, TimeProvider time, ILogger<ExposureLog> log) => (_records, _time, _log) = (records, time, log);
+    internal ExposureLog(RecordExchange records, TimeProvider time, ILogger<ExposureLog> log)
+    {
+        _records = records;
+        _time = time;
+        _log = log;
+    }
 
     private long Hour => _time.GetUtcNow().ToUnixTimeSeconds() / 3600;
 
@@ -69,10 +74,20 @@ public sealed class ExposureLog
             return Entries.Where(Applies).Select(entry => entry.Origin).DefaultIfEmpty(TextOrigin.Agent).Max();
         }
 
-        bool Applies(Exposure entry) =>
-            entry.Reader.StartsWith(Session, StringComparison.Ordinal) ? _sessions.Exists(session => session.Reader == entry.Reader && IsRecent(session.Hour))
-            : entry.Reader == reader ? reader.StartsWith(Run, StringComparison.Ordinal) || IsRecent(entry.Hour)
-            : (entry.Reader.Length == 0 || reader.Length == 0) && IsRecent(entry.Hour);
+        bool Applies(Exposure entry)
+        {
+            if (entry.Reader.StartsWith(Session, StringComparison.Ordinal))
+            {
+                return _sessions.Exists(session => session.Reader == entry.Reader && IsRecent(session.Hour));
+            }
+
+            if (entry.Reader == reader)
+            {
+                return reader.StartsWith(Run, StringComparison.Ordinal) || IsRecent(entry.Hour);
+            }
+
+            return (entry.Reader.Length == 0 || reader.Length == 0) && IsRecent(entry.Hour);
+        }
 
         bool IsRecent(long hour) => hour >= Hour - UnnamedHours;
     }

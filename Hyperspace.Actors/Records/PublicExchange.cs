@@ -30,7 +30,9 @@ internal sealed class PublicExchange : BackgroundService
 
     public PublicExchange(IEnumerable<RecordKind> kinds, RecordExchange records, RecordStore store, PublicNetwork network)
     {
-        (Records, _store, _network) = (records, store, network);
+        Records = records;
+        _store = store;
+        _network = network;
         _routes = kinds.ToDictionary(kind => kind, CreateRoute);
         _pruning = network.Time.CreateTimer(_ => Prune(), null, PruneInterval, PruneInterval);
         network.Directory.Changed += Prune;
@@ -109,7 +111,8 @@ internal sealed class PublicExchange : BackgroundService
 
     private Route CreateRoute(RecordKind kind)
     {
-        var (writer, inbox) = (new IndexWriter(kind, _network, _stopping.Token), Channel.CreateBounded<SignedEnvelope>(ExchangeLimits.MaxQueuedRecords));
+        var writer = new IndexWriter(kind, _network, _stopping.Token);
+        var inbox = Channel.CreateBounded<SignedEnvelope>(ExchangeLimits.MaxQueuedRecords);
         var reader = kind.Reads is null ? null : new IndexReader(kind, _network, writer, DeliverAsync, _stopping.Token);
         var topics = kind.Follows is null ? null : new TopicFollower(kind, _network, Receive, _stopping.Token);
 

@@ -27,7 +27,11 @@ internal sealed partial class RecordExchange : IDisposable
 
     public RecordExchange(RecordStore store, KeyPair keys, HybridClock clock, TimeProvider time, ILogger logger)
     {
-        (_store, _keys, _clock, _time, _logger) = (store, keys, clock, time, logger);
+        _store = store;
+        _keys = keys;
+        _clock = clock;
+        _time = time;
+        _logger = logger;
         store.Committed += OnCommitted;
     }
 
@@ -44,7 +48,8 @@ internal sealed partial class RecordExchange : IDisposable
     /// <exception cref="ArgumentException">The record or its slot is too large.</exception>
     public SignedEnvelope Sign(string type, ReadOnlyMemory<byte> payload, Audience audience, string slot = "", TimeSpan? lifetime = null)
     {
-        var (self, time) = (_keys.PeerId.ToString(), _clock.Next());
+        var self = _keys.PeerId.ToString();
+        var time = _clock.Next();
         var earlier = slot.Length == 0 ? [] : _store.ListSlot(slot).Where(row => row.Author == self).Select(row => row.Time.Next(0));
         time = earlier.Where(version => !audience.IsPublic || !version.IsInFuture(_time.GetUtcNow())).Append(time).Max();
         return SignedEnvelope.Seal(_keys, type, payload, time, lifetime, audience, slot);
@@ -142,20 +147,31 @@ internal sealed partial class RecordExchange : IDisposable
         return (await Task.WhenAll(circles.Select(circle => SendToCircleAsync(circle.Key!, [.. circle]))).ConfigureAwait(false)).DefaultIfEmpty().Min();
     }
 
-    private Refusal Explain(RecordHeader rejected) =>
-        _store.GetPolicy(rejected.CircleId).Authors?.IsFrozen == true
-            ? new Refusal(ErrorCodes.OperationDenied, "Nothing was saved: the circle needs a later version. Upgrade Hyperspace, or use the audience 'private'.")
-        : rejected.Status == RecordStatus.Accepted
-            ? new Refusal(
+    private Refusal Explain(RecordHeader rejected)
+    {
+        if (_store.GetPolicy(rejected.CircleId).Authors?.IsFrozen == true)
+        {
+            return new Refusal(
+                ErrorCodes.OperationDenied,
+                "Nothing was saved: the circle needs a later version. Upgrade Hyperspace, or use the audience 'private'."
+            );
+        }
+
+        if (rejected.Status == RecordStatus.Accepted)
+        {
+            return new Refusal(
                 ErrorCodes.TooLarge,
                 $"Nothing was saved: your records for this audience have reached the limit of {_store.MaxAuthorBytes >> 20} MiB. Delete lessons or notes first."
-            )
-        : new Refusal(
+            );
+        }
+
+        return new Refusal(
             ErrorCodes.OperationDenied,
             _store.GetPolicy(rejected.CircleId).IsTakenDown(rejected)
                 ? "Nothing was saved: an admin took this text down for the circle. Ask an admin to restore it, or use the audience 'private'."
                 : "Nothing was saved: this peer cannot write to the circle. Ask an admin for write access, or use the audience 'private'."
         );
+    }
 
     private void OnCommitted(RecordCommit commit)
     {

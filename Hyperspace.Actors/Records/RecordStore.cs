@@ -78,7 +78,8 @@ internal sealed class RecordStore(string path, string self, TimeProvider time, F
     {
         lock (_gate)
         {
-            (_circles, _hasNewCircles) = (circles.ToDictionary(circle => circle.CircleId), true);
+            _circles = circles.ToDictionary(circle => circle.CircleId);
+            _hasNewCircles = true;
         }
     }
 

@@ -46,7 +46,8 @@ public static partial class RecordsExtensions
 
     private static RecordStore CreateStore(IServiceProvider services)
     {
-        var (options, logger) = (services.GetRequiredService<PeerOptions>(), services.GetRequiredService<ILogger<RecordStore>>());
+        var options = services.GetRequiredService<PeerOptions>();
+        var logger = services.GetRequiredService<ILogger<RecordStore>>();
         return new RecordStore(
             Path.Combine(options.DataDirectory, RecordStore.FileName),
             services.GetRequiredService<PeerIdentity>().PeerId.ToString(),

@@ -42,7 +42,8 @@ internal sealed class TopicFollower(RecordKind kind, PublicNetwork network, Acti
             }
 
             // Half of the topic's budget must have refilled, so that the peer does not join and leave for every message.
-            (_topics[subject], topic.UsedAt) = (topic, network.Now);
+            _topics[subject] = topic;
+            topic.UsedAt = network.Now;
             if (!isExhausted && HasBudget(topic, needsHalf: true))
             {
                 topic.Subscription ??= network.PubSub.Subscribe(_rules.GetTopic(subject), message => OnMessage(topic, message));

@@ -122,7 +122,8 @@ internal static class AuthorConsensus
     /// </summary>
     private static double ComputeVote(IReadOnlyList<(ulong Key, int Sign)> left, IReadOnlyList<(ulong Key, int Sign)> right)
     {
-        var (sharedKeys, agreed) = (0, 0);
+        var sharedKeys = 0;
+        var agreed = 0;
         for (int l = 0, r = 0; l < left.Count && r < right.Count; )
         {
             var order = left[l].Key.CompareTo(right[r].Key);

@@ -129,10 +129,20 @@ internal static class AuthorTrustRules
         return rate - (outcomes.Count > 0 ? Z * Math.Sqrt(rate * (1 - rate) / count) : 0);
     }
 
-    private static double GetRecoveryFactor(PeerEvidence record, DateTimeOffset now) =>
-        record.LieDetectedAt is not { } caught ? 1
-        : record.PredictionsSinceLie.Count < MinEvidenceToRecover || record.PredictionsSinceLie.LowerBound(Z) <= 0.5 ? 0
-        : Math.Clamp((now - caught) / RecoveryTime, 0, 1);
+    private static double GetRecoveryFactor(PeerEvidence record, DateTimeOffset now)
+    {
+        if (record.LieDetectedAt is not { } caught)
+        {
+            return 1;
+        }
+
+        if (record.PredictionsSinceLie.Count < MinEvidenceToRecover || record.PredictionsSinceLie.LowerBound(Z) <= 0.5)
+        {
+            return 0;
+        }
+
+        return Math.Clamp((now - caught) / RecoveryTime, 0, 1);
+    }
 
     private static bool IsWorseThanChance(Tally tally) => tally.Count >= MinEvidenceOfLying && tally.UpperBound(HighConfidenceZ) < 0.5;
 }

@@ -66,7 +66,8 @@ internal sealed record PeerEvidence
     {
         get
         {
-            var (sums, runs) = (Replays.GetValueOrDefault(ReplaySources.Predictions(ReplaySources.Matrix)), default(Tally));
+            var sums = Replays.GetValueOrDefault(ReplaySources.Predictions(ReplaySources.Matrix));
+            var runs = default(Tally);
             foreach (var (source, tally) in Replays)
             {
                 runs += ReplaySources.IsPredictions(source) && source != ReplaySources.Predictions(ReplaySources.Matrix) ? tally : default;

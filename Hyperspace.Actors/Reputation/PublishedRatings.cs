@@ -34,7 +34,8 @@ internal sealed record PublishedRatings(ImmutableList<VerifiedRating> OldestFirs
             return this;
         }
 
-        var (all, now) = (OldestFirst.Add(rating), rating.Entry.RatedAt);
+        var all = OldestFirst.Add(rating);
+        var now = rating.Entry.RatedAt;
         var current = GetCurrent(all, now).Select(r => r.Envelope.Id).ToHashSet(StringComparer.Ordinal);
         return new PublishedRatings(all.RemoveAll(r => now - r.Entry.RatedAt >= Day && !current.Contains(r.Envelope.Id)));
     }

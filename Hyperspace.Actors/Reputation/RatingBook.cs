@@ -178,7 +178,9 @@ internal sealed record RatingBook
             strangers = default;
         foreach (var (rater, entries) in Raters)
         {
-            var (good, bad, total) = (0.0, 0.0, 0.0);
+            var good = 0.0;
+            var bad = 0.0;
+            var total = 0.0;
             List<RatingEntry> multiCall = [.. entries.Values.Where(e => e.IsMultiCall)];
             foreach (var entry in entries.Values.Where(e => !e.IsMultiCall))
             {

@@ -250,19 +250,22 @@ public static class Ratings
             _ when HasExpiry(envelope.Bytes) || HasExpiry(receipt.Bytes) => "ratings and receipts must not have an expiry time",
             _ => "",
         };
-        return reason.Length > 0
-            ? null
-            : new VerifiedRating(
-                receipt.Payee,
-                receipt.Content.Payer,
-                CreateEntry(receipt, (double)rating.Value / Scale, envelope.Time) with
-                {
-                    Scope = rating.Scope,
-                    RecordId = envelope.Audience.IsPublic ? null : envelope.Id,
-                    Session = rating.Session.Length == SessionTagBytes ? Convert.ToHexStringLower(rating.Session.Span) : "",
-                },
-                envelope
-            );
+        if (reason.Length > 0)
+        {
+            return null;
+        }
+
+        return new VerifiedRating(
+            receipt.Payee,
+            receipt.Content.Payer,
+            CreateEntry(receipt, (double)rating.Value / Scale, envelope.Time) with
+            {
+                Scope = rating.Scope,
+                RecordId = envelope.Audience.IsPublic ? null : envelope.Id,
+                Session = rating.Session.Length == SessionTagBytes ? Convert.ToHexStringLower(rating.Session.Span) : "",
+            },
+            envelope
+        );
     }
 
     /// <summary>

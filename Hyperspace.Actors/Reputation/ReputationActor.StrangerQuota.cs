@@ -29,7 +29,8 @@ internal sealed partial class ReputationActor
         var entries = events.Sum(CountStrangerEntries);
         if (_strangerWrites < ReputationLimits.MaxStrangerWrites && _strangerEntries + entries <= ReputationLimits.MaxStoredStrangerEntries)
         {
-            (_strangerEntries, _strangerWrites) = (_strangerEntries + entries, _strangerWrites + Math.Sign(entries));
+            _strangerEntries = _strangerEntries + entries;
+            _strangerWrites = _strangerWrites + Math.Sign(entries);
         }
         else if (entries > 0)
         {
@@ -92,7 +93,9 @@ internal sealed partial class ReputationActor
 
     private ReputationSnapshot CreateSnapshot()
     {
-        (_strangerEntries, _strangerWrites, _hasDeferredEvidence) = (0, 0, false);
+        _strangerEntries = 0;
+        _strangerWrites = 0;
+        _hasDeferredEvidence = false;
         _pendingSnapshots++;
         return ReputationSnapshot.FromState(_state.WithoutRecords(_ => true), _time.GetUtcNow());
     }

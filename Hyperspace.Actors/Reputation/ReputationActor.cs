@@ -62,7 +62,10 @@ internal sealed partial class ReputationActor : JournaledActor, IWithTimers
         _clock = clock;
         _time = time;
         _currentTrust = current;
-        (_share, _directory, _exchange, _outcomes) = (options.Share, directory, exchange, outcomes);
+        _share = options.Share;
+        _directory = directory;
+        _exchange = exchange;
+        _outcomes = outcomes;
         var self = Self;
         _onDirectoryChanged = () => self.Tell(TrustUpdateDue.Instance);
         var empty = ReputationState.Empty(identity.PeerId.ToString(), options.Learning.Confirmations, directory);

@@ -35,6 +35,16 @@ internal static class ReputationEviction
     public static ILookup<string, (string Rater, string ReceiptId)> SelectRatings(ReputationState state, int retainCount, DateTimeOffset now)
     {
         var isTrusted = CreateTrustPredicate(state, now);
+        int Rank(string rater)
+        {
+            if (rater == state.Self)
+            {
+                return 0;
+            }
+
+            return isTrusted(rater) ? 1 : 2;
+        }
+
         return state
             .Peers.SelectMany(p => p.Value.Ratings.Raters.SelectMany(r => r.Value.Values.Select(entry => (Ratee: p.Key, Rater: r.Key, Entry: entry))))
             .GroupBy(r => r.Rater, StringComparer.Ordinal)
@@ -43,16 +53,7 @@ internal static class ReputationEviction
                     .OrderByDescending(r => r.Entry.Stamp)
                     .ThenBy(r => r.Ratee, StringComparer.Ordinal)
                     .ThenBy(r => r.Entry.ReceiptId, StringComparer.Ordinal)
-                    .Select(
-                        (r, later) =>
-                            (
-                                Rating: r,
-                                Rank: raterRatings.Key == state.Self ? 0
-                                : isTrusted(raterRatings.Key) ? 1
-                                : 2,
-                                Later: later
-                            )
-                    )
+                    .Select((r, later) => (Rating: r, Rank: Rank(raterRatings.Key), Later: later))
             )
             .OrderBy(r => r.Rank)
             .ThenBy(r => r.Later)

@@ -9,7 +9,8 @@ internal static class ReputationExplainer
     /// <summary>Creates a report on a peer's reputation, with one explanation for each kind of evidence on record.</summary>
     public static ReputationView Explain(ReputationState state, TrustTable table, string peerId, DateTimeOffset now)
     {
-        var (record, weight) = (state.GetEvidence(peerId), state.GetAssignedWeight(peerId) ?? table.GetWeight(peerId));
+        var record = state.GetEvidence(peerId);
+        var weight = state.GetAssignedWeight(peerId) ?? table.GetWeight(peerId);
         var earned = table.GetEarnedWeight(peerId);
         var (calls, ratings, _) = ProviderReputation.GetEvidence(record, earned, state.GetRatings(peerId, table.GetEarnedWeight, now), now);
         List<ReputationReason> reasons = [];
@@ -68,19 +69,7 @@ internal static class ReputationExplainer
 
         if (!record.Ratings.Raters.IsEmpty)
         {
-            var isRatedLocally = record.Ratings.Raters.ContainsKey(state.Self);
-            var otherRaters = record.Ratings.Raters.Count - (isRatedLocally ? 1 : 0);
-            reasons.Add(
-                CreateReason(
-                    "ratings",
-                    ratings,
-                    otherRaters == 0
-                        ? $"The local agent rated the peer."
-                        : $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} rated this "
-                            + $"provider. Ratings from other peers count only with a payment receipt. "
-                            + $"Each rater counts at most once and is weighted by how much it is trusted."
-                )
-            );
+            reasons.Add(CreateReason("ratings", ratings, DescribeRaters(record, state.Self)));
         }
 
         if (record.ModelChecks is { Count: > 0 } checks)
@@ -104,6 +93,20 @@ internal static class ReputationExplainer
 
         reasons.Add(CreateReason("quarantine", default, DescribeWeight(state, peerId, record, earned, weight)));
         return new ReputationView(peerId, table.GetReputation(peerId), weight, weight == 0, reasons);
+    }
+
+    private static string DescribeRaters(PeerEvidence record, string self)
+    {
+        var isRatedLocally = record.Ratings.Raters.ContainsKey(self);
+        var otherRaters = record.Ratings.Raters.Count - (isRatedLocally ? 1 : 0);
+        if (otherRaters == 0)
+        {
+            return "The local agent rated the peer.";
+        }
+
+        return $"{(isRatedLocally ? "The local agent and " : "")}{otherRaters} other {(otherRaters == 1 ? "peer" : "peers")} rated this "
+            + $"provider. Ratings from other peers count only with a payment receipt. "
+            + $"Each rater counts at most once and is weighted by how much it is trusted.";
     }
 
     private static string DescribeWeight(ReputationState state, string peerId, PeerEvidence record, double earned, double weight) =>

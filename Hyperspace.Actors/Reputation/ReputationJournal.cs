@@ -90,12 +90,17 @@ internal static class ReputationJournal
     private static DateTimeOffset FromTicks(long ticks) => new(ticks, TimeSpan.Zero);
 
     /// <summary>Reads a receipt that was verified before it was persisted.</summary>
-    private static VerifiedReceipt ReadReceipt(ByteString envelope, string sessionId, string audience) =>
-        Ratings.ReadReceipt(envelope.Memory, out var reason) is { } receipt
-            ? receipt with
-            {
-                SessionId = sessionId.Length > 0 ? sessionId : null,
-                Audience = Audience.FromWire(audience) ?? Audience.Private,
-            }
-            : throw new InvalidDataException($"The journal contains a receipt that fails verification ({reason}). Restore the data directory from a backup.");
+    private static VerifiedReceipt ReadReceipt(ByteString envelope, string sessionId, string audience)
+    {
+        if (Ratings.ReadReceipt(envelope.Memory, out var reason) is not { } receipt)
+        {
+            throw new InvalidDataException($"The journal contains a receipt that fails verification ({reason}). Restore the data directory from a backup.");
+        }
+
+        return receipt with
+        {
+            SessionId = sessionId.Length > 0 ? sessionId : null,
+            Audience = Audience.FromWire(audience) ?? Audience.Private,
+        };
+    }
 }

@@ -128,21 +128,25 @@ internal sealed class ReputationState
             && receipt.Content.Payer == Self
             && MatchesPayment(receipt, command.Paid!, now)
             && !_receipts.ContainsRequest(receipt);
-        return command.PeerId == Self
-            ? null
-            : new CallRecorded(
-                command.PeerId,
-                command.Ok,
-                command.Paid is not null,
-                now,
-                isValidReceipt ? receipt! with { SessionId = command.SessionId?.Value, Audience = GetAudience(receipt) } : null
-            );
+        if (command.PeerId == Self)
+        {
+            return null;
+        }
+
+        return new CallRecorded(
+            command.PeerId,
+            command.Ok,
+            command.Paid is not null,
+            now,
+            isValidReceipt ? receipt! with { SessionId = command.SessionId?.Value, Audience = GetAudience(receipt) } : null
+        );
     }
 
     /// <summary>Returns the events for a batch of finished calls. A receipt that occurs more than once in the batch counts only once.</summary>
     public IReadOnlyList<CallRecorded> Decide(IEnumerable<ReputationCommands.CallCompleted> commands, DateTimeOffset now)
     {
-        var (state, calls) = (this, new List<CallRecorded>());
+        var state = this;
+        var calls = new List<CallRecorded>();
         foreach (var command in commands)
         {
             if (state.Decide(command, now) is { } call)
@@ -223,10 +227,20 @@ internal sealed class ReputationState
     }
 
     /// <summary>Returns the scope of a rating request: one call, a whole session or a whole peer.</summary>
-    public static RatingScope GetScope(ReputationCommands.Rate command) =>
-        command.PeerId is not null ? RatingScope.OfPeer
-        : command.SessionId is not null ? RatingScope.OfSession
-        : RatingScope.OfCall;
+    public static RatingScope GetScope(ReputationCommands.Rate command)
+    {
+        if (command.PeerId is not null)
+        {
+            return RatingScope.OfPeer;
+        }
+
+        if (command.SessionId is not null)
+        {
+            return RatingScope.OfSession;
+        }
+
+        return RatingScope.OfCall;
+    }
 
     /// <summary>Returns the state after applying an event.</summary>
     public ReputationState Apply(IReputationEvent e) =>
@@ -236,19 +250,25 @@ internal sealed class ReputationState
                 ReplaysUpdated updated => updated.Replays.Aggregate(this, (state, replay) =>
                     state.With(replay.PeerId, p => p.WithReplay(updated.Source, new Tally(replay.Agreed, replay.Disagreed), updated.At))
                 ),
-                CallRecorded call => With(call.PeerId, p =>
-                        p with
-                        {
-                            Calls = (p.Calls * EvidenceDecay.GetFactor(call.At - p.CallsUpdatedAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
-                            CallsUpdatedAt = call.At,
-                            PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),
-                        }
-                    )
-                    .WithReceipt(call.Receipt is { } receipt ? receipt with { FailureWeight = call.Ok ? 0 : 1 } : null),
+                CallRecorded call => ApplyCall(call),
                 RatingAccepted rating => With(rating.Ratee, p => AddRating(p, rating.Rater, rating.Entry, rating.At)).ApplyToCalls(rating),
                 _ => throw new ArgumentOutOfRangeException(nameof(e), e, "Unknown reputation event type."),
             }
         ).EnforceLimits(e.At);
+
+    private ReputationState ApplyCall(CallRecorded call)
+    {
+        var failureWeight = call.Ok ? 0 : 1;
+        var next = With(call.PeerId, p =>
+            p with
+            {
+                Calls = (p.Calls * EvidenceDecay.GetFactor(call.At - p.CallsUpdatedAt)) + (call.Ok ? new Tally(1, 0) : new Tally(0, 1)),
+                CallsUpdatedAt = call.At,
+                PaidCalls = p.PaidCalls + (call.Paid ? 1 : 0),
+            }
+        );
+        return next.WithReceipt(call.Receipt is { } receipt ? receipt with { FailureWeight = failureWeight } : null);
+    }
 
     /// <summary>Returns the state with a peer's evidence restored from a snapshot.</summary>
     public ReputationState WithRestoredPeer(string peerId, PeerEvidence record) => With(peerId, _ => record);
@@ -303,7 +323,9 @@ internal sealed class ReputationState
             return this;
         }
 
-        var (against, record, moved) = ((1 - rating.Entry.Value) / 2, GetEvidence(rating.Ratee), 0.0);
+        var against = (1 - rating.Entry.Value) / 2;
+        var record = GetEvidence(rating.Ratee);
+        var moved = 0.0;
         var receipts = Receipts.ToBuilder();
         for (var i = 0; i < receipts.Count; i++)
         {

@@ -58,11 +58,20 @@ internal sealed class TrustTable
         // If local outcomes have verified any authors, only those authors set the reference score. Authors that are merely confirmed by other peers do not.
         var reference = AuthorTrustRules.GetReferenceScore(verified.Count > 0 ? verified.Select(p => rawScores[p]) : rawScores.Values);
         var strangerWeight = rawScores.Values.Count(raw => raw > 0) < state.RequiredConfirmations ? AuthorTrustRules.ProvisionalWeight : 0;
-        double Earned(string peerId) =>
-            peerId == state.Self ? 1
-            : rawScores.TryGetValue(peerId, out var raw)
-                ? Math.Min(1, raw / reference) * AuthorTrustRules.GetVerificationFactor(state.GetEvidence(peerId), state.RequiredConfirmations)
-            : 0;
+        double Earned(string peerId)
+        {
+            if (peerId == state.Self)
+            {
+                return 1;
+            }
+
+            if (rawScores.TryGetValue(peerId, out var raw))
+            {
+                return Math.Min(1, raw / reference) * AuthorTrustRules.GetVerificationFactor(state.GetEvidence(peerId), state.RequiredConfirmations);
+            }
+
+            return 0;
+        }
         var rows = state.Peers.ToFrozenDictionary(
             p => p.Key,
             p =>
@@ -86,19 +95,39 @@ internal sealed class TrustTable
     }
 
     /// <summary>Returns the weight, from 0 to 1, that is given to the outcomes that a peer publishes.</summary>
-    public double GetWeight(string peerId) =>
-        peerId == _self ? 1
-        : _rows.TryGetValue(peerId, out var row) ? row.Weight
-        : _strangerWeight;
+    public double GetWeight(string peerId)
+    {
+        if (peerId == _self)
+        {
+            return 1;
+        }
+
+        if (_rows.TryGetValue(peerId, out var row))
+        {
+            return row.Weight;
+        }
+
+        return _strangerWeight;
+    }
 
     /// <summary>
     /// Returns the part of an author's trust weight that is backed by evidence, from 0 to 1. The provisional weight that new authors can receive is not
     /// included.
     /// </summary>
-    public double GetEarnedWeight(string peerId) =>
-        peerId == _self ? 1
-        : _rows.TryGetValue(peerId, out var row) ? row.Earned
-        : 0;
+    public double GetEarnedWeight(string peerId)
+    {
+        if (peerId == _self)
+        {
+            return 1;
+        }
+
+        if (_rows.TryGetValue(peerId, out var row))
+        {
+            return row.Earned;
+        }
+
+        return 0;
+    }
 
     /// <summary>Returns how much an author's opinion counts, from 0 to 1, when authors' published results are checked against each other.</summary>
     public double GetWitnessWeight(string peerId) => Math.Max(_unverifiedWitnessWeight, _rows.TryGetValue(peerId, out var row) ? row.Verified : 0);

@@ -106,7 +106,8 @@ internal sealed partial record CirclesState
             return UnknownTicket;
         }
 
-        var (ticket, member) = (roster.Tickets[key].Content.Ticket, circle.FindMember(peerId, null, Now));
+        var ticket = roster.Tickets[key].Content.Ticket;
+        var member = circle.FindMember(peerId, null, Now);
         if (member is not null && (!member.IsGuest || member.Admission.Ticket == key))
         {
             return Events();
@@ -131,15 +132,26 @@ internal sealed partial record CirclesState
             // Nobody dials a guest.
             admission.Profile.Addresses.Clear();
             admission.ExpiresS = Now.ToUnixTimeSeconds() + ticket.GuestS;
-            pass = ticket.CanWrite ? null : signer.Sign(new CircleEntry { Member = admission });
+            if (!ticket.CanWrite)
+            {
+                pass = signer.Sign(new CircleEntry { Member = admission });
+                return Events();
+            }
+
+            if (circle.Log.MeasureRecent(circle.GetCheckpoint(Now)).GetValueOrDefault(Self) >= CircleLimits.MaxLogBytesForGuests)
+            {
+                return new Refusal(
+                    ErrorCodes.TooLarge,
+                    "The admin has admitted the maximum of about 6,000 writing guests in 30 days. Use a ticket for readers."
+                );
+            }
+        }
+        else if (roster.Members.Count() >= CircleLimits.MaxMembers)
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"The circle has the maximum of {CircleLimits.MaxMembers} members. Ask an admin to remove one.");
         }
 
-        return pass is not null ? Events()
-            : ticket.GuestS == 0 && roster.Members.Count() >= CircleLimits.MaxMembers
-                ? new Refusal(ErrorCodes.TooLarge, $"The circle has the maximum of {CircleLimits.MaxMembers} members. Ask an admin to remove one.")
-            : ticket.GuestS > 0 && circle.Log.MeasureRecent(circle.GetCheckpoint(Now)).GetValueOrDefault(Self) >= CircleLimits.MaxLogBytesForGuests
-                ? new Refusal(ErrorCodes.TooLarge, "The admin has admitted the maximum of about 6,000 writing guests in 30 days. Use a ticket for readers.")
-            : Append(circle, [new() { Member = admission }], signer);
+        return Append(circle, [new() { Member = admission }], signer);
     }
 
     /// <summary>Decides whether to accept the log, its checkpoint and the guest pass that an admin returned.</summary>
@@ -161,9 +173,17 @@ internal sealed partial record CirclesState
         var events = known is { HasLeft: false } ? Merge(log.Id, admin, entries, signer) : [new CircleEvents.Joined(name, [.. all], Now, checkpoint)];
         events = pass is null ? events : [.. events, new CircleEvents.PassReceived(log.Id, pass)];
         var circle = events.Aggregate(this, (state, evt) => state.Apply(evt)).Find(log.Id)!;
-        return IsActive(circle) ? events
-            : known is { HasLeft: true } ? new Refusal(ErrorCodes.Conflict, "The circle has not yet learned that this peer left it. Retry in a few seconds.")
-            : new Refusal(ErrorCodes.OperationDenied, $"{circle.DescribeEnd(Self)} Ask an admin of the circle for a new ticket.");
+        if (IsActive(circle))
+        {
+            return events;
+        }
+
+        if (known is { HasLeft: true })
+        {
+            return new Refusal(ErrorCodes.Conflict, "The circle has not yet learned that this peer left it. Retry in a few seconds.");
+        }
+
+        return new Refusal(ErrorCodes.OperationDenied, $"{circle.DescribeEnd(Self)} Ask an admin of the circle for a new ticket.");
     }
 
     /// <summary>Decides which log entries from another peer to add. Rotates the circle key if the merged log has no valid key.</summary>
@@ -244,33 +264,47 @@ internal sealed partial record CirclesState
         }
 
         var others = circle.Log.Roster.Members.Where(member => member.PeerId != Self).ToList();
-        return circle.Log.FindMember(Self) is not { IsGuest: false } || others.Count == 0 ? Events(new CircleEvents.Forgotten(circle.Id))
-            : GetRole(circle) == CircleRole.Admin && !others.Exists(member => member.Role == CircleRole.Admin)
-                ? new Refusal(ErrorCodes.Conflict, $"This peer is the only admin of '{name}'. Call circle.promote to name another admin, then leave.")
-            : Append(
-                circle,
-                [
-                    new()
-                    {
-                        Member = new() { PeerId = Self, Accepted = MembershipLog.ToBytes(accepted) },
-                    },
-                ],
-                signer,
-                new CircleEvents.Left(circle.Id)
-            );
+        if (circle.Log.FindMember(Self) is not { IsGuest: false } || others.Count == 0)
+        {
+            return Events(new CircleEvents.Forgotten(circle.Id));
+        }
+
+        if (GetRole(circle) == CircleRole.Admin && !others.Exists(member => member.Role == CircleRole.Admin))
+        {
+            return new Refusal(ErrorCodes.Conflict, $"This peer is the only admin of '{name}'. Call circle.promote to name another admin, then leave.");
+        }
+
+        return Append(
+            circle,
+            [
+                new()
+                {
+                    Member = new() { PeerId = Self, Accepted = MembershipLog.ToBytes(accepted) },
+                },
+            ],
+            signer,
+            new CircleEvents.Left(circle.Id)
+        );
     }
 
     /// <summary>Validates a change of the default audience for new data, and returns the events to persist.</summary>
     public Reply<ICircleEvent[]> SetDefault(CircleCommands.SetDefault set)
     {
         var folder = set.Folder ?? "";
-        return Defaults.Count >= CircleLimits.MaxSettings && !Defaults.ContainsKey(folder)
-                ? new Refusal(
-                    ErrorCodes.TooLarge,
-                    $"This peer has the maximum of {CircleLimits.MaxSettings} folder settings. Use a parent folder that has one."
-                )
-            : set.Name == PeerDirectoryExtensions.PrivateName ? Events(new CircleEvents.DefaultSet(new(folder, Audience.Private, set.Repositories)))
-            : AsMember(set.Name, circle => Events(new CircleEvents.DefaultSet(new(folder, Audience.ForCircle(circle.Id), set.Repositories))));
+        if (Defaults.Count >= CircleLimits.MaxSettings && !Defaults.ContainsKey(folder))
+        {
+            return new Refusal(
+                ErrorCodes.TooLarge,
+                $"This peer has the maximum of {CircleLimits.MaxSettings} folder settings. Use a parent folder that has one."
+            );
+        }
+
+        if (set.Name == PeerDirectoryExtensions.PrivateName)
+        {
+            return Events(new CircleEvents.DefaultSet(new(folder, Audience.Private, set.Repositories)));
+        }
+
+        return AsMember(set.Name, circle => Events(new CircleEvents.DefaultSet(new(folder, Audience.ForCircle(circle.Id), set.Repositories))));
     }
 
     /// <summary>Decides whether to change a circle's settings. If one change is rejected, no setting changes.</summary>
@@ -283,12 +317,25 @@ internal sealed partial record CirclesState
         });
 
     /// <summary>Decides whether to trust, block or reset a peer.</summary>
-    public Reply<ICircleEvent[]> SetRelation(CircleCommands.SetRelation set) =>
-        set.PeerId == Self ? Invalid("The peer ID is this peer's own ID. Pass the ID of another peer.")
-        : set.Relation is PeerRelation.Self or PeerRelation.Member or PeerRelation.Reader ? Invalid("Invalid relation: expected trusted, blocked or stranger.")
-        : Relations.Count >= CircleLimits.MaxSettings && set.Relation != PeerRelation.Stranger && !Relations.ContainsKey(set.PeerId)
-            ? new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {CircleLimits.MaxSettings} trusted and blocked peers. Reset one first.")
-        : Events(new CircleEvents.RelationSet(set.PeerId, set.Relation));
+    public Reply<ICircleEvent[]> SetRelation(CircleCommands.SetRelation set)
+    {
+        if (set.PeerId == Self)
+        {
+            return Invalid("The peer ID is this peer's own ID. Pass the ID of another peer.");
+        }
+
+        if (set.Relation is PeerRelation.Self or PeerRelation.Member or PeerRelation.Reader)
+        {
+            return Invalid("Invalid relation: expected trusted, blocked or stranger.");
+        }
+
+        if (Relations.Count >= CircleLimits.MaxSettings && set.Relation != PeerRelation.Stranger && !Relations.ContainsKey(set.PeerId))
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {CircleLimits.MaxSettings} trusted and blocked peers. Reset one first.");
+        }
+
+        return Events(new CircleEvents.RelationSet(set.PeerId, set.Relation));
+    }
 
     /// <summary>Returns the circle with the given local name, or null. Circles that this peer has left are ignored.</summary>
     public LocalCircle? FindByName(string name) => Circles.Find(circle => !circle.HasLeft && circle.Name == name);
@@ -298,18 +345,38 @@ internal sealed partial record CirclesState
         new(ErrorCodes.NotFound, $"No circle is named '{Truncation.ToLength(name, 64)}' on this peer. Call circle.list to list the circles.");
 
     /// <summary>Makes a decision if this peer is a member of a circle. Otherwise, returns the reason why it is not.</summary>
-    public Reply<ICircleEvent[]> AsMember(string name, Func<LocalCircle, Reply<ICircleEvent[]>> decide) =>
-        FindByName(name) is not { } circle ? NotFound(name)
-        : IsActive(circle) ? decide(circle)
-        : new Refusal(ErrorCodes.OperationDenied, $"{circle.DescribeEnd(Self)} Ask an admin of the circle for a new ticket.");
+    public Reply<ICircleEvent[]> AsMember(string name, Func<LocalCircle, Reply<ICircleEvent[]>> decide)
+    {
+        if (FindByName(name) is not { } circle)
+        {
+            return NotFound(name);
+        }
 
-    private Reply<ICircleEvent[]> AsAdmin(string name, Func<LocalCircle, Reply<ICircleEvent[]>> decide) => AsMember(name, circle => circle
-                .Log
-                .Roster
-                .NeedsUpgrade
-                ? new Refusal(ErrorCodes.OperationDenied, $"'{name}' needs a later version of Hyperspace. Upgrade this peer.")
-            : GetRole(circle) == CircleRole.Admin ? decide(circle)
-            : new Refusal(ErrorCodes.OperationDenied, $"This peer is not an admin of '{name}'. Call circle.members to list the admins, and ask one of them."));
+        if (IsActive(circle))
+        {
+            return decide(circle);
+        }
+
+        return new Refusal(ErrorCodes.OperationDenied, $"{circle.DescribeEnd(Self)} Ask an admin of the circle for a new ticket.");
+    }
+
+    private Reply<ICircleEvent[]> AsAdmin(string name, Func<LocalCircle, Reply<ICircleEvent[]>> decide) => AsMember(name, circle =>
+        {
+            if (circle.Log.Roster.NeedsUpgrade)
+            {
+                return new Refusal(ErrorCodes.OperationDenied, $"'{name}' needs a later version of Hyperspace. Upgrade this peer.");
+            }
+
+            if (GetRole(circle) != CircleRole.Admin)
+            {
+                return new Refusal(
+                    ErrorCodes.OperationDenied,
+                    $"This peer is not an admin of '{name}'. Call circle.members to list the admins, and ask one of them."
+                );
+            }
+
+            return decide(circle);
+        });
 
     private Reply<ICircleEvent[]> Append(LocalCircle circle, IEnumerable<CircleEntry> entries, EntrySigner signer, params ICircleEvent[] further)
     {

@@ -12,13 +12,18 @@ internal sealed class ConflictRules
     // Each void entry, with the entry that caused this.
     private readonly Dictionary<LogEntry, LogEntry> _void = [];
 
-    private ConflictRules(List<LogEntry> entries) =>
-        (_entries, _undecided, _demotions) = (entries, [.. entries.Where(e => e.NeedsAdmin)], entries.Where(e => e.IsDemotion).ToLookup(e => e.Subject));
+    private ConflictRules(List<LogEntry> entries)
+    {
+        _entries = entries;
+        _undecided = [.. entries.Where(e => e.NeedsAdmin)];
+        _demotions = entries.Where(e => e.IsDemotion).ToLookup(e => e.Subject);
+    }
 
     /// <summary>Returns the state that some entries and their ancestors produce. Only the entries since the branches diverged are evaluated.</summary>
     public static Roster Resolve(IEnumerable<LogEntry> heads)
     {
-        var (frontier, branches) = (new SortedSet<LogEntry>(heads, Comparer<LogEntry>.Create((a, b) => a.Index - b.Index)), new List<LogEntry>());
+        var frontier = new SortedSet<LogEntry>(heads, Comparer<LogEntry>.Create((a, b) => a.Index - b.Index));
+        var branches = new List<LogEntry>();
         while (frontier is { Count: > 1, Max: { } latest })
         {
             branches.Add(latest);
@@ -57,14 +62,21 @@ internal sealed class ConflictRules
 
     private bool DependsOnItself(LogEntry demotion)
     {
-        var (waiting, seen) = (new Stack<LogEntry>([demotion]), new HashSet<LogEntry>());
+        var waiting = new Stack<LogEntry>([demotion]);
+        var seen = new HashSet<LogEntry>();
         while (!seen.Contains(demotion) && waiting.TryPop(out var entry))
         {
             // A departure is always valid, but it closes a cycle. An admin could otherwise backdate it to void the appointment of its remover.
-            var causes =
-                _undecided.Contains(entry) ? GetChallenges(entry).Concat(entry.Actor!.Grants)
-                : entry.IsDeparture && entry != demotion ? GetChallenges(entry)
-                : [];
+            IEnumerable<LogEntry> causes = [];
+            if (_undecided.Contains(entry))
+            {
+                causes = GetChallenges(entry).Concat(entry.Actor!.Grants);
+            }
+            else if (entry.IsDeparture && entry != demotion)
+            {
+                causes = GetChallenges(entry);
+            }
+
             causes.Where(seen.Add).ToList().ForEach(waiting.Push);
         }
 
@@ -104,7 +116,8 @@ internal sealed class ConflictRules
         var revocations = _entries.FindAll(entry => entry.IsRevocation && IsValid(entry));
         foreach (var uses in _entries.Where(entry => entry is { IsAdmission: true, Ticket: not null } && IsValid(entry)).ToLookup(entry => entry.Ticket!))
         {
-            var (ticket, isReusable) = (uses.Key, uses.Key.Content.Ticket.IsReusable);
+            var ticket = uses.Key;
+            var isReusable = uses.Key.Content.Ticket.IsReusable;
             foreach (var use in uses)
             {
                 var cause = _void.GetValueOrDefault(ticket)

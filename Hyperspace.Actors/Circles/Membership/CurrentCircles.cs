@@ -87,7 +87,8 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
     {
         lock (_gate)
         {
-            var (before, now) = (_guests, time.GetUtcNow());
+            var before = _guests;
+            var now = time.GetUtcNow();
             _guests = before.RemoveRange(before.Keys.Where(guest => !isConnected(guest.PeerId)));
             if (_guests != before || directory.Copy.Circles.Circles.Any(circle => circle.Members.Any(member => member.ExpiresAt <= now)))
             {
@@ -120,7 +121,8 @@ internal sealed class CurrentCircles(string self, PeerDirectory directory, Recor
     /// <summary>Returns the view of a circle, without the details of its synchronization.</summary>
     public CircleView ToView(LocalCircle circle)
     {
-        var (state, names) = (State, GetNames(circle));
+        var state = State;
+        var names = GetNames(circle);
         var folders = state.Defaults.Where(setting => setting.Value.Audience.CircleId == circle.Id).Select(setting => setting.Key).Order().ToList();
         List<CircleMemberView> members =
         [

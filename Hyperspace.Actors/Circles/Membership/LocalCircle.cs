@@ -45,10 +45,20 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
     public int GetCheckpoint(DateTimeOffset now) => Arrivals.TakeWhile(arrival => now - arrival.At >= CircleLimits.CheckpointAge).LastOrDefault().Count;
 
     /// <summary>Returns a peer that is a member now, according to the log or to the guest pass that it has presented. Otherwise, returns null.</summary>
-    public AdmittedPeer? FindMember(string peerId, SignedEnvelope? pass, DateTimeOffset now) =>
-        Log.Roster.Find(peerId) is { } member && member.IsMemberAt(now) && Log.Roster.FindGuestRevocation(peerId) is null ? member
-        : ReadPass(peerId, pass, now) is ({ } guest, null) ? new AdmittedPeer(guest, Log.Roster.ChooseName(guest), CircleRole.Reader)
-        : null;
+    public AdmittedPeer? FindMember(string peerId, SignedEnvelope? pass, DateTimeOffset now)
+    {
+        if (Log.Roster.Find(peerId) is { } member && member.IsMemberAt(now) && Log.Roster.FindGuestRevocation(peerId) is null)
+        {
+            return member;
+        }
+
+        if (ReadPass(peerId, pass, now) is ({ } guest, null))
+        {
+            return new AdmittedPeer(guest, Log.Roster.ChooseName(guest), CircleRole.Reader);
+        }
+
+        return null;
+    }
 
     /// <summary>Returns the entries that a peer lacks and may read, or null for a stranger or an expired guest.</summary>
     /// <param name="peerId">The peer's ID.</param>
@@ -90,24 +100,46 @@ internal sealed record LocalCircle(string Name, MembershipLog Log)
     /// </summary>
     public IEnumerable<AdmittedPeer> GetPeersToNotify(string self, DateTimeOffset now)
     {
-        var (roster, checkpoint) = (Log.Roster, GetCheckpoint(now));
+        var roster = Log.Roster;
+        var checkpoint = GetCheckpoint(now);
         bool IsDisputable(string id) =>
             roster.FindEnd(id) is { } end && end.Index >= checkpoint && (end.Subject != id || end is { IsDeparture: false, Target.Role: CircleRole.Admin });
         var admitted = Log.Entries.Where(entry => entry is { IsAdmission: true, Change.ExpiresS: 0 }).Reverse().DistinctBy(entry => entry.Subject);
         var former = admitted.Where(entry => IsDisputable(entry.Subject)).Select(entry => entry.After.Peers[entry.Subject]).Take(CircleLimits.MaxMembers);
-        return Log.FindMember(self) is { IsGuest: false } ? former
-            : IsDisputable(self) ? roster.Members.Concat(former)
-            : [];
+        if (Log.FindMember(self) is { IsGuest: false })
+        {
+            return former;
+        }
+
+        if (IsDisputable(self))
+        {
+            return roster.Members.Concat(former);
+        }
+
+        return [];
     }
 
     // A pass lasts while its ticket is not revoked and its signer is an admin.
-    private (CircleEntry.Types.Member? Guest, LogEntry? End) ReadPass(string peerId, SignedEnvelope? pass, DateTimeOffset now) =>
-        pass is not null
-        && MembershipLog.Parse(pass) is { Parents: [], Member: { } guest }
-        && guest.PeerId == peerId
-        && now.ToUnixTimeSeconds() < guest.ExpiresS
-        && Log.Roster.Tickets.TryGetValue(guest.Ticket, out var ticket)
-        && Log.Roster.Find(pass.Author.ToString()) is { WritingRole: CircleRole.Admin } signer
-            ? (guest, signer.Role == CircleRole.Admin ? Log.Roster.FindRevocation(ticket) : signer.Grants[0])
-            : default;
+    private (CircleEntry.Types.Member? Guest, LogEntry? End) ReadPass(string peerId, SignedEnvelope? pass, DateTimeOffset now)
+    {
+        if (
+            pass is null
+            || MembershipLog.Parse(pass) is not { Parents: [], Member: { } guest }
+            || guest.PeerId != peerId
+            || now.ToUnixTimeSeconds() >= guest.ExpiresS
+        )
+        {
+            return default;
+        }
+
+        if (
+            !Log.Roster.Tickets.TryGetValue(guest.Ticket, out var ticket)
+            || Log.Roster.Find(pass.Author.ToString()) is not { WritingRole: CircleRole.Admin } signer
+        )
+        {
+            return default;
+        }
+
+        return (guest, signer.Role == CircleRole.Admin ? Log.Roster.FindRevocation(ticket) : signer.Grants[0]);
+    }
 }

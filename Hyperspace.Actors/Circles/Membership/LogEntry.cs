@@ -15,14 +15,19 @@ internal sealed class LogEntry
 
     public LogEntry(SignedEnvelope envelope, CircleEntry content, int index, IReadOnlyList<LogEntry> parents)
     {
-        (Envelope, Content, Index, Parents, Author) = (envelope, content, index, parents, envelope.Author.ToString());
+        Envelope = envelope;
+        Content = content;
+        Index = index;
+        Parents = parents;
+        Author = envelope.Author.ToString();
         var bits = parents.Aggregate(BigInteger.Zero, (all, p) => all | (((p._others + 1) << p._prefix) - 1) | (BigInteger.One << p.Index));
         _prefix = (int)BigInteger.TrailingZeroCount(bits + 1);
         _others = bits >> _prefix;
         Depth = parents.Select(parent => parent.Depth + 1).DefaultIfEmpty().Max();
         Before = ConflictRules.Resolve(parents);
         Change = content.Create?.Founder ?? (content.Member is { Role: <= (uint)CircleRole.Admin } member ? member : null);
-        (Actor, Target) = (Before.Find(Author), Before.Find(Subject));
+        Actor = Before.Find(Author);
+        Target = Before.Find(Subject);
     }
 
     public SignedEnvelope Envelope { get; }
@@ -102,29 +107,53 @@ internal sealed class LogEntry
     /// <param name="recovery">The peer ID of the circle's recovery key.</param>
     public bool IsAuthorized(string recovery)
     {
-        var isValidAdmission = IsAdmission && Subject != recovery && Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
         if (Author == recovery)
         {
-            return isValidAdmission && Content.Member is { Role: (uint)CircleRole.Admin, ExpiresS: 0, Ticket.IsEmpty: true };
+            return IsValidAdmission(recovery) && Content.Member is { Role: (uint)CircleRole.Admin, ExpiresS: 0, Ticket.IsEmpty: true };
         }
 
         // One ticket yields any number of guests, which could fill the log together.
-        return Actor is { Role: > CircleRole.None, IsGuest: false }
-            && Content.ActionCase switch
-            {
-                _ when IsUnknown => NeedsAdmin || Before.UnknownEntries.Count(e => e.Author == Author) < CircleLimits.MaxUnknownEntries,
-                ActionOneofCase.Key => Content.Key.Length == MembershipLog.KeyBytes && Before.Key is null,
-                ActionOneofCase.Member when IsAdmission => NeedsAdmin
-                    && isValidAdmission
-                    && Ticket is not null
-                    && Role is CircleRole.Reader or CircleRole.Member
-                    && Target is not { Role: > CircleRole.None, IsGuest: false },
-                ActionOneofCase.Member when IsRemoval => IsDeparture || (NeedsAdmin && Target is not null),
-                ActionOneofCase.Member => NeedsAdmin && Subject != Author && Target is { Role: > CircleRole.None, IsGuest: false },
-                ActionOneofCase.Ticket => NeedsAdmin && Content.Ticket.Key.Length == Tickets.KeyBytes && !Before.Tickets.ContainsKey(Content.Ticket.Key),
-                ActionOneofCase.Revoke => NeedsAdmin && Before.Tickets.TryGetValue(Content.Revoke, out var ticket) && Before.FindRevocation(ticket) is null,
-                ActionOneofCase.Review => NeedsAdmin,
-                _ => false,
-            };
+        if (Actor is not { Role: > CircleRole.None, IsGuest: false })
+        {
+            return false;
+        }
+
+        if (IsUnknown)
+        {
+            return NeedsAdmin || Before.UnknownEntries.Count(e => e.Author == Author) < CircleLimits.MaxUnknownEntries;
+        }
+
+        return Content.ActionCase switch
+        {
+            ActionOneofCase.Key => Content.Key.Length == MembershipLog.KeyBytes && Before.Key is null,
+            ActionOneofCase.Member => MayChangeMember(recovery),
+            ActionOneofCase.Ticket => MayIssueTicket(),
+            ActionOneofCase.Revoke => MayRevokeTicket(),
+            ActionOneofCase.Review => NeedsAdmin,
+            _ => false,
+        };
     }
+
+    private bool IsValidAdmission(string recovery) =>
+        IsAdmission && Subject != recovery && Libp2p.PeerId.TryParse(Subject, out var peer) && peer.ToString() == Subject;
+
+    private bool MayChangeMember(string recovery)
+    {
+        var targetHasSeat = Target is { Role: > CircleRole.None, IsGuest: false };
+        if (IsAdmission)
+        {
+            return NeedsAdmin && IsValidAdmission(recovery) && Ticket is not null && Role is CircleRole.Reader or CircleRole.Member && !targetHasSeat;
+        }
+
+        if (IsRemoval)
+        {
+            return IsDeparture || (NeedsAdmin && Target is not null);
+        }
+
+        return NeedsAdmin && Subject != Author && targetHasSeat;
+    }
+
+    private bool MayIssueTicket() => NeedsAdmin && Content.Ticket.Key.Length == Tickets.KeyBytes && !Before.Tickets.ContainsKey(Content.Ticket.Key);
+
+    private bool MayRevokeTicket() => NeedsAdmin && Before.Tickets.TryGetValue(Content.Revoke, out var ticket) && Before.FindRevocation(ticket) is null;
 }

@@ -29,7 +29,8 @@ internal sealed class MembershipLog
 
     private MembershipLog(MembershipLog? log, LogEntry entry)
     {
-        (_entries, _byId) = ((log?._entries ?? []).Add(entry), (log?._byId ?? []).Add(entry.Id, entry));
+        _entries = (log?._entries ?? []).Add(entry);
+        _byId = (log?._byId ?? []).Add(entry.Id, entry);
         _heads = (log?._heads ?? []).RemoveAll(entry.Follows).Add(entry);
         _recovered = entry.Author == Recovery ? entry.Index : log?._recovered ?? 0;
         _headsByAuthor = log?._headsByAuthor ?? [];
@@ -123,8 +124,19 @@ internal sealed class MembershipLog
     public MembershipLog MergeFrom(string sender, IEnumerable<SignedEnvelope> entries, int checkpoint, int quota = CircleLimits.MaxLogBytesPerAuthor)
     {
         var isMember = FindMember(sender) is { IsGuest: false };
+        var merged = AppendWithinQuota(sender, isMember, entries, checkpoint, quota);
+
+        // A removed admin may be the honest side of a dispute, so its entries are accepted, but only if they have an effect.
+        return isMember || IsAffectedBy(merged, sender) ? merged : this;
+    }
+
+    private MembershipLog AppendWithinQuota(string sender, bool isMember, IEnumerable<SignedEnvelope> entries, int checkpoint, int quota)
+    {
         var parsed = entries.Where(e => !_byId.ContainsKey(e.Id)).Select(e => (e, Parse(e))).ToList();
-        var (merged, withinQuota, endorsed, used) = (this, this, FindEndorsed(parsed), MeasureRecent(checkpoint));
+        var merged = this;
+        var withinQuota = this;
+        var endorsed = FindEndorsed(parsed);
+        var used = MeasureRecent(checkpoint);
         foreach (var (envelope, content) in parsed)
         {
             if (
@@ -138,22 +150,22 @@ internal sealed class MembershipLog
                 used[entry.Author] = used.GetValueOrDefault(entry.Author) + envelope.Bytes.Length;
                 var hasRoom = used[entry.Author] <= quota || (entry.Author != sender && FindMember(sender)?.Role == CircleRole.Admin);
                 var fits = withinQuota == merged && hasRoom && used.Values.Sum() <= quota * CircleLimits.MaxLogQuotas;
-                (merged, withinQuota) = (next, fits || entry.Author == Recovery ? next : withinQuota);
+                merged = next;
+                withinQuota = fits || entry.Author == Recovery ? next : withinQuota;
             }
         }
 
-        merged = withinQuota.LosesAccessIn(merged) ? merged : withinQuota;
+        return withinQuota.LosesAccessIn(merged) ? merged : withinQuota;
+    }
 
-        // A removed admin may be the honest side of a dispute, so its entries are accepted, but only if they have an effect.
-        // An admin's entry counts as one, because the sender's admission may follow in a later batch.
+    private bool IsAffectedBy(MembershipLog merged, string sender)
+    {
         static IEnumerable<(string, CircleRole)> GetRoles(MembershipLog log) => log.Roster.Members.Select(member => (member.PeerId, member.Role));
-        return
-            isMember
-            || merged._entries.Skip(Count).Any(entry => entry.NeedsAdmin && FindMember(entry.Author)?.Role == CircleRole.Admin)
+
+        // An admin's entry counts as an effect, because the sender's admission may follow in a later batch.
+        return merged._entries.Skip(Count).Any(entry => entry.NeedsAdmin && FindMember(entry.Author)?.Role == CircleRole.Admin)
             || merged.FindMember(sender)?.Epoch > (FindMember(sender)?.Epoch ?? 0)
-            || !GetRoles(merged).ToHashSet().SetEquals(GetRoles(this))
-            ? merged
-            : this;
+            || !GetRoles(merged).ToHashSet().SetEquals(GetRoles(this));
     }
 
     /// <summary>Returns the size of each author's entries since the checkpoint and the latest recovery, in bytes.</summary>
@@ -188,10 +200,12 @@ internal sealed class MembershipLog
     // The entries on which another member has built. They are exempt from the flood limits, or a flooding member could make peers reject its removal.
     private HashSet<string> FindEndorsed(List<(SignedEnvelope Envelope, CircleEntry? Entry)> entries)
     {
-        var (endorsers, endorsed) = (new Dictionary<string, HashSet<string>>(), new HashSet<string>());
+        var endorsers = new Dictionary<string, HashSet<string>>();
+        var endorsed = new HashSet<string>();
         foreach (var (envelope, entry) in Enumerable.Reverse(entries))
         {
-            var (author, members) = (envelope.Author.ToString(), endorsers.GetValueOrDefault(envelope.Id, []));
+            var author = envelope.Author.ToString();
+            var members = endorsers.GetValueOrDefault(envelope.Id, []);
             if (members.Any(member => member != author))
             {
                 endorsed.Add(envelope.Id);

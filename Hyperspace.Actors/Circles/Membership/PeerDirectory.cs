@@ -85,7 +85,8 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
     {
         public Snapshot(DirectoryCopy copy, long version, string self)
         {
-            (Copy, Version) = (copy, version);
+            Copy = copy;
+            Version = version;
             var (circles, trusted, blocked) = copy.Circles;
 
             // Tools, models, tasks and credit are offered to CircleInfo.Members, so leaving the readers out enforces their role for every feature.
@@ -120,14 +121,12 @@ internal sealed class PeerDirectory(string self, string displayName) : IPeerDire
             }
 
             blocked.ToList().ForEach(peer => Relations[peer] = PeerRelation.Blocked);
-            var fallback = circles.FirstOrDefault(circle => circle.IsDefault) is { } chosen
-                ? new ProjectScope(Audience.ForCircle(chosen.Id), ScopeKind.Default)
-                : new ProjectScope(
-                    Audience.Private,
-                    copy.Bindings.Any(b => b.Folder.Length == 0) ? ScopeKind.Bound
-                        : circles.Count == 0 ? ScopeKind.Default
-                        : ScopeKind.Unbound
-                );
+            var fallback = circles.FirstOrDefault(circle => circle.IsDefault) switch
+            {
+                { } chosen => new ProjectScope(Audience.ForCircle(chosen.Id), ScopeKind.Default),
+                null when copy.Bindings.Any(b => b.Folder.Length == 0) => new ProjectScope(Audience.Private, ScopeKind.Bound),
+                null => new ProjectScope(Audience.Private, circles.Count == 0 ? ScopeKind.Default : ScopeKind.Unbound),
+            };
             Projects = new ProjectBindings([.. copy.Bindings.Where(binding => binding.Folder.Length > 0)], fallback);
         }
 

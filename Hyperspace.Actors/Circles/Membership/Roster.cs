@@ -97,17 +97,41 @@ internal sealed record Roster
         Find(peerId) is { IsGuest: true } guest && Tickets.TryGetValue(guest.Admission.Ticket, out var ticket) ? FindRevocation(ticket) : null;
 
     /// <summary>Returns the entry that removed a peer or voided its admission, or null for a member or a stranger.</summary>
-    public LogEntry? FindEnd(string peerId) =>
-        Find(peerId)?.Role > CircleRole.None ? null
-        : VoidedBy.TryGetValue(peerId, out var voided) && voided.Epoch > (Find(peerId)?.Epoch ?? 0) ? voided.Cause
-        : Find(peerId)?.Grants[0];
+    public LogEntry? FindEnd(string peerId)
+    {
+        if (Find(peerId)?.Role > CircleRole.None)
+        {
+            return null;
+        }
+
+        if (VoidedBy.TryGetValue(peerId, out var voided) && voided.Epoch > (Find(peerId)?.Epoch ?? 0))
+        {
+            return voided.Cause;
+        }
+
+        return Find(peerId)?.Grants[0];
+    }
 
     /// <summary>Returns the reason why a ticket admits nobody at a time on the verifier's clock, or null if the ticket is open.</summary>
-    public string? ValidateTicket(LogEntry ticket, DateTimeOffset now) =>
-        now.ToUnixTimeSeconds() >= ticket.Content.Ticket.ExpiresS ? "The ticket has expired."
-        : !ticket.Content.Ticket.IsReusable && UsedTickets.Contains(ticket.Content.Ticket.Key) ? "The ticket was already used."
-        : FindRevocation(ticket) is { } revocation ? $"The ticket was revoked{(revocation.IsRemoval ? " when a member was removed" : "")}."
-        : null;
+    public string? ValidateTicket(LogEntry ticket, DateTimeOffset now)
+    {
+        if (now.ToUnixTimeSeconds() >= ticket.Content.Ticket.ExpiresS)
+        {
+            return "The ticket has expired.";
+        }
+
+        if (!ticket.Content.Ticket.IsReusable && UsedTickets.Contains(ticket.Content.Ticket.Key))
+        {
+            return "The ticket was already used.";
+        }
+
+        if (FindRevocation(ticket) is not { } revocation)
+        {
+            return null;
+        }
+
+        return $"The ticket was revoked{(revocation.IsRemoval ? " when a member was removed" : "")}.";
+    }
 
     /// <summary>Returns the tickets that can admit a peer.</summary>
     public IEnumerable<LogEntry> GetOpenTickets(DateTimeOffset now) => Tickets.Values.Where(ticket => ValidateTicket(ticket, now) is null);
@@ -172,7 +196,8 @@ internal sealed record Roster
 
     private Roster ChangeRole(LogEntry entry)
     {
-        var (id, peer) = (entry.Subject, Find(entry.Subject));
+        var id = entry.Subject;
+        var peer = Find(entry.Subject);
         if (peer is null || peer.Epoch < entry.Epoch)
         {
             // The admission is void. A removed admin can make its own demotion of a puppet valid by placing it in a cycle, which must not admit the puppet.
@@ -185,38 +210,64 @@ internal sealed record Roster
             peer = (peer ?? new AdmittedPeer(admission, ChooseName(admission), entry.Role)) with { Admission = admission, Epoch = entry.Epoch, Grants = [] };
         }
 
-        // Only a new admission undoes a removal, and a demotion never raises a role. Among other concurrent changes, the lowest role wins.
-        var grants =
-            peer.Grants is [{ IsRemoval: true }] ? peer.Grants
-            : entry.IsRemoval ? [entry]
-            : peer.Grants.RemoveAll(grant => entry.Follows(grant) && !(entry.IsDemotion && grant.Role < entry.Role)).Add(entry);
+        var grants = MergeGrants(peer.Grants, entry);
         var role = grants.Min(grant => grant.Role);
         peer = peer with
         {
             Role = role,
             Grants = grants,
             WritingRole = role >= CircleRole.Member ? role : peer.WritingRole,
-            Cutoffs =
-                role >= CircleRole.Member ? []
-                : entry.Role >= CircleRole.Member || peer.WritingRole == CircleRole.None ? peer.Cutoffs
-                : entry.IsDeparture ? peer.Cutoffs.Add(entry)
-                : peer.Cutoffs.RemoveAll(entry.Follows).Add(entry),
+            Cutoffs = role >= CircleRole.Member ? [] : MergeCutoffs(peer, entry),
         };
+        var seats = Seats;
+        if (role == CircleRole.None || peer.IsGuest)
+        {
+            seats = seats.Remove(id);
+        }
+        else if (!seats.Contains(id))
+        {
+            seats = seats.Add(id);
+        }
+
         return this with
         {
             Peers = Peers.SetItem(id, peer),
-            Seats =
-                role == CircleRole.None || peer.IsGuest ? Seats.Remove(id)
-                : Seats.Contains(id) ? Seats
-                : Seats.Add(id),
+            Seats = seats,
             Names = Names.SetItem(MemberProfiles.GetSkeleton(peer.Name), id),
         };
+    }
+
+    // Only a new admission undoes a removal, and a demotion never raises a role. Among other concurrent changes, the lowest role wins.
+    private static ImmutableList<LogEntry> MergeGrants(ImmutableList<LogEntry> grants, LogEntry entry)
+    {
+        if (grants is [{ IsRemoval: true }])
+        {
+            return grants;
+        }
+
+        if (entry.IsRemoval)
+        {
+            return [entry];
+        }
+
+        return grants.RemoveAll(grant => entry.Follows(grant) && !(entry.IsDemotion && grant.Role < entry.Role)).Add(entry);
+    }
+
+    private static ImmutableList<LogEntry> MergeCutoffs(AdmittedPeer peer, LogEntry entry)
+    {
+        if (entry.Role >= CircleRole.Member || peer.WritingRole == CircleRole.None)
+        {
+            return peer.Cutoffs;
+        }
+
+        return entry.IsDeparture ? peer.Cutoffs.Add(entry) : peer.Cutoffs.RemoveAll(entry.Follows).Add(entry);
     }
 
     /// <summary>Returns the name that a new peer asks for. If that name is taken, or the peer is a guest, the end of its ID is appended.</summary>
     public string ChooseName(CircleEntry.Types.Member admission)
     {
-        var (name, suffix) = (MemberProfiles.Clean(admission.Profile).DisplayName, "#" + admission.PeerId[^6..]);
+        var name = MemberProfiles.Clean(admission.Profile).DisplayName;
+        var suffix = "#" + admission.PeerId[^6..];
         name += admission.ExpiresS > 0 || name.Length == 0 ? suffix : "";
         while (Names.ContainsKey(MemberProfiles.GetSkeleton(name)))
         {

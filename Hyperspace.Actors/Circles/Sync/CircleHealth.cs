@@ -37,7 +37,10 @@ internal sealed class CircleHealth(CurrentCircles circles, TimeProvider time)
     /// <summary>Returns the problems of a circle.</summary>
     public IEnumerable<CircleProblem> GetProblems(LocalCircle circle)
     {
-        var (state, roster, names, name) = (circles.State, circle.Log.Roster, circles.GetNames(circle), circle.Name);
+        var state = circles.State;
+        var roster = circle.Log.Roster;
+        var names = circles.GetNames(circle);
+        var name = circle.Name;
         var recover = $"run 'hyperspace circle recover {name}' with the recovery key";
         if (!state.IsActive(circle))
         {

@@ -85,7 +85,8 @@ internal sealed partial class CircleRecords(
         {
             for (var round = 1; ; round++)
             {
-                var (stored, skipped) = (0, state.Skipped);
+                var stored = 0;
+                var skipped = state.Skipped;
                 bool Store(IReadOnlyList<ReadOnlyMemory<byte>> records)
                 {
                     var count = Ingest(circleId, records);
@@ -114,7 +115,8 @@ internal sealed partial class CircleRecords(
 
     private string? MarkSynced(string circleId, PeerId member)
     {
-        var (times, log) = (GetState(circleId).SyncedAt, circles.State.Find(circleId)?.Log);
+        var times = GetState(circleId).SyncedAt;
+        var log = circles.State.Find(circleId)?.Log;
         times.Keys.Where(peer => log?.FindMember(peer.ToString()) is null).ToList().ForEach(gone => times.TryRemove(gone, out _));
         times[member] = time.GetUtcNow();
         return null;
@@ -146,7 +148,8 @@ internal sealed partial class CircleRecords(
                 && (state.HasRejected || !Served(commit.Added).IsSupersetOf(Served(commit.Deleted)) || commit.Deleted.Exists(row => !row.IsServed))
             )
             {
-                (state.Skipped, state.HasRejected) = (new SkippedIds(), false);
+                state.Skipped = new SkippedIds();
+                state.HasRejected = false;
                 GetConnectedMembers(circleId).ForEach(member => PushFailed?.Invoke(circleId, member));
             }
         }
@@ -219,7 +222,9 @@ internal sealed partial class CircleRecords(
 
         (IReadOnlyList<SignedEnvelope>, int) Find(IReadOnlyList<byte[]> ids, int maxTotalBytes)
         {
-            var (found, total, lookedFor) = (new List<SignedEnvelope>(), 0, 0);
+            var found = new List<SignedEnvelope>();
+            var total = 0;
+            var lookedFor = 0;
             for (; lookedFor < ids.Count && total < maxTotalBytes; lookedFor++)
             {
                 if (store.FindServed(circle.Id, ids[lookedFor]) is { } record)

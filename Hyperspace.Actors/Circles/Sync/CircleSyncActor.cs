@@ -113,7 +113,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
             return;
         }
 
-        var (state, network) = (State, _services.Network);
+        var state = State;
+        var network = _services.Network;
         foreach (
             var peer in network
                 .ConnectedPeers.Union(network.LimitedPeers)
@@ -220,7 +221,9 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         state.IsQueued = state.IsRunning;
         if (!state.IsRunning)
         {
-            (pullBack, state.NeedsPullBack, state.IsRunning) = (state.NeedsPullBack, false, true);
+            pullBack = state.NeedsPullBack;
+            state.NeedsPullBack = false;
+            state.IsRunning = true;
             Timers.Cancel(link);
             Task.Run(() => SyncAsync(link, pullBack))
                 .PipeTo(Self, success: error => new SyncCompleted(link, pullBack, error), failure: e => new SyncCompleted(link, pullBack, e.Message));
@@ -229,7 +232,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
 
     private async Task<string?> SyncAsync(Link link, bool pullBack)
     {
-        var (circles, id) = (_services.Circles, link.Peer.ToString());
+        var circles = _services.Circles;
+        var id = link.Peer.ToString();
         if (State.Find(link.CircleId) is not { } circle)
         {
             return null;
@@ -240,10 +244,17 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         await _services.Membership.ExchangeLogsAsync(link.CircleId, link.Peer, pullBack).ConfigureAwait(false);
 
         // A guest reader is not in the log, and has no records of its own.
-        return circle.HasLeft ? "No member has confirmed that this peer left."
-            : State.Find(link.CircleId) is { Log.Roster.NeedsUpgrade: false } merged && State.IsActive(merged) && merged.Log.FindMember(id) is not null
-                ? await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false)
-            : null;
+        if (circle.HasLeft)
+        {
+            return "No member has confirmed that this peer left.";
+        }
+
+        if (State.Find(link.CircleId) is { Log.Roster.NeedsUpgrade: false } merged && State.IsActive(merged) && merged.Log.FindMember(id) is not null)
+        {
+            return await _services.Records.PullAsync(link.CircleId, link.Peer, _stopping.Token).ConfigureAwait(false);
+        }
+
+        return null;
     }
 
     private void OnSyncCompleted(SyncCompleted completed)
@@ -270,7 +281,8 @@ internal sealed class CircleSyncActor : HandlerActor, IWithTimers
         else
         {
             _log.Debug("Failed to sync a circle with {0}: {1}", completed.Link.Peer, completed.Error);
-            var (network, peer) = (_services.Network, completed.Link.Peer);
+            var network = _services.Network;
+            var peer = completed.Link.Peer;
             var max = network.ConnectedPeers.Contains(peer) || network.LimitedPeers.Contains(peer) ? MaxBackoff : CircleLimits.MaxRedialDelay;
             var delay = state.Backoff < max ? state.Backoff : max;
             Timers.StartSingleTimer(completed.Link, new SyncRequested(completed.Link, PullBack: false), delay);

@@ -85,7 +85,8 @@ internal sealed class JoinRpc(
     // The next contact is tried when the previous one has failed or is slow. Two admissions of the same peer do not conflict.
     private async Task<Reply<CircleMessages.Adopt>> FindAdminAsync(CircleTicket ticket, List<PeerAddresses> contacts)
     {
-        var (attempts, next) = (new List<Task<Attempt>>(), 0);
+        var attempts = new List<Task<Attempt>>();
+        var next = 0;
         Refusal? failure = null;
         while (next < contacts.Count || attempts.Count > 0)
         {
@@ -137,7 +138,8 @@ internal sealed class JoinRpc(
                 Proof = ByteString.CopyFrom(keys.Sign(network.LocalPeer.Bytes.Span)),
                 Profile = membership.Profile,
             };
-            var (entries, reply) = (new List<SignedEnvelope>(), new CircleJoinReply { HasMore = true });
+            var entries = new List<SignedEnvelope>();
+            var reply = new CircleJoinReply { HasMore = true };
             for (; reply.HasMore && request.Skip < MaxReplies * EntriesPerReply; request.Skip += EntriesPerReply)
             {
                 reply = await membership.CallAsync(contact.Peer, RpcMethods.CircleJoin, request, CircleJoinReply.Parser).ConfigureAwait(false);
@@ -146,10 +148,17 @@ internal sealed class JoinRpc(
 
             var pass = MembershipRpc.Verify([reply.Pass]).FirstOrDefault();
             var code = reply.ErrorCode is ErrorCodes.TooLarge or ErrorCodes.NotFound ? reply.ErrorCode : ErrorCodes.OperationDenied;
-            return reply.ErrorCode.Length > 0 ? new(new Refusal(code, Truncation.ToLength(reply.ErrorMessage, 256)), ParseContacts(reply.Admins))
-                : entries is [var first, ..] && IsWanted(first.Id)
-                    ? new(new CircleMessages.Adopt(contact.Peer.ToString(), entries, (int)Math.Min(reply.Checkpoint, entries.Count), pass), [])
-                : new Attempt(CirclesState.UnknownTicket, []);
+            if (reply.ErrorCode.Length > 0)
+            {
+                return new(new Refusal(code, Truncation.ToLength(reply.ErrorMessage, 256)), ParseContacts(reply.Admins));
+            }
+
+            if (entries is [var first, ..] && IsWanted(first.Id))
+            {
+                return new(new CircleMessages.Adopt(contact.Peer.ToString(), entries, (int)Math.Min(reply.Checkpoint, entries.Count), pass), []);
+            }
+
+            return new Attempt(CirclesState.UnknownTicket, []);
         }
         catch (RpcException e)
         {
@@ -172,7 +181,8 @@ internal sealed class JoinRpc(
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
     {
-        var (request, caller) = (CircleJoinRequest.Parser.ParsePayload(call.Payload.Span), call.Caller.ToString());
+        var request = CircleJoinRequest.Parser.ParsePayload(call.Payload.Span);
+        var caller = call.Caller.ToString();
 
         // Guessed tickets never reach the actor's mailbox. The proof names the caller, so a member that sees it cannot use the ticket.
         var isProven =
@@ -180,7 +190,8 @@ internal sealed class JoinRpc(
         var admitted = isProven
             ? await membership.AskAsync<CircleMessages.Admitted>(new CircleMessages.Admit(request.Ticket, caller, request.Profile)).ConfigureAwait(false)
             : CirclesState.UnknownTicket;
-        var (state, reply) = (circles.State, new CircleJoinReply { ErrorCode = admitted.Refusal?.Code ?? "", ErrorMessage = admitted.Refusal?.Message ?? "" });
+        var state = circles.State;
+        var reply = new CircleJoinReply { ErrorCode = admitted.Refusal?.Code ?? "", ErrorMessage = admitted.Refusal?.Message ?? "" };
         if (isProven && state.FindByTicket(request.Ticket) is { Log.Roster: var roster } circle)
         {
             if (admitted.Value is { Pass: var pass } && circle.FindMember(caller, pass, state.Now) is not null)
@@ -188,7 +199,8 @@ internal sealed class JoinRpc(
                 circles.AddGuest(circle, caller, pass);
                 reply.HasMore = circle.Log.Count - request.Skip > EntriesPerReply;
                 reply.Entries.AddRange(circle.Log.Entries.Skip((int)request.Skip).Take(EntriesPerReply).Select(entry => MembershipRpc.ToBytes(entry.Envelope)));
-                (reply.Checkpoint, reply.Pass) = ((uint)circle.GetCheckpoint(state.Now), MembershipRpc.ToBytes(pass));
+                reply.Checkpoint = (uint)circle.GetCheckpoint(state.Now);
+                reply.Pass = MembershipRpc.ToBytes(pass);
             }
             else if (roster.ValidateTicket(roster.Tickets[request.Ticket], state.Now) is null)
             {

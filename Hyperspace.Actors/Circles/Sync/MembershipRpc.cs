@@ -53,7 +53,8 @@ internal sealed class MembershipRpc(
     /// <exception cref="RpcException">The peer is unreachable or its reply is malformed.</exception>
     public async Task ExchangeLogsAsync(string circleId, PeerId peer, bool pullBack = false)
     {
-        var (id, summary) = (peer.ToString(), default(IEnumerable<ByteString>));
+        var id = peer.ToString();
+        var summary = default(IEnumerable<ByteString>);
 
         // The second call reads the log again, because the peer may have been removed during the first.
         while (circles.State.Find(circleId) is { } circle)
@@ -97,11 +98,14 @@ internal sealed class MembershipRpc(
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> ServeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken _)
     {
         var request = CircleLogRequest.Parser.ParsePayload(call.Payload.Span);
-        var (circleId, caller, reply) = (Convert.ToHexStringLower(request.CircleId.Span), call.Caller.ToString(), new CircleLogReply());
+        var circleId = Convert.ToHexStringLower(request.CircleId.Span);
+        var caller = call.Caller.ToString();
+        var reply = new CircleLogReply();
         var rejected = await MergeAsync(circleId, caller, request.Entries).ConfigureAwait(false);
 
         // The reply to a stranger is empty, whether or not this peer knows the circle.
-        var (state, pass) = (circles.State, Verify([request.Pass]).FirstOrDefault());
+        var state = circles.State;
+        var pass = Verify([request.Pass]).FirstOrDefault();
         if (state.Find(circleId) is { } circle && GetEntriesFor(circle, caller, pass, request.Summary, rejected) is { } entries)
         {
             circles.AddGuest(circle, caller, pass);
@@ -109,7 +113,8 @@ internal sealed class MembershipRpc(
             reply.IsComplete = request.Summary.All(id => circle.Log.Find(id) is not null);
             reply.Summary.AddRange(reply.IsComplete ? [] : circle.Log.Summarize());
             reply.IsDuplicate = HasSeat(circle, caller) && health.ObserveInstance(caller, request.Instance);
-            (reply.IsMember, reply.Instance) = (HasSeat(circle, state.Self), _instance);
+            reply.IsMember = HasSeat(circle, state.Self);
+            reply.Instance = _instance;
 
             // A peer that leaves retries until a member has stored its lists.
             reply.IsMember &=
