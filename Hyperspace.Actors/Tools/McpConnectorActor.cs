@@ -42,7 +42,8 @@ internal sealed class McpConnectorActor : HandlerActor, IWithTimers
     /// <param name="servers">The pool of server connections.</param>
     public McpConnectorActor(ToolCatalog catalog, McpServerPool servers)
     {
-        (_catalog, _servers) = (catalog, servers);
+        _catalog = catalog;
+        _servers = servers;
         Receive<ToolCommands.RegisterMcpServer>(Register);
         Receive<ToolCommands.StoreMcpLogin>(StoreLogin);
         Receive<Connected>(OnConnected);

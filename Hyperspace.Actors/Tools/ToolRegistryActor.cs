@@ -35,7 +35,10 @@ internal sealed class ToolRegistryActor : JournaledActor
     public ToolRegistryActor(ToolCatalog catalog, McpServerPool servers, RegistryProjections projections, AgentCardReader cards)
         : base("tool-registry", Journals.Default)
     {
-        (_catalog, _servers, _projections, _cards) = (catalog, servers, projections, cards);
+        _catalog = catalog;
+        _servers = servers;
+        _projections = projections;
+        _cards = cards;
 
         Recover<SnapshotOffer>(offer => _state = (ToolRegistryState)offer.Snapshot);
         Recover<IToolRegistryEvent>(evt => _state = _state.Apply(evt));

@@ -82,20 +82,28 @@ public static class ToolsExtensions
         && (provider == catalog.Self ? catalog.State.Tools.GetValueOrDefault(name)?.Definition : store.GetAndTouch(provider)?.Record.Find(name))
             is { Audience.IsPublic: true };
 
-    private static string HashDefinition(ToolId id, ToolCatalog catalog, CapabilityStore store) =>
-        ToolDefinitionValidation.ParseId(id) is var (provider, name)
-        && (
+    private static string HashDefinition(ToolId id, ToolCatalog catalog, CapabilityStore store)
+    {
+        if (ToolDefinitionValidation.ParseId(id) is not var (provider, name))
+        {
+            return "";
+        }
+
+        var tool =
             provider == catalog.Self
                 ? catalog.FindForLocalCall(name)?.Definition
-                : (store.FindInCircles(provider, name) ?? store.GetAndTouch(provider)?.Record)?.Find(name)
-        )
-            is { } tool
-            ? Convert.ToHexStringLower(
-                SHA256.HashData(Encoding.UTF8.GetBytes($"{tool.Description}\0{CanonicalSchema.ToCanonicalString(tool.InputSchema)}")),
-                0,
-                8
-            )
-            : "";
+                : (store.FindInCircles(provider, name) ?? store.GetAndTouch(provider)?.Record)?.Find(name);
+        if (tool is null)
+        {
+            return "";
+        }
+
+        return Convert.ToHexStringLower(
+            SHA256.HashData(Encoding.UTF8.GetBytes($"{tool.Description}\0{CanonicalSchema.ToCanonicalString(tool.InputSchema)}")),
+            0,
+            8
+        );
+    }
 
     // The exchange stops with the peer, so the subscriptions need no disposal.
     private static void Subscribe(PublicExchange exchange, PeerServices peer, CapabilityStore store, CapabilityFollower follower)
@@ -111,7 +119,8 @@ public static class ToolsExtensions
             foreach (var envelope in changes.Added.Where(envelope => envelope.Author != peer.Identity.PeerId))
             {
                 // A member counts as online from the record's arrival. The member's own clock only identifies a record that was stored long ago.
-                var (fresh, dated) = (peer.Time.GetUtcNow() + DiscoveryLimits.DigestLifetime, CapabilityRecords.GetLiveUntil(envelope));
+                var fresh = peer.Time.GetUtcNow() + DiscoveryLimits.DigestLifetime;
+                var dated = CapabilityRecords.GetLiveUntil(envelope);
                 var liveUntil = fresh - dated <= DiscoveryLimits.MaxMemberClockSkew || peer.Switch.ConnectedPeers.Contains(envelope.Author) ? fresh : dated;
                 if (CapabilityRecords.Read(envelope, out string _) is { } record)
                 {
@@ -144,7 +153,8 @@ public static class ToolsExtensions
         {
             Logins = new McpLoginStore(peer.Options.DataDirectory, warning => log.Warning("{0}", warning), peer.Options.Database),
         };
-        var (cluster, status) = (PeerCluster.For(system), peer.Options.Database?.Status);
+        var cluster = PeerCluster.For(system);
+        var status = peer.Options.Database?.Status;
         var balancer = cluster is null ? null : new CallBalancer(cluster.Outbound);
         var mcp = new McpRunner(servers, peer.Directory, status);
         var local = peer.Options.LocalTools;

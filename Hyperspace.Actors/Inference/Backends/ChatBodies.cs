@@ -51,16 +51,30 @@ internal static class ChatBodies
     }
 
     // Servers answer some invalid values with status 500, for which the buyer would blame the seller.
-    private static string? Validate(JsonObject body) =>
-        body["messages"].Objects().Select(message => message["content"]).Any(content => !IsAllowedContent(content))
-            ? "Invalid content: expected text, and images as base64 data: URLs. The seller does not fetch URLs or files."
-        : Array.Find(Samplers, name => body[name] is { } value && !IsNumber(value, isInteger: name is "seed" or "top_k")) is { } sampler
-            ? $"Invalid {sampler}: expected {(sampler is "seed" or "top_k" ? "an integer" : "a number")}."
-        : body["top_logprobs"] is { } top && !(top is JsonValue count && count.TryGetValue(out int wanted) && wanted is >= 0 and <= 20)
-            ? "Invalid top_logprobs: expected 0 to 20."
-        : GetObjects(body["tools"]).Concat(GetObjects(body["response_format"])).Any(schema => schema["$ref"].Text() is not (null or ['#', ..]))
-            ? "Invalid $ref: expected a reference that starts with #. The seller does not fetch schemas."
-        : null;
+    private static string? Validate(JsonObject body)
+    {
+        if (body["messages"].Objects().Select(message => message["content"]).Any(content => !IsAllowedContent(content)))
+        {
+            return "Invalid content: expected text, and images as base64 data: URLs. The seller does not fetch URLs or files.";
+        }
+
+        if (Array.Find(Samplers, name => body[name] is { } value && !IsNumber(value, isInteger: name is "seed" or "top_k")) is { } sampler)
+        {
+            return $"Invalid {sampler}: expected {(sampler is "seed" or "top_k" ? "an integer" : "a number")}.";
+        }
+
+        if (body["top_logprobs"] is { } top && !(top is JsonValue count && count.TryGetValue(out int wanted) && wanted is >= 0 and <= 20))
+        {
+            return "Invalid top_logprobs: expected 0 to 20.";
+        }
+
+        if (GetObjects(body["tools"]).Concat(GetObjects(body["response_format"])).Any(schema => schema["$ref"].Text() is not (null or ['#', ..])))
+        {
+            return "Invalid $ref: expected a reference that starts with #. The seller does not fetch schemas.";
+        }
+
+        return null;
+    }
 
     private static bool IsNumber(JsonNode node, bool isInteger) =>
         node is JsonValue value && (isInteger ? value.TryGetValue(out long _) : value.TryGetValue(out double number) && float.IsFinite((float)number));
@@ -140,6 +154,7 @@ internal static class ChatBodies
         var calls = chat["messages"].Objects().SelectMany(message => message["tool_calls"].Objects());
         var toolNames = calls.ToLookup(call => call["id"].Text(), call => call["function"].At("name").Text());
         var format = chat["response_format"];
+        var defaultEffort = format.At("type").Text() is null or "text" ? null : "none";
         var body = new JsonObject
         {
             ["model"] = chat["model"]!.DeepClone(),
@@ -148,7 +163,7 @@ internal static class ChatBodies
             ["format"] = format.At("json_schema").At("schema")?.DeepClone() ?? (format.At("type").Text() is "json_object" or "json_schema" ? "json" : null),
 
             // Only false is valid for every model. Ollama ignores the format if a thinking model does not think, unless thinking is disabled.
-            ["think"] = (chat["reasoning_effort"].Text() ?? (format.At("type").Text() is null or "text" ? null : "none")) == "none" ? false : null,
+            ["think"] = (chat["reasoning_effort"].Text() ?? defaultEffort) == "none" ? false : null,
             ["logprobs"] = chat["logprobs"]?.DeepClone(),
             ["top_logprobs"] = chat["top_logprobs"]?.DeepClone(),
             ["options"] = options,

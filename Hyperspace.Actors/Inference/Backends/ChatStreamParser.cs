@@ -17,17 +17,26 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
     public JsonElement? Error { get; private set; }
 
     /// <summary>Returns the event for the end of the stream. A stream without a finish reason is broken, however it ended.</summary>
-    public ChatEvent End() =>
-        _finishReason is null
-            ? new ChatEvent.Failed(ModelError.Unavailable("The model's response ended without a finish reason, so it is incomplete. Retry the request."))
-            : new ChatEvent.Finished(
-                _finishReason is "length" or "content_filter" ? _finishReason
-                    : _calls.Count > 0 ? "tool_calls"
-                    : "stop",
-                _usage is { } usage ? usage with { Output = Math.Max(usage.Output, _soFar.Output) }
-                    : _soFar.Input > 0 ? _soFar
-                    : _soFar with { Input = estimatedInputTokens }
-            );
+    public ChatEvent End()
+    {
+        if (_finishReason is null)
+        {
+            return new ChatEvent.Failed(ModelError.Unavailable("The model's response ended without a finish reason, so it is incomplete. Retry the request."));
+        }
+
+        var reason = _finishReason switch
+        {
+            "length" or "content_filter" => _finishReason,
+            _ => _calls.Count > 0 ? "tool_calls" : "stop",
+        };
+        var usage = _usage switch
+        {
+            { } reported => reported with { Output = Math.Max(reported.Output, _soFar.Output) },
+            null when _soFar.Input > 0 => _soFar,
+            null => _soFar with { Input = estimatedInputTokens },
+        };
+        return new ChatEvent.Finished(reason, usage);
+    }
 
     /// <summary>Adds the events of one line to a list. Lines that hold no JSON object, such as comments and <c>[DONE]</c>, are ignored.</summary>
     /// <exception cref="JsonException">The line is malformed.</exception>
@@ -47,13 +56,15 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
             ReadDelta(message, chunk.At("logprobs"), default, events);
             if (chunk.At("done").ValueKind == JsonValueKind.True)
             {
-                (_finishReason, _usage) = (chunk.At("done_reason").Text(), new(chunk.At("prompt_eval_count").Count(), 0, chunk.At("eval_count").Count()));
+                _finishReason = chunk.At("done_reason").Text();
+                _usage = new(chunk.At("prompt_eval_count").Count(), 0, chunk.At("eval_count").Count());
             }
 
             return;
         }
 
-        var (choice, usage) = (chunk.At("choices").Items().FirstOrDefault(), chunk.At("usage"));
+        var choice = chunk.At("choices").Items().FirstOrDefault();
+        var usage = chunk.At("usage");
         ReadDelta(choice.At("delta"), choice.At("logprobs").At("content"), chunk.At("timings"), events);
         _finishReason = choice.At("finish_reason").Text() is { Length: > 0 } and not ("error" or "abort") and var reason ? reason : _finishReason;
         if (usage.ValueKind == JsonValueKind.Object)
@@ -77,7 +88,8 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
                 {
                     Output = _soFar.Output + 1,
                 };
-        var (before, probabilities) = (events.Count, logprobs.ValueKind == JsonValueKind.Array ? logprobs.GetRawText() : null);
+        var before = events.Count;
+        var probabilities = logprobs.ValueKind == JsonValueKind.Array ? logprobs.GetRawText() : null;
         var text = delta.At("content").Text() ?? "";
         if ((delta.At("reasoning_content").Text() ?? delta.At("reasoning").Text() ?? delta.At("thinking").Text()) is { Length: > 0 } reasoning)
         {
@@ -100,7 +112,9 @@ internal sealed class ChatStreamParser(long estimatedInputTokens)
     // Some servers give every parallel call the index 0, so a new ID also begins a new call. Ollama sends each call whole, with an object as its arguments.
     private ChatEvent.ToolCall ReadToolCall(JsonElement call)
     {
-        var (function, index, id) = (call.At("function"), call.At("index").Count(), call.At("id").Text() is { Length: > 0 } given ? given : null);
+        var function = call.At("function");
+        var index = call.At("index").Count();
+        var id = call.At("id").Text() is { Length: > 0 } given ? given : null;
         var isWhole = function.At("arguments").ValueKind == JsonValueKind.Object;
         var arguments = isWhole ? function.At("arguments").GetRawText() : function.At("arguments").Text() ?? "";
         if (!isWhole && _calls.FindLastIndex(known => known.Index == index && (id is null || id == known.Id)) is >= 0 and var position)

@@ -58,7 +58,8 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
     public async IAsyncEnumerable<ChatEvent> ChatAsync(ChatRequest request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (body, error) = ChatBodies.Create(request, address.Kind);
-        var (parser, events) = (new ChatStreamParser(request.EstimatedInputTokens), new List<ChatEvent.Output>());
+        var parser = new ChatStreamParser(request.EstimatedInputTokens);
+        var events = new List<ChatEvent.Output>();
         using var idle = new TimedCancellation(BackendLimits.IdleTimeout, time, cancellationToken);
         HttpResponseMessage? response = null;
         PipeReader? reader = null;
@@ -81,7 +82,8 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
                 }
                 catch (Exception e) when (IsBroken(e, cancellationToken))
                 {
-                    (error, hasMore) = (BackendErrors.Broken, false);
+                    error = BackendErrors.Broken;
+                    hasMore = false;
                 }
 
                 foreach (var output in events)
@@ -96,9 +98,12 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
             response?.Dispose();
         }
 
-        error ??= parser.Error is { } sent
-            ? BackendErrors.From(sent.At("error").At("code").Count() is > 0 and var status ? (int)status : 500, sent, address)
-            : null;
+        if (error is null && parser.Error is { } sent)
+        {
+            var status = sent.At("error").At("code").Count();
+            error = BackendErrors.From(status > 0 ? (int)status : 500, sent, address);
+        }
+
         yield return error is null ? parser.End() : new ChatEvent.Failed(error);
     }
 
@@ -113,24 +118,35 @@ internal sealed class HttpModelBackend(BackendAddress address, TimeProvider time
 
         var (status, json) = await QueryAsync(IsOllama ? "api/embed" : "v1/embeddings", body, cancellationToken, BackendLimits.IdleTimeout)
             .ConfigureAwait(false);
+        if (status != 200)
+        {
+            return new EmbeddingResult.Failed(status == 0 ? BackendErrors.Broken : BackendErrors.From(status, json, address));
+        }
+
         var arrays = IsOllama
             ? json.At("embeddings").Items()
             : json.At("data").Items().OrderBy(item => item.At("index").Count()).Select(item => item.At("embedding"));
         var vectors = arrays
             .Select(array => array.Items().Select(value => value.ValueKind == JsonValueKind.Number ? (float)value.GetDouble() : float.NaN).ToArray())
             .ToList();
-        var error =
-            status != 200
-                ? status == 0
-                    ? BackendErrors.Broken
-                    : BackendErrors.From(status, json, address)
-                : vectors.Count != request.Inputs.Count || vectors.Exists(v => v.Length == 0 || v.Length != vectors[0].Length || !v.All(float.IsFinite))
-                    ? BackendErrors.Broken
-                    : request.Dimensions is { } wanted && wanted != vectors[0].Length
-                        ? ModelError.Invalid($"The model returns {vectors[0].Length} dimensions, not {wanted}. Omit dimensions.")
-                        : null;
+        var error = ValidateVectors(vectors, request);
         var tokens = (IsOllama ? json.At("prompt_eval_count") : json.At("usage").At("prompt_tokens")).Count();
         return error is null ? new EmbeddingResult.Completed(request.Model, vectors, tokens) : new EmbeddingResult.Failed(error);
+    }
+
+    private static ModelError? ValidateVectors(List<float[]> vectors, EmbeddingRequest request)
+    {
+        if (vectors.Count != request.Inputs.Count || vectors.Exists(v => v.Length == 0 || v.Length != vectors[0].Length || !v.All(float.IsFinite)))
+        {
+            return BackendErrors.Broken;
+        }
+
+        if (request.Dimensions is { } wanted && wanted != vectors[0].Length)
+        {
+            return ModelError.Invalid($"The model returns {vectors[0].Length} dimensions, not {wanted}. Omit dimensions.");
+        }
+
+        return null;
     }
 
     public void Dispose() => _http.Dispose();

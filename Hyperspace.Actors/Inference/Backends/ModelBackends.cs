@@ -117,12 +117,11 @@ internal static class ModelBackends
         foreach (var model in list.At("data").Items())
         {
             var name = model.At("id").Text() ?? "";
-            var features =
-                embeds ?? name.Contains("embed", StringComparison.OrdinalIgnoreCase)
-                    ? ModelFeatures.Embeddings
-                    : ModelFeatures.Chat
-                        | (properties.At("chat_template_caps").At("supports_tools").ValueKind == JsonValueKind.False ? 0 : ModelFeatures.Tools)
-                        | (properties.At("modalities").At("vision").ValueKind == JsonValueKind.False ? 0 : ModelFeatures.Images);
+            var chatFeatures =
+                ModelFeatures.Chat
+                | (properties.At("chat_template_caps").At("supports_tools").ValueKind == JsonValueKind.False ? 0 : ModelFeatures.Tools)
+                | (properties.At("modalities").At("vision").ValueKind == JsonValueKind.False ? 0 : ModelFeatures.Images);
+            var features = embeds ?? name.Contains("embed", StringComparison.OrdinalIgnoreCase) ? ModelFeatures.Embeddings : chatFeatures;
             var context = Math.Max(properties.At("default_generation_settings").At("n_ctx").Count(), model.At("max_model_len").Count());
             models.Add(new(name, features, (int)context, (int)properties.At("total_slots").Count()));
         }

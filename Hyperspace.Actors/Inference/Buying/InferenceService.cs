@@ -37,7 +37,9 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
 
     public async Task<EmbeddingResult> EmbedAsync(EmbeddingRequest request, InferenceOptions options, CancellationToken cancellationToken)
     {
-        var (job, model, vectors) = (new EmbeddingJob(request), request.Model, new List<float[]>());
+        var job = new EmbeddingJob(request);
+        var model = request.Model;
+        var vectors = new List<float[]>();
         var error = job.Validate();
         await foreach (var evt in (error is null ? RunAsync(job, options, cancellationToken) : AsyncEnumerable.Empty<ChatEvent>()).ConfigureAwait(false))
         {
@@ -73,7 +75,8 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
         CancellationToken cancellationToken
     )
     {
-        var (directory, settings) = (new ModelDirectory(tools), tools.Services.Peer.Options.Models);
+        var directory = new ModelDirectory(tools);
+        var settings = tools.Services.Peer.Options.Models;
         var found = Select();
         if (found.Error is null)
         {
@@ -110,7 +113,8 @@ internal sealed class InferenceService(ToolsRuntime runtime, ModelHost host, Sco
             }
 
             var call = new ModelCall(tools, tokens, options, seller, job);
-            var (started, firstOutput) = (time.GetTimestamp(), (TimeSpan?)null);
+            var started = time.GetTimestamp();
+            TimeSpan? firstOutput = null;
             if (seller.Record is { } record && seller.Offer.Audience.IsPublic)
             {
                 tools.Follower.OnUsed(record);

@@ -265,7 +265,15 @@ internal sealed class ModelCall(ToolComponents tools, ScopedTokens tokens, Infer
     private async Task SettleAsync(Purchase purchase, ChatEvent? last)
     {
         var payment = await purchase.SettleStreamAsync(_costMicro, last is null ? null : Price.GetCost(ReceivedUsage)).ConfigureAwait(false);
-        purchase.Rate(_isSellerAtFault || last is ChatEvent.Finished ? !_isSellerAtFault : null, payment);
+        if (_isSellerAtFault)
+        {
+            purchase.ReportFailure(payment);
+        }
+        else if (last is ChatEvent.Finished)
+        {
+            purchase.ReportSuccess(payment);
+        }
+
         if (payment is null)
         {
             ChargeToken(purchase.Authorized);

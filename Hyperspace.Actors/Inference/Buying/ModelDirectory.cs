@@ -22,7 +22,8 @@ internal sealed class ModelDirectory(ToolComponents tools)
     /// <summary>Returns a scope's offers that are known without a search, except those of blocked peers.</summary>
     public IEnumerable<ModelSeller> GetKnown(ProjectScope scope)
     {
-        var (services, directory) = (tools.Services, tools.Services.Peer.Directory.In(scope));
+        var services = tools.Services;
+        var directory = tools.Services.Peer.Directory.In(scope);
         var own = services.Catalog.State.Models.Values.Select(model => new ModelSeller(
             services.Catalog.Self.ToString(),
             SellerRelation.Own,

@@ -34,7 +34,8 @@ internal abstract record ModelJob(string Model, ModelFeatures Needs, long Estima
                 return (null, ModelError.Invalid("Invalid chat request: expected a JSON object."));
             }
 
-            (json["model"], json["max_completion_tokens"]) = (wire.Model, wire.MaxTokens);
+            json["model"] = wire.Model;
+            json["max_completion_tokens"] = wire.MaxTokens;
             return ChatRequest.TryCreate(json, out var request, out var error) ? (new ChatJob(request), null) : (null, error);
         }
         catch (JsonException)
@@ -49,7 +50,8 @@ internal abstract record ModelJob(string Model, ModelFeatures Needs, long Estima
     /// <summary>Returns a usage whose counts are limited to <see cref="GetMaxUsage"/>.</summary>
     public TokenUsage Clamp(TokenUsage usage, ModelOffer offer)
     {
-        var (max, input) = (GetMaxUsage(offer), Math.Clamp(usage.Input, 0, MaxInputTokens));
+        var max = GetMaxUsage(offer);
+        var input = Math.Clamp(usage.Input, 0, MaxInputTokens);
         return new(input, Math.Clamp(usage.CachedInput, 0, input), Math.Clamp(usage.Output, 0, max.Output));
     }
 

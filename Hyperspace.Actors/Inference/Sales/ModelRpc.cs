@@ -71,18 +71,37 @@ internal sealed class ModelRpc(Seller seller, IModelHost host)
     }
 
     // A buyer outside the audience gets the same refusal as for a missing model.
-    private Refusal? Validate(PayerId buyer, SoldModel? model, ModelRequest request) =>
-        model is null || Peer.Options.Profile != Configuration.PeerProfile.Full || !Peer.Directory.IsInAudience(buyer.Value, model.Offer.Audience)
-            ? new Refusal(ErrorCodes.NotFound, "The seller no longer offers this model. Nothing was paid.")
-        : ModelPrice.FromWire(request.Agreed) != model.Offer.Price
-            ? new Refusal(ErrorCodes.PriceChanged, "The seller has changed the model's price. Nothing was paid. Retry the request.")
-        : !model.Offer.Price.IsZero && request.Voucher is null
-            ? new Refusal(ErrorCodes.PaymentRequired, "The model has a price, but the request has no voucher.")
-        : null;
+    private Refusal? Validate(PayerId buyer, SoldModel? model, ModelRequest request)
+    {
+        if (model is null || Peer.Options.Profile != Configuration.PeerProfile.Full || !Peer.Directory.IsInAudience(buyer.Value, model.Offer.Audience))
+        {
+            return new Refusal(ErrorCodes.NotFound, "The seller no longer offers this model. Nothing was paid.");
+        }
+
+        if (ModelPrice.FromWire(request.Agreed) != model.Offer.Price)
+        {
+            return new Refusal(ErrorCodes.PriceChanged, "The seller has changed the model's price. Nothing was paid. Retry the request.");
+        }
+
+        if (!model.Offer.Price.IsZero && request.Voucher is null)
+        {
+            return new Refusal(ErrorCodes.PaymentRequired, "The model has a price, but the request has no voucher.");
+        }
+
+        return null;
+    }
 
     // Half of the estimate is enough, so that a buyer whose version estimates differently is still served.
-    private async Task<Refusal?> AdmitAsync(ModelPrice price, ModelJob job, ModelRequest request, PaidStream stream) =>
-        price.GetCost(new TokenUsage(job.EstimatedInputTokens / 2, 0, 0)) is var prompt && prompt > stream.Limit
-            ? new Refusal(ErrorCodes.PaymentInsufficient, $"The first voucher allows {stream.Limit}, but the prompt needs at least {prompt}. Nothing was paid.")
-            : await _streams.AdmitAsync(stream, request.Opening, price.IsZero ? null : request.Voucher, stream.Limit).ConfigureAwait(false);
+    private async Task<Refusal?> AdmitAsync(ModelPrice price, ModelJob job, ModelRequest request, PaidStream stream)
+    {
+        if (price.GetCost(new TokenUsage(job.EstimatedInputTokens / 2, 0, 0)) is var prompt && prompt > stream.Limit)
+        {
+            return new Refusal(
+                ErrorCodes.PaymentInsufficient,
+                $"The first voucher allows {stream.Limit}, but the prompt needs at least {prompt}. Nothing was paid."
+            );
+        }
+
+        return await _streams.AdmitAsync(stream, request.Opening, price.IsZero ? null : request.Voucher, stream.Limit).ConfigureAwait(false);
+    }
 }

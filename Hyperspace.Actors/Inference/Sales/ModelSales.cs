@@ -60,19 +60,32 @@ public sealed class ModelSales
     // The pay listener's limit on concurrent requests bounds this set.
     private readonly ConcurrentDictionary<(string Payer, string PaymentId), bool> _permitsInUse = new();
 
-    internal ModelSales(ToolSales tools, IModelHost host, TimeProvider time, IHttpTrafficLog? traffic) =>
-        (_tools, _host, _time, _traffic) = (tools, host, time, traffic);
+    internal ModelSales(ToolSales tools, IModelHost host, TimeProvider time, IHttpTrafficLog? traffic)
+    {
+        _tools = tools;
+        _host = host;
+        _time = time;
+        _traffic = traffic;
+    }
 
     /// <summary>The models that are for sale, ordered by name.</summary>
     public IEnumerable<ModelOffer> Offers => _host.Models.Select(model => model.Offer).Where(IsForSale).OrderBy(offer => offer.Name, StringComparer.Ordinal);
 
     /// <summary>Returns the reason that a chat request cannot be sold, or null. A model that is not public gets the same error as a missing one.</summary>
-    private static ModelError? Validate(ChatRequest chat, SoldModel? model) =>
-        model is null || !IsForSale(model.Offer)
-            ? new ModelError(404, "model_not_found", $"The model '{chat.Model}' is not sold here. Choose a model from GET /v1/models.")
-        : (chat.Needs & ~model.Offer.Features) is not ModelFeatures.None and var missing
-            ? ModelError.Invalid($"The model '{chat.Model}' does not support these features of the request: {missing}. Choose another model.")
-        : null;
+    private static ModelError? Validate(ChatRequest chat, SoldModel? model)
+    {
+        if (model is null || !IsForSale(model.Offer))
+        {
+            return new ModelError(404, "model_not_found", $"The model '{chat.Model}' is not sold here. Choose a model from GET /v1/models.");
+        }
+
+        if ((chat.Needs & ~model.Offer.Features) is not ModelFeatures.None and var missing)
+        {
+            return ModelError.Invalid($"The model '{chat.Model}' does not support these features of the request: {missing}. Choose another model.");
+        }
+
+        return null;
+    }
 
     /// <summary>Serves a request. Returns a challenge or a session's receipt, an error, or neither if the completion was sent.</summary>
     /// <param name="request">The HTTP request.</param>
@@ -86,16 +99,19 @@ public sealed class ModelSales
             return (null, invalid);
         }
 
-        var response = _tools.Shop is { } shop
-            ? await SellAsync(shop, request, order is null ? null : new Quote(model!, order)).ConfigureAwait(false)
-            : SaleResponses.Refused(SaleResponses.Starting);
+        var response = _tools.Shop switch
+        {
+            null => SaleResponses.Refused(SaleResponses.Starting),
+            var shop => await SellAsync(shop, request, order is null ? null : new Quote(model!, order)).ConfigureAwait(false),
+        };
         return response?.Refusal is { } refusal ? (null, ModelError.From(refusal) with { Status = response.Status }) : (response, null);
     }
 
     /// <summary>Returns the function that reports a model's sale. Only an error's code is logged, because a backend's message can quote the prompt.</summary>
     internal static Action<TokenUsage, ModelError?> CreateReport(Seller seller, ModelOffer offer, ModelJob job, Payment payment)
     {
-        var (time, started) = (seller.Peer.Time, seller.Peer.Time.GetTimestamp());
+        var time = seller.Peer.Time;
+        var started = seller.Peer.Time.GetTimestamp();
         return (usage, e) =>
             seller.Report(offer.LedgerName, job.GetText(), payment, time.GetElapsedTime(started), e is null ? null : $"{e.Code} (status {e.Status})", usage);
     }
@@ -104,7 +120,8 @@ public sealed class ModelSales
 
     private async Task<SaleResponse?> SellAsync(HttpShop shop, SaleRequest request, Quote? quote)
     {
-        var (product, max) = (quote?.Model.Offer.LedgerName ?? "", quote?.MaxCost ?? Amount.MicroUsdc(0));
+        var product = quote?.Model.Offer.LedgerName ?? "";
+        var max = quote?.MaxCost ?? Amount.MicroUsdc(0);
         var description = quote is null ? "Chat completions" : $"Chat completion by {quote.Model.Offer.Name}";
         var fingerprint = quote is null ? null : Convert.ToHexStringLower(SHA256.HashData(request.Body.Span));
         var deposit = Amount.MicroUsdc(Math.Clamp(max.MicroUnits * SuggestedRequests, BatchLimits.MinDepositMicro, Amount.MaxMicroUnits));
@@ -118,17 +135,26 @@ public sealed class ModelSales
         var checkout = new Checkout(shop, request, quote is null ? null : new(request.Path, max, description, Digest: null) { IsMetered = true }, session);
         if (checkout.IsSession)
         {
-            // A client that reads payment events is asked for more in the stream. Any other client must cover the maximum now.
-            var readsEvents = quote?.Order.ReadsPaymentEvents == true;
-            var (stream, response) = await checkout.OpenSessionAsync(product, null, readsEvents ? Amount.MicroUsdc(0) : max).ConfigureAwait(false);
-            using var running = stream;
-            return response
-                ?? await RespondAsync(shop.Seller, quote!, stream!, () => Encode(checkout.CreateReceipt(stream!.Channel, null))).ConfigureAwait(false);
-
-            ChatEvent.Payment Encode(MppReceipt receipt) =>
-                readsEvents ? new(StreamEvents.Receipt(receipt)) : ChatEvent.Payment.FromHeader(MppReceipt.Header, receipt.ToHeader());
+            return await SellInSessionAsync(shop, checkout, quote, product, max).ConfigureAwait(false);
         }
 
+        return await SellForPermitAsync(shop, checkout, quote, product, fingerprint).ConfigureAwait(false);
+    }
+
+    private async Task<SaleResponse?> SellInSessionAsync(HttpShop shop, Checkout checkout, Quote? quote, string product, Amount max)
+    {
+        // A client that reads payment events is asked for more in the stream. Any other client must cover the maximum now.
+        var readsEvents = quote?.Order.ReadsPaymentEvents == true;
+        var (stream, response) = await checkout.OpenSessionAsync(product, null, readsEvents ? Amount.MicroUsdc(0) : max).ConfigureAwait(false);
+        using var running = stream;
+        return response ?? await RespondAsync(shop.Seller, quote!, stream!, () => Encode(checkout.CreateReceipt(stream!.Channel, null))).ConfigureAwait(false);
+
+        ChatEvent.Payment Encode(MppReceipt receipt) =>
+            readsEvents ? new(StreamEvents.Receipt(receipt)) : ChatEvent.Payment.FromHeader(MppReceipt.Header, receipt.ToHeader());
+    }
+
+    private async Task<SaleResponse?> SellForPermitAsync(HttpShop shop, Checkout checkout, Quote? quote, string product, string? fingerprint)
+    {
         // The journal accepts an unserved permit again, so that a request can be retried after a crash.
         var (permit, problem) = checkout.Authorize(product, fingerprint!, key: null);
         if (permit is null || !_permitsInUse.TryAdd((permit.Account, permit.RequestId), true))
@@ -155,7 +181,8 @@ public sealed class ModelSales
     /// <summary>Sends the metered completion, and returns null.</summary>
     private async Task<SaleResponse?> RespondAsync(Seller seller, Quote quote, Payment payment, Func<ChatEvent.Payment> createReceipt)
     {
-        var (order, maxDuration) = (quote.Order, payment.GetTimeLeft(ChatSaleLimits.MaxDuration));
+        var order = quote.Order;
+        var maxDuration = payment.GetTimeLeft(ChatSaleLimits.MaxDuration);
         using var overdue = new CancellationTokenSource(maxDuration + ChatSaleLimits.DisconnectDelay, _time);
         var meter = new Meter(payment, quote.GetCost, CreateReport(seller, quote.Model.Offer, quote.Job, payment))
         {

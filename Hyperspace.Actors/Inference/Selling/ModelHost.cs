@@ -31,7 +31,8 @@ internal sealed class ModelHost(ToolsRuntime runtime, TimeProvider time, HttpRun
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var ((backend, slots), offer) = (GetQueue(model), model.Offer);
+        var (backend, slots) = GetQueue(model);
+        var offer = model.Offer;
         using var slot = await EnterAsync(slots, buyer, cancellationToken).ConfigureAwait(false);
         if (slot is null)
         {

@@ -28,12 +28,25 @@ internal sealed class ModelsActor : HandlerActor
         Receive<ModelCommands.List>(registry.Forward);
     }
 
-    private static Refusal? Validate(ModelCommands.Sell sell) =>
-        sell.Price is { IsValid: false } ? new(ErrorCodes.InvalidAmount, "Invalid price: the price of cached tokens must not exceed the input price.")
-        : sell.Concurrency is < 1 or > ModelRequestLimits.MaxConcurrency
-            ? new(ErrorCodes.InvalidParams, $"Invalid concurrency {sell.Concurrency}: expected 1 to {ModelRequestLimits.MaxConcurrency}.")
-        : sell is { Backend: null, ApiKey: not null } ? new(ErrorCodes.InvalidParams, "A backend key needs a backend. Pass --backend URL.")
-        : null;
+    private static Refusal? Validate(ModelCommands.Sell sell)
+    {
+        if (sell.Price is { IsValid: false })
+        {
+            return new(ErrorCodes.InvalidAmount, "Invalid price: the price of cached tokens must not exceed the input price.");
+        }
+
+        if (sell.Concurrency is < 1 or > ModelRequestLimits.MaxConcurrency)
+        {
+            return new(ErrorCodes.InvalidParams, $"Invalid concurrency {sell.Concurrency}: expected 1 to {ModelRequestLimits.MaxConcurrency}.");
+        }
+
+        if (sell is { Backend: null, ApiKey: not null })
+        {
+            return new(ErrorCodes.InvalidParams, "A backend key needs a backend. Pass --backend URL.");
+        }
+
+        return null;
+    }
 
     // Ollama appends ":latest" to a name without a tag.
     private static bool Matches(SoldModel model, string name) => model.Offer.Name == name || model.Offer.Name == name + ":latest";
@@ -65,15 +78,21 @@ internal sealed class ModelsActor : HandlerActor
         }
 
         var servers = string.Join(" or ", backends.Value);
-        return found.Count == 0
-                ? new Refusal(ErrorCodes.NotFound, $"No model was found at {servers}. Load a model, for example with 'ollama pull', and try again.")
-            : sell.Models.FirstOrDefault(name => !found.Exists(model => Matches(model, name))) is { } missing
-                ? new Refusal(
-                    ErrorCodes.NotFound,
-                    $"Model '{Truncation.ToLength(missing, ModelOffer.MaxNameLength)}' was not found at {servers}. Nothing was changed. "
-                        + $"Use one of: {string.Join(", ", found.Take(20).Select(model => model.Offer.Name))}."
-                )
-            : new AddModels(sell, found.FindAll(model => sell.Models.Count == 0 || sell.Models.Any(name => Matches(model, name))));
+        if (found.Count == 0)
+        {
+            return new Refusal(ErrorCodes.NotFound, $"No model was found at {servers}. Load a model, for example with 'ollama pull', and try again.");
+        }
+
+        if (sell.Models.FirstOrDefault(name => !found.Exists(model => Matches(model, name))) is { } missing)
+        {
+            return new Refusal(
+                ErrorCodes.NotFound,
+                $"Model '{Truncation.ToLength(missing, ModelOffer.MaxNameLength)}' was not found at {servers}. Nothing was changed. "
+                    + $"Use one of: {string.Join(", ", found.Take(20).Select(model => model.Offer.Name))}."
+            );
+        }
+
+        return new AddModels(sell, found.FindAll(model => sell.Models.Count == 0 || sell.Models.Any(name => Matches(model, name))));
     }
 
     private async Task<Reply<BackendAddress[]>> FindBackendsAsync(ModelCommands.Sell sell)

@@ -110,13 +110,16 @@ internal sealed class A2aClient(HttpClient http, AgentInterface agent, IReadOnly
         }
 
         var agentResponse = A2aAgentResponse.Parse(Encoding.UTF8.GetString(bytes));
-        return response.IsSuccessStatusCode || agentResponse.Error is { Code: < 0 }
-            ? agentResponse
-            : A2aAgentResponse.Failed(
-                (int)response.StatusCode,
-                $"The server returned {(int)response.StatusCode} "
-                    + $"{response.ReasonPhrase}{(agentResponse.Error is { IsReadable: true } error ? $": {error.Message}" : ".")}"
-            );
+        if (response.IsSuccessStatusCode || agentResponse.Error is { Code: < 0 })
+        {
+            return agentResponse;
+        }
+
+        return A2aAgentResponse.Failed(
+            (int)response.StatusCode,
+            $"The server returned {(int)response.StatusCode} "
+                + $"{response.ReasonPhrase}{(agentResponse.Error is { IsReadable: true } error ? $": {error.Message}" : ".")}"
+        );
     }
 
     private HttpRequestMessage CreateRequest(string method, string legacyMethod, HttpMethod verb, string path, JsonObject parameters)

@@ -26,12 +26,12 @@ internal static class A2aResultConverter
     {
         if (response.Error is { } error)
         {
-            return ToolRunResult.Failure(
-                error.IsReadable ? ErrorCodes.ToolFailed : ErrorCodes.BridgeFailed,
-                !error.IsReadable ? error.Message
-                    : error.Code is 401 or 403 ? $"The agent requires valid credentials. {error.Message}"
-                    : $"The agent rejected the message. {error.Message}"
-            );
+            return error switch
+            {
+                { IsReadable: false } => ToolRunResult.Failure(ErrorCodes.BridgeFailed, error.Message),
+                { Code: 401 or 403 } => ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent requires valid credentials. {error.Message}"),
+                _ => ToolRunResult.Failure(ErrorCodes.ToolFailed, $"The agent rejected the message. {error.Message}"),
+            };
         }
 
         if (response.IsMessage)
@@ -105,9 +105,12 @@ internal static class A2aResultConverter
             var first = parts[start];
             var count = 1 + parts.Skip(start + 1).TakeWhile(first.IsContinuedBy).Count();
             var chunks = parts.GetRange(start, count);
-            yield return count == 1 ? first
-            : first.Text is not null ? first with { Text = string.Concat(chunks.Select(c => c.Text)) }
-            : first with { Bytes = [.. chunks.SelectMany(c => c.Bytes!)] };
+            yield return chunks switch
+            {
+                [_] => first,
+                [{ Text: not null }, ..] => first with { Text = string.Concat(chunks.Select(c => c.Text)) },
+                _ => first with { Bytes = [.. chunks.SelectMany(c => c.Bytes!)] },
+            };
             start += count;
         }
     }
@@ -122,7 +125,9 @@ internal static class A2aResultConverter
 
     private static ToolRunResult FromParts(IEnumerable<Part> parts, JsonArray? thoughts = null)
     {
-        var (blocks, data, unreadableParts) = (new List<ContentBlock>(), new List<string>(), 0);
+        var blocks = new List<ContentBlock>();
+        var data = new List<string>();
+        var unreadableParts = 0;
         foreach (var part in parts)
         {
             if (part.Data is { } json)
@@ -169,7 +174,8 @@ internal static class A2aResultConverter
             return ContentBlocks.Sanitize(new ContentBlock { Json = new JsonObject { ["type"] = "text", ["text"] = text }.ToJsonString() });
         }
 
-        var (type, name) = (part.MediaType, part.Name);
+        var type = part.MediaType;
+        var name = part.Name;
         if (part.Url is { } url)
         {
             var link = new JsonObject
@@ -222,20 +228,41 @@ internal static class A2aResultConverter
             var type = file.GetStringOrNull("mediaType") ?? file.GetStringOrNull("mimeType") ?? "";
             var empty = new Part(null, null, null, null, type, file.GetStringOrNull("filename") ?? file.GetStringOrNull("name") ?? "");
             var raw = file.GetPropertyOrDefault("raw") is { ValueKind: JsonValueKind.String } current ? current : file.GetPropertyOrDefault("bytes");
-            return part.GetStringOrNull("text") is { } text ? empty with { Text = text }
-                : (file.GetStringOrNull("url") ?? file.GetStringOrNull("uri")) is { } url ? empty with { Url = url }
-                : raw.ValueKind == JsonValueKind.String && raw.TryGetBytesFromBase64(out var bytes) ? empty with { Bytes = bytes }
-                : part.GetPropertyOrDefault("data") is { ValueKind: not JsonValueKind.Undefined } data ? empty with { Data = data.GetRawText() }
-                : empty;
+            if (part.GetStringOrNull("text") is { } text)
+            {
+                return empty with { Text = text };
+            }
+
+            if ((file.GetStringOrNull("url") ?? file.GetStringOrNull("uri")) is { } url)
+            {
+                return empty with { Url = url };
+            }
+
+            if (raw.ValueKind == JsonValueKind.String && raw.TryGetBytesFromBase64(out var bytes))
+            {
+                return empty with { Bytes = bytes };
+            }
+
+            if (part.GetPropertyOrDefault("data") is { ValueKind: not JsonValueKind.Undefined } data)
+            {
+                return empty with { Data = data.GetRawText() };
+            }
+
+            return empty;
         }
 
         // Two files without names are separate files, unless the second has no type either.
-        public bool IsContinuedBy(Part next) =>
-            Text is not null
-                ? next.Text is not null && (next.Name.Length == 0 || next.Name == Name)
-                : Bytes is not null
-                    && next.Bytes is not null
-                    && (next.Name.Length > 0 ? next.Name == Name : next.MediaType.Length == 0 && MediaType.Length > 0);
+        public bool IsContinuedBy(Part next)
+        {
+            if (Text is not null)
+            {
+                return next.Text is not null && (next.Name.Length == 0 || next.Name == Name);
+            }
+
+            return Bytes is not null
+                && next.Bytes is not null
+                && (next.Name.Length > 0 ? next.Name == Name : next.MediaType.Length == 0 && MediaType.Length > 0);
+        }
 
         public bool HasSameContent(Part other) => (Text, Data, Url) == (other.Text, other.Data, other.Url) && Bytes.AsSpan().SequenceEqual(other.Bytes);
     }

@@ -190,7 +190,8 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
         CancellationToken cancellationToken
     )
     {
-        var (wait, failedPolls) = (InitialPollInterval, 0);
+        var wait = InitialPollInterval;
+        var failedPolls = 0;
         while (!(response.IsFinal && response.IsComplete) || IsStale())
         {
             if (task.Id is null)
@@ -209,7 +210,9 @@ internal sealed class A2aRunner(A2aHttpClients http, TimeProvider time) : IToolR
                 var latest = await client.GetTaskAsync(task.Id, cancellationToken).ConfigureAwait(false);
                 if (latest.Error is not { IsTransient: true } || ++failedPolls >= MaxFailedPolls)
                 {
-                    (response, failedPolls, task.WasPolled) = (latest, 0, true);
+                    response = latest;
+                    failedPolls = 0;
+                    task.WasPolled = true;
                     task.Apply(latest);
                 }
             }

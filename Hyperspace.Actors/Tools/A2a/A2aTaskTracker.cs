@@ -34,7 +34,8 @@ internal sealed class A2aTaskTracker
     /// <param name="asking">The task, or an error if the agent did not return the task.</param>
     public void BeginAnswer(A2aAgentResponse asking)
     {
-        (IsRepeatingQuestion, _questionStatus) = (true, asking.Body.GetPropertyOrDefault("status"));
+        IsRepeatingQuestion = true;
+        _questionStatus = asking.Body.GetPropertyOrDefault("status");
         ReplaceArtifacts(asking.Body);
     }
 

@@ -66,6 +66,16 @@ internal sealed partial record AgentProfile(
         var skills = card.GetArrayOrEmpty("skills").ToList();
         var interfaces = GetInterfaces(card, source).ToList();
         var usable = interfaces.Find(i => i.Usable is not null).Usable;
+        string? problem = null;
+        if (usable is null)
+        {
+            problem =
+                interfaces.Count == 0
+                    ? "the card declares no interface."
+                    : $"the card declares only {string.Join(" and ", interfaces.Select(i => i.Name).Distinct())}. "
+                        + $"This peer supports JSONRPC and HTTP+JSON for A2A 1.0, and JSONRPC for A2A 0.3.";
+        }
+
         return (
             new AgentProfile(
                 Truncate(InvalidNameCharacters().Replace(name, "-").Trim('-'), MaxNameLength) is { Length: > 0 } plain ? plain : "agent",
@@ -82,10 +92,7 @@ internal sealed partial record AgentProfile(
                     .. skills.SelectMany(GetSkillTags).Select(ToTag).Where(t => t.Length > 0),
                 ],
                 usable,
-                usable is not null ? null
-                    : interfaces.Count == 0 ? "the card declares no interface."
-                    : $"the card declares only {string.Join(" and ", interfaces.Select(i => i.Name).Distinct())}. "
-                        + $"This peer supports JSONRPC and HTTP+JSON for A2A 1.0, and JSONRPC for A2A 0.3.",
+                problem,
                 HasAny(card, "securityRequirements") || HasAny(card, "security")
             ),
             null
@@ -123,24 +130,34 @@ internal sealed partial record AgentProfile(
         (AgentInterface?, string) CreateInterface(string? url, string? binding, string version, string tenant)
         {
             url = source is null ? url : CompleteUrl(url, source);
-            var (isRest, isLegacy) = (binding?.ToUpperInvariant() == "HTTP+JSON", version.StartsWith("0.", StringComparison.Ordinal));
-            var isUsable =
-                (isRest ? !isLegacy : binding is null || binding.Equals("JSONRPC", StringComparison.OrdinalIgnoreCase))
-                && Uri.TryCreate(url, UriKind.Absolute, out var uri)
-                && uri.Scheme is "http" or "https"
-                && url!.Length <= 2048;
+            var isRest = binding?.ToUpperInvariant() == "HTTP+JSON";
+            var isLegacy = version.StartsWith("0.", StringComparison.Ordinal);
+            var isSupported = isRest ? !isLegacy : binding is null || binding.Equals("JSONRPC", StringComparison.OrdinalIgnoreCase);
+            var isUsable = isSupported && IsHttpUrl(url);
             return (isUsable ? new AgentInterface(url!, isRest, isLegacy, tenant, streams) : null, $"{binding} {version} at '{Truncate(url ?? "", 100)}'");
         }
     }
 
+    private static bool IsHttpUrl(string? url) =>
+        url is { Length: <= 2048 } && Uri.TryCreate(url, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https";
+
     // An agent that does not know its own host name declares only a path, or the wildcard address on which it listens.
-    private static string? CompleteUrl(string? url, Uri source) =>
-        url is ['/', ..] ? source.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped) + url
-        : Uri.TryCreate(url, UriKind.Absolute, out var declared) && declared.Host is "0.0.0.0" or "[::]"
-            ? new UriBuilder(declared) { Host = source.Host }
+    private static string? CompleteUrl(string? url, Uri source)
+    {
+        if (url is ['/', ..])
+        {
+            return source.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped) + url;
+        }
+
+        if (Uri.TryCreate(url, UriKind.Absolute, out var declared) && declared.Host is "0.0.0.0" or "[::]")
+        {
+            return new UriBuilder(declared) { Host = source.Host }
                 .Uri
-                .AbsoluteUri
-        : url;
+                .AbsoluteUri;
+        }
+
+        return url;
+    }
 
     private static string BuildDescription(JsonElement card, IReadOnlyCollection<JsonElement> skills)
     {

@@ -42,7 +42,9 @@ internal sealed partial class CredentialMask
             return json;
         }
 
-        var (bytes, masked, copied) = (Encoding.UTF8.GetBytes(json), new StringBuilder(), 0);
+        var bytes = Encoding.UTF8.GetBytes(json);
+        var masked = new StringBuilder();
+        var copied = 0;
         var reader = new Utf8JsonReader(bytes);
         while (reader.Read())
         {

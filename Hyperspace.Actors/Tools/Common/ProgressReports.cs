@@ -13,14 +13,19 @@ internal sealed class ProgressReports(TimeProvider time)
     private ToolProgress? _read;
 
     /// <summary>Creates a report from untrusted values, or returns null if the progress is not a number.</summary>
-    public static ToolProgress? Create(double progress, double total, string? message) =>
-        double.IsFinite(progress)
-            ? new ToolProgress(
-                progress,
-                double.IsFinite(total) && total > 0 ? total : null,
-                string.IsNullOrEmpty(message) ? null : UntrustedText.ToLine(message, ToolLimits.MaxProgressMessageLength)
-            )
-            : null;
+    public static ToolProgress? Create(double progress, double total, string? message)
+    {
+        if (!double.IsFinite(progress))
+        {
+            return null;
+        }
+
+        return new ToolProgress(
+            progress,
+            double.IsFinite(total) && total > 0 ? total : null,
+            string.IsNullOrEmpty(message) ? null : UntrustedText.ToLine(message, ToolLimits.MaxProgressMessageLength)
+        );
+    }
 
     public static ToolProgress? FromWire(ToolProgressReport wire) => Create(wire.Progress, wire.Total, wire.Message);
 

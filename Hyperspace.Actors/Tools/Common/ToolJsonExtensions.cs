@@ -9,11 +9,20 @@ internal static class ToolJsonExtensions
     /// <summary>
     /// Validates that a provider configuration is an object with only known properties. Returns a refusal, or null if the configuration is valid.
     /// </summary>
-    public static Refusal? ValidatePropertyNames(this JsonElement configuration, IReadOnlyCollection<string> known) =>
-        configuration.ValueKind != JsonValueKind.Object ? new Refusal(ErrorCodes.InvalidParams, "The provider must be a JSON object.")
-        : NameSuggestions.Validate(configuration.EnumerateObject().Select(p => p.Name), known, "parameter", "provider.") is { } unknown
-            ? new Refusal(ErrorCodes.InvalidParams, unknown)
-        : null;
+    public static Refusal? ValidatePropertyNames(this JsonElement configuration, IReadOnlyCollection<string> known)
+    {
+        if (configuration.ValueKind != JsonValueKind.Object)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "The provider must be a JSON object.");
+        }
+
+        if (NameSuggestions.Validate(configuration.EnumerateObject().Select(p => p.Name), known, "parameter", "provider.") is { } unknown)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, unknown);
+        }
+
+        return null;
+    }
 
     public static string? GetStringOrNull(this JsonElement element, string name) =>
         element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String

@@ -55,7 +55,8 @@ public sealed class CachedTools
                 }
 
                 var id = provider.ToString();
-                var (reputation, relation) = (Peer.Trust.GetReputation(id), Peer.Directory.In(scope).GetRelation(id));
+                var reputation = Peer.Trust.GetReputation(id);
+                var relation = Peer.Directory.In(scope).GetRelation(id);
                 return tools
                     .Where(tool => scope.CanCall(tool.Audience))
                     .Select(tool => new DiscoveredTool(ToolDefinitionValidation.CreateId(provider, tool.Name), tool, id, reputation, 0, tier)

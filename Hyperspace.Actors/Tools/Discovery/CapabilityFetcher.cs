@@ -40,10 +40,12 @@ internal sealed class CapabilityFetcher(PeerServices peer, CapabilityStore store
         {
             var response = await peer.Rpc.CallUnaryAsync(provider, RpcMethods.CapabilitiesGet, request, RequestTimeout).ConfigureAwait(false);
             var now = peer.Time.GetUtcNow();
-            var record =
-                response.IsEmpty ? known
-                : CapabilityRecords.OpenFrom(provider, response, peer) is { } envelope ? CapabilityRecords.Read(envelope, out _)
-                : null;
+            var record = known;
+            if (!response.IsEmpty)
+            {
+                record = CapabilityRecords.OpenFrom(provider, response, peer) is { } envelope ? CapabilityRecords.Read(envelope, out _) : null;
+            }
+
             if (record?.Sequence < known?.Sequence)
             {
                 // The provider's clock was set back, and its own response is authoritative.

@@ -18,10 +18,14 @@ internal sealed class CapabilityFollower(PeerServices peer, CapabilityStore stor
 {
     private readonly Lock _gate = new();
     private readonly FollowList _list = new(other =>
-        peer.Directory.IsTrusted(other.ToString()) ? FollowPriority.Trusted
-        : peer.Options.Bootstrap.Any(address => address.PeerId == other) ? FollowPriority.Preferred
-        : FollowPriority.Neighbor
-    );
+    {
+        if (peer.Directory.IsTrusted(other.ToString()))
+        {
+            return FollowPriority.Trusted;
+        }
+
+        return peer.Options.Bootstrap.Any(address => address.PeerId == other) ? FollowPriority.Preferred : FollowPriority.Neighbor;
+    });
     private readonly ConcurrentDictionary<Task, PeerId> _inFlight = new();
     private readonly TaskCompletionSource _firstNeighbor = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

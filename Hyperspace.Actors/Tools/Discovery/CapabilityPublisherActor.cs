@@ -45,7 +45,10 @@ internal sealed class CapabilityPublisherActor : HandlerActor, IWithTimers
     /// <summary>Creates the publisher. A peer has a publisher only if it runs with <c>--profile full</c>.</summary>
     public CapabilityPublisherActor(PeerServices peer, OwnRecord own, FollowerTable followers, PublicExchange exchange)
     {
-        (_peer, _own, _followers, _exchange) = (peer, own, followers, exchange);
+        _peer = peer;
+        _own = own;
+        _followers = followers;
+        _exchange = exchange;
         Receive<PublisherCommands.Publish>(_ => Schedule());
         Receive<PublisherCommands.ReplyWhenDelivered>(waiter =>
         {

@@ -152,7 +152,8 @@ internal static class CapabilityRecords
     /// </summary>
     public static SignedEnvelope? OpenFrom(PeerId provider, ReadOnlyMemory<byte> bytes, ProviderServices peer)
     {
-        var (now, skew) = (peer.Time.GetUtcNow(), peer.Directory.IsTrusted(provider.ToString()) ? DiscoveryLimits.MaxMemberClockSkew : TimeSpan.Zero);
+        var now = peer.Time.GetUtcNow();
+        var skew = peer.Directory.IsTrusted(provider.ToString()) ? DiscoveryLimits.MaxMemberClockSkew : TimeSpan.Zero;
         return
             bytes.Length <= MaxBytes
             && SignedEnvelope.OpenAsSigned(bytes, out _) is { } envelope

@@ -132,10 +132,8 @@ internal sealed class DiscoveredToolRanker(string? query, IReadOnlyList<string> 
                 return (tool, 1, 2);
             }
 
-            var textScore =
-                tool.Definition.Capabilities.Contains(_query.ToLowerInvariant()) ? ExactTagScore
-                : distinctiveWeight > 0 ? Math.Min(1, hits.Zip(rarity, (h, r) => h * r).Sum() / distinctiveWeight)
-                : 0;
+            var wordScore = distinctiveWeight > 0 ? Math.Min(1, hits.Zip(rarity, (h, r) => h * r).Sum() / distinctiveWeight) : 0;
+            var textScore = tool.Definition.Capabilities.Contains(_query.ToLowerInvariant()) ? ExactTagScore : wordScore;
             var match = matrix?.GetValueOrDefault(tool.Id.Value) ?? default;
             return (tool, Math.Max(textScore, match.Evidence), match.Score);
         });

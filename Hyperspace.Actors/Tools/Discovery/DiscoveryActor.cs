@@ -32,7 +32,10 @@ internal sealed class DiscoveryActor : HandlerActor, IWithTimers
     /// <summary>Creates the actor.</summary>
     public DiscoveryActor(ToolDiscovery discovery, PeerServices peer, CapabilityFollower follower, IPriceQuotes prices)
     {
-        (_discovery, _peer, _follower, _prices) = (discovery, peer, follower, prices);
+        _discovery = discovery;
+        _peer = peer;
+        _follower = follower;
+        _prices = prices;
         Receive<ToolCommands.Discover>(Discover);
         Receive<ToolCommands.LoadProviders>(command => discovery.LoadAsync(command, _stopping.Token).PipeTo(Sender));
         Receive<Finished>(finished =>

@@ -109,7 +109,8 @@ internal sealed class DiscoveryPlan
     /// </summary>
     public void Add(string tier, PeerId provider, IEnumerable<ToolDefinition> tools, PeerRelation relation = PeerRelation.Stranger)
     {
-        var (peerId, reputation) = (provider.ToString(), _reputationOf(provider.ToString()));
+        var peerId = provider.ToString();
+        var reputation = _reputationOf(provider.ToString());
         foreach (var tool in relation == PeerRelation.Blocked ? [] : tools)
         {
             var id = ToolDefinitionValidation.CreateId(provider, tool.Name);

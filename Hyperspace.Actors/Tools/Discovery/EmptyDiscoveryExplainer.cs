@@ -25,16 +25,22 @@ internal static class EmptyDiscoveryExplainer
         Func<DiscoveredTool, bool> isReputable
     )
     {
-        var text =
-            matches.Count > 0 ? DescribeFilteredMatches(command, matches, isReputable)
-            : knownCount == 0 ? "No tools were found."
-            : nearest is null ? $"{FormatToolCount(knownCount)} known, but none matches the query."
-            : string.Create(
+        if (matches.Count > 0)
+        {
+            return DescribeFilteredMatches(command, matches, isReputable);
+        }
+
+        var text = (knownCount, nearest) switch
+        {
+            (0, _) => "No tools were found.",
+            (_, null) => $"{FormatToolCount(knownCount)} known, but none matches the query.",
+            _ => string.Create(
                 CultureInfo.InvariantCulture,
                 $"{FormatToolCount(knownCount)} known, but none matches well enough. "
                     + $"The closest, {nearest.Definition.Name}, has a score of {nearest.Score:0.###}, below minScore {command.MinScore:0.###}."
-            );
-        return hasNoPeers && matches.Count == 0 ? $"{text} {NoPeersHint}" : text;
+            ),
+        };
+        return hasNoPeers ? $"{text} {NoPeersHint}" : text;
     }
 
     private static string DescribeFilteredMatches(ToolCommands.Discover command, IReadOnlyList<DiscoveredTool> matches, Func<DiscoveredTool, bool> isReputable)
@@ -49,9 +55,12 @@ internal static class EmptyDiscoveryExplainer
         ];
         reasons.RemoveAll(r => r.Count == 0);
         var matchCount = matches.Count == 1 ? "1 tool matches" : $"{matches.Count} tools match";
-        return reasons.Count == 1
-            ? $"{matchCount}, {(matches.Count == 1 ? "" : "all ")}{reasons[0].Why}."
-            : $"{matchCount}: {string.Join(", ", reasons.Select(r => $"{r.Count} {r.Why}"))}.";
+        if (reasons.Count != 1)
+        {
+            return $"{matchCount}: {string.Join(", ", reasons.Select(r => $"{r.Count} {r.Why}"))}.";
+        }
+
+        return $"{matchCount}, {(matches.Count == 1 ? "" : "all ")}{reasons[0].Why}.";
     }
 
     private static string FormatToolCount(int knownCount) => knownCount == 1 ? "1 tool is" : $"{knownCount} tools are";

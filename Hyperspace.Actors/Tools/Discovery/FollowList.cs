@@ -51,7 +51,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
             entry.ConnectedAt = now;
         }
 
-        (entry.IsConnected, entry.LimitedAt) = (true, isLimited ? now : null);
+        entry.IsConnected = true;
+        entry.LimitedAt = isLimited ? now : null;
     }
 
     /// <summary>Records that the last connection to a peer has closed.</summary>
@@ -59,7 +60,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     {
         if (_peers.GetValueOrDefault(peer) is { UsedAt: not null } entry)
         {
-            (entry.IsConnected, entry.LimitedAt) = (false, null);
+            entry.IsConnected = false;
+            entry.LimitedAt = null;
         }
         else
         {
@@ -94,7 +96,8 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
             return false;
         }
 
-        (entry.Announced, entry.DueAt) = (sequence, default);
+        entry.Announced = sequence;
+        entry.DueAt = default;
         return true;
     }
 
@@ -122,8 +125,7 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
     {
         var requests = new List<(PeerId, FollowMode)>();
         var neighbors = _peers.Values.Count(entry => entry.Priority == FollowPriority.Neighbor && (entry.IsFollowed || entry.IsInFlight));
-        var reached = _peers.Where(p => now.HasReached(p.Value.DueAt, DiscoveryLimits.FollowInterval));
-        foreach (var (peer, entry) in reached.Where(p => !p.Value.IsInFlight && (p.Value.IsConnected || p.Value.Failures < MaxFailures)))
+        foreach (var (peer, entry) in _peers.Where(p => IsDue(p.Value, now)))
         {
             var priority = getPriority(peer);
             entry.Priority =
@@ -137,12 +139,16 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
 
             neighbors += isNeighbor && !entry.IsFollowed ? 1 : 0;
             GetAllowance(entry)?.Spend(RequestBytes, now);
-            (entry.IsInFlight, entry.DueAt) = (true, now + DiscoveryLimits.FollowInterval);
+            entry.IsInFlight = true;
+            entry.DueAt = now + DiscoveryLimits.FollowInterval;
             requests.Add((peer, entry.UsedAt is null ? FollowMode.WhileConnected : FollowMode.InUse));
         }
 
         return requests;
     }
+
+    private static bool IsDue(Entry entry, DateTimeOffset now) =>
+        now.HasReached(entry.DueAt, DiscoveryLimits.FollowInterval) && !entry.IsInFlight && (entry.IsConnected || entry.Failures < MaxFailures);
 
     /// <summary>Records the result of a request.</summary>
     /// <param name="peer">The peer.</param>
@@ -160,7 +166,9 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
             return;
         }
 
-        (entry.IsInFlight, entry.IsFollowed, entry.Failures) = (false, isFollowed, isFollowed ? 0 : entry.Failures + 1);
+        entry.IsInFlight = false;
+        entry.IsFollowed = isFollowed;
+        entry.Failures = isFollowed ? 0 : entry.Failures + 1;
         if (entry.Failures is > 0 and < MaxFailures && entry.DueAt > now)
         {
             entry.DueAt = now + (InitialBackoff * entry.Failures * entry.Failures);
@@ -212,6 +220,10 @@ internal sealed class FollowList(Func<PeerId, FollowPriority> getPriority)
 
         public int Failures { get; set; }
 
-        public void Restart() => (DueAt, Failures) = (default, 0);
+        public void Restart()
+        {
+            DueAt = default;
+            Failures = 0;
+        }
     }
 }

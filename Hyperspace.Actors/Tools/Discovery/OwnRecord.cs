@@ -78,10 +78,8 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
                 return [];
             }
 
-            var (now, terms) = (
-                peer.Time.GetUtcNow(),
-                DiscoveryTerms.ForProvider(GetTools(Audience.Public), GetDescribed(Audience.Public), GetModels(Audience.Public))
-            );
+            var now = peer.Time.GetUtcNow();
+            var terms = DiscoveryTerms.ForProvider(GetTools(Audience.Public), GetDescribed(Audience.Public), GetModels(Audience.Public));
             if (terms.Count == 0 || (terms.SequenceEqual(_terms.Keys) && now - _terms.SignedAt < DiscoveryLimits.TermListInterval))
             {
                 return [update];
@@ -127,7 +125,8 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
 
     private SignedEnvelope? TakeUpdate(Audience audience)
     {
-        var (now, record) = (peer.Time.GetUtcNow(), GetRecord(audience));
+        var now = peer.Time.GetUtcNow();
+        var record = GetRecord(audience);
         if (record.IsEmpty)
         {
             // An empty record is published once, to withdraw the previous record.
@@ -146,9 +145,12 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
 
     private SignedCapabilities GetRecord(Audience audience)
     {
-        var (now, tools, addresses) = (peer.Time.GetUtcNow(), State, getAddresses().ToList());
+        var now = peer.Time.GetUtcNow();
+        var tools = State;
+        var addresses = getAddresses().ToList();
         FollowClock(now);
-        var (listed, listsPublic) = (string.Join(' ', addresses), ListsPublicInCircles);
+        var listed = string.Join(' ', addresses);
+        var listsPublic = ListsPublicInCircles;
         var last = _records.GetValueOrDefault(audience) is { } entry && now - entry.Record.SignedAt < DiscoveryLimits.RecordLifetime / 2 ? entry : null;
         if (last is not null && ReferenceEquals(last.Tools, tools) && last.Addresses == listed && last.ListsPublic == listsPublic)
         {
@@ -193,7 +195,8 @@ internal sealed class OwnRecord(ProviderServices peer, RecordExchange records, F
 
     private SignedCapabilities Seal(CapabilityRecord content, Audience audience, DateTimeOffset now)
     {
-        var (time, record) = (peer.Clock.Next(), content.Clone());
+        var time = peer.Clock.Next();
+        var record = content.Clone();
         record.Sequence = _sequence = Math.Max(_sequence + 1, time.WallMs);
         var envelope = audience.IsPublic
             ? CapabilityRecords.Seal(peer.Identity, record, time)

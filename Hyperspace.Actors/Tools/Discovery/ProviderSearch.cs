@@ -66,9 +66,17 @@ internal sealed class ProviderSearch(
         var name = GetName(terms);
         lock (_gate)
         {
-            return _inFlight.TryGetValue(name, out var lookup) ? lookup
-                : terms.Count == 0 || _inFlight.Count >= MaxConcurrentLookups ? Task.CompletedTask
-                : _inFlight[name] = Task.Run(() => RunAsync(name, terms));
+            if (_inFlight.TryGetValue(name, out var lookup))
+            {
+                return lookup;
+            }
+
+            if (terms.Count == 0 || _inFlight.Count >= MaxConcurrentLookups)
+            {
+                return Task.CompletedTask;
+            }
+
+            return _inFlight[name] = Task.Run(() => RunAsync(name, terms));
         }
     }
 
@@ -83,7 +91,8 @@ internal sealed class ProviderSearch(
             return Task.CompletedTask;
         }
 
-        var (now, connected) = (peer.Time.GetUtcNow(), peer.Switch.ConnectedPeers);
+        var now = peer.Time.GetUtcNow();
+        var connected = peer.Switch.ConnectedPeers;
         var missing = GetTrusted().Where(other => !connected.Contains(other) && !(store.Find(other)?.Record.LiveUntil > now)).ToList();
         lock (_gate)
         {

@@ -62,8 +62,9 @@ internal static class ToolDescriptors
             && wire.InputSchema.Length <= Schemas.JsonSchema.MaxBytes
             && wire.PriceMicro <= Amount.MaxMicroUnits
             && wire.PerTokens <= ToolDefinition.MaxPerTokens;
-        return valid && Currency.TryParse(wire.Currency, out var currency)
-            ? new ToolDefinition(
+        if (valid && Currency.TryParse(wire.Currency, out var currency))
+        {
+            return new ToolDefinition(
                 wire.Name,
                 wire.Description,
                 [.. wire.Capabilities],
@@ -74,8 +75,10 @@ internal static class ToolDescriptors
             {
                 Card = wire.AgentCard is { Sha256.Length: SHA256.HashSizeInBytes } card ? ToCard(card) : null,
                 Hints = wire.Hints?.ToHints(),
-            }
-            : null;
+            };
+        }
+
+        return null;
     }
 
     // The hash is verified later, when the card is requested.

@@ -39,8 +39,10 @@ internal sealed class ToolDiscovery(
             return refusal!;
         }
 
-        var (tiers, added) = (new List<DiscoveryTier>(), new HashSet<string>());
-        var (tierStart, foundBefore) = (peer.Time.GetTimestamp(), 0);
+        var tiers = new List<DiscoveryTier>();
+        var added = new HashSet<string>();
+        var tierStart = peer.Time.GetTimestamp();
+        var foundBefore = 0;
         Add(DiscoveryTiers.Registry, catalog.Self, catalog.State.Tools.Values.Concat(catalog.Local).Select(t => t.Definition));
         EndTier(DiscoveryTiers.Registry);
         if (peer.Directory.Circles.Count > 0)
@@ -52,7 +54,8 @@ internal sealed class ToolDiscovery(
         var nextChange = store.NextChange;
         AddRecords(DiscoveryTiers.Gossip, store.LiveRecords);
         var matches = await GetMatrixScoresAsync(plan.Query, command.Scope, cancellationToken).ConfigureAwait(false);
-        var (best, terms) = (plan.GetBestMatches(matches), plan.GetTerms());
+        var best = plan.GetBestMatches(matches);
+        var terms = plan.GetTerms();
         EndTier(DiscoveryTiers.Gossip);
 
         // A weak match is enough if the network has just had nothing better.
@@ -88,7 +91,8 @@ internal sealed class ToolDiscovery(
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
             while (true)
             {
-                var (isLast, change) = (responses.IsCompleted || linked.IsCancellationRequested, store.NextChange);
+                var isLast = responses.IsCompleted || linked.IsCancellationRequested;
+                var change = store.NextChange;
                 AddRecords(DiscoveryTiers.Circle, store.CircleRecords);
                 AddRecords(DiscoveryTiers.Dht, store.LiveRecords);
                 if (isLast || (trusted.IsCompleted && plan.FoundCount > foundBefore && plan.IsSatisfiedBy(plan.GetBestMatches())))
@@ -126,14 +130,16 @@ internal sealed class ToolDiscovery(
         void EndTier(string tier)
         {
             tiers.Add(new DiscoveryTier(tier, plan.FoundCount - foundBefore, peer.Time.GetElapsedTime(tierStart)));
-            (tierStart, foundBefore) = (peer.Time.GetTimestamp(), plan.FoundCount);
+            tierStart = peer.Time.GetTimestamp();
+            foundBefore = plan.FoundCount;
         }
     }
 
     /// <summary>Loads the records of the providers that match a query. The caller does its own ranking.</summary>
     public async Task<ProvidersLoaded> LoadAsync(ToolCommands.LoadProviders command, CancellationToken cancellationToken)
     {
-        var (terms, words) = (DiscoveryTerms.ForQuery(command.Query, []), new QueryRelevance(command.Query));
+        var terms = DiscoveryTerms.ForQuery(command.Query, []);
+        var words = new QueryRelevance(command.Query);
         if (
             providers.IsRecent(terms)
             || command.Known.Any(known => DiscoveredToolRanker.MatchesKeyTerms(words.Match(known.Name, known.Tags, known.Description)))

@@ -85,7 +85,8 @@ internal sealed class CallHistoryStore(string path, TimeSpan retention) : IDispo
 
     private static CallServed ToCall(SqliteDataReader row)
     {
-        var (earned, error) = (new Amount(unchecked((ulong)(long)row["earned"]), Currency.Parse((string)row["currency"])), row["error"] as string);
+        var earned = new Amount(unchecked((ulong)(long)row["earned"]), Currency.Parse((string)row["currency"]));
+        var error = row["error"] as string;
         return new CallServed((string)row["tool"], new((string)row["caller"]), earned, error is null, new((long)row["ticks"]), error)
         {
             At = DateTimeOffset.FromUnixTimeMilliseconds((long)row["at_ms"]),

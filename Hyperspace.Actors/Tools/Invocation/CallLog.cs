@@ -24,7 +24,8 @@ internal sealed partial class CallLog(ILogger logger, TimeProvider time)
     /// <param name="duration">The duration of the run.</param>
     public void RecordInbound(string tool, PayerId? caller, Amount earned, string? error, TimeSpan duration)
     {
-        var (milliseconds, callerName) = ((long)duration.TotalMilliseconds, caller?.Value ?? "an HTTP client");
+        var milliseconds = (long)duration.TotalMilliseconds;
+        var callerName = caller?.Value ?? "an HTTP client";
         if (error is not null)
         {
             if (logger.IsEnabled(LogLevel.Warning) && _failedRateLimit.TryTake(out var more))

@@ -17,7 +17,8 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 {
     protected override async Task<Reply<InvocationResult>> ExecuteAsync()
     {
-        var (catalog, kind) = (Services.Catalog, reader is null ? "non-streaming" : "streaming");
+        var catalog = Services.Catalog;
+        var kind = reader is null ? "non-streaming" : "streaming";
         var tool = catalog.FindForLocalCall(Name);
         var invalid =
             tool is null || tool.Definition.Streams != (reader is not null)
@@ -48,7 +49,8 @@ internal sealed class LocalToolCall(InvocationServices services, ToolCommands.In
 
     private async Task<Reply<InvocationResult>> RunAsync(RegisteredTool tool, IToolRunner runner, CancellationToken limit)
     {
-        var (free, parameters) = (Amount.Zero(tool.Definition.Price.Currency), Command.Params.Length == 0 ? "{}" : Command.Params);
+        var free = Amount.Zero(tool.Definition.Price.Currency);
+        var parameters = Command.Params.Length == 0 ? "{}" : Command.Params;
         var call = new PricedCall(LocalKey, new ToolPrice(free)) { OnProgress = Command.IdleTimeout is null ? OnProgress : ReportProgress };
         try
         {

@@ -61,7 +61,8 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             await AskAsync(new PayerChannelCommands.ReportOutcome(Channel, reservation.Id, PaymentOutcome.Refused)).ConfigureAwait(false);
         }
 
-        (First, Authorized) = (signed.Value, amount);
+        First = signed.Value;
+        Authorized = amount;
         return signed.IsRefused ? signed.Refusal with { IsUnsent = true } : null;
     }
 
@@ -82,7 +83,8 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
     )
         where T : IMessage, new()
     {
-        var (isCanceled, hasFrames) = (ct.IsCancellationRequested, false);
+        var isCanceled = ct.IsCancellationRequested;
+        var hasFrames = false;
         var frames = services.Peer.Rpc.CallAsync(seller, method, request.ToByteArray(), deadline, idle ?? deadline, ct).GetAsyncEnumerator(ct);
         await using var disposal = frames.ConfigureAwait(false);
         for (IsInterrupted = false; ; hasFrames = true)
@@ -100,13 +102,8 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
             catch (Exception e) when (e is RpcException or InvalidProtocolBufferException or OperationCanceledException)
             {
                 var isUnread = e is RpcException { IsUnsent: true } or RpcException { Status: RpcStatus.PermissionDenied or RpcStatus.Unimplemented };
-                (Failure, IsInterrupted) = (
-                    ToRefusal(e) with
-                    {
-                        IsUnsent = isCanceled || (isUnread && !hasFrames),
-                    },
-                    e is RpcException { Status: RpcStatus.Unavailable }
-                );
+                Failure = ToRefusal(e) with { IsUnsent = isCanceled || (isUnread && !hasFrames) };
+                IsInterrupted = e is RpcException { Status: RpcStatus.Unavailable };
                 yield break;
             }
 
@@ -142,17 +139,28 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         for (var isCovered = false; !isCovered && _vouchers.TryDequeue(out var voucher); isCovered = totalMicro > 0 && voucher.TotalMicro >= totalMicro)
         {
             var reply = await voucher.Receipt.ConfigureAwait(false);
-            (_voucherFailure, _voucherReceipt) = (_voucherFailure ?? reply.Refusal, reply.Value is { IsEmpty: false } receipt ? receipt : _voucherReceipt);
+            _voucherFailure = _voucherFailure ?? reply.Refusal;
+            _voucherReceipt = reply.Value is { IsEmpty: false } receipt ? receipt : _voucherReceipt;
         }
 
         return _voucherFailure;
     }
 
     /// <summary>Records whether the seller accepted the payment. If that is unknown, queries the seller. Returns null if the outcome stays unknown.</summary>
-    public Task<PaymentStatus?> SettleAsync(PaymentOutcome outcome) =>
-        First is null ? Task.FromResult<PaymentStatus?>(new(reservation.Id, PaymentOutcome.Refused, Amount.Zero(currency)))
-        : outcome == PaymentOutcome.Unknown && IsSellerLost && reservation.SessionId is not null ? Task.FromResult<PaymentStatus?>(null)
-        : AskAsync(new PayerChannelCommands.ReportOutcome(Channel, reservation.Id, outcome));
+    public Task<PaymentStatus?> SettleAsync(PaymentOutcome outcome)
+    {
+        if (First is null)
+        {
+            return Task.FromResult<PaymentStatus?>(new(reservation.Id, PaymentOutcome.Refused, Amount.Zero(currency)));
+        }
+
+        if (outcome == PaymentOutcome.Unknown && IsSellerLost && reservation.SessionId is not null)
+        {
+            return Task.FromResult<PaymentStatus?>(null);
+        }
+
+        return AskAsync(new PayerChannelCommands.ReportOutcome(Channel, reservation.Id, outcome));
+    }
 
     /// <summary>Records the cost of a stream, or queries the seller if the cost is null. Returns null if the cost stays unknown.</summary>
     /// <param name="costMicro">The cost from the seller's final frame, or null.</param>
@@ -165,10 +173,13 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         }
 
         await WaitForVouchersAsync().ConfigureAwait(false);
-        return First is not null && costMicro is { } micro
-            ? await AskAsync(new MeteringCommands.EndStream(Channel, reservation.Id, new(Math.Min(micro, Authorized.MicroUnits), currency)))
-                .ConfigureAwait(false)
-            : await SettleAsync(Failure.IsUnsent ? PaymentOutcome.Refused : PaymentOutcome.Unknown).ConfigureAwait(false);
+        if (First is not null && costMicro is { } micro)
+        {
+            return await AskAsync(new MeteringCommands.EndStream(Channel, reservation.Id, new(Math.Min(micro, Authorized.MicroUnits), currency)))
+                .ConfigureAwait(false);
+        }
+
+        return await SettleAsync(Failure.IsUnsent ? PaymentOutcome.Refused : PaymentOutcome.Unknown).ConfigureAwait(false);
     }
 
     /// <summary>Applies the refund that came with a failed call. Returns the payment after the refund, or null if there is none.</summary>
@@ -188,21 +199,24 @@ internal sealed class Purchase(InvocationServices services, PeerId seller, Curre
         return new Refusal(ErrorCodes.PaymentPending, $"{cause} The cost is at most {Authorized}, and stays reserved until the seller can be reached.");
     }
 
-    /// <summary>Reports a success or failure of the seller. Null means that the purchase reveals nothing about the seller.</summary>
-    public void Rate(bool? hasSucceeded, PaymentStatus? payment)
+    /// <summary>Raises the seller's reputation. The payment is null while its outcome is unknown.</summary>
+    public void ReportSuccess(PaymentStatus? payment) => Report(ok: true, payment);
+
+    /// <summary>Lowers the seller's reputation. The payment is null while its outcome is unknown.</summary>
+    public void ReportFailure(PaymentStatus? payment) => Report(ok: false, payment);
+
+    private void Report(bool ok, PaymentStatus? payment)
     {
-        if (hasSucceeded is { } ok)
-        {
-            var receipt = (Receipt is { IsEmpty: false } ? Receipt : _voucherReceipt) is { Length: <= Ratings.MaxBytes } bytes ? bytes.ToByteArray() : null;
+        var received = Receipt is { IsEmpty: false } ? Receipt : _voucherReceipt;
+        var receipt = received is { Length: <= Ratings.MaxBytes } ? received.ToByteArray() : null;
 
-            // While the cost is unknown, a receipt proves a payment of at most the vouchers.
-            var cost = payment?.Cost ?? (receipt is null ? default : Authorized);
+        // While the cost is unknown, a receipt proves a payment of at most the vouchers.
+        var cost = payment?.Cost ?? (receipt is null ? default : Authorized);
 
-            // A stream's receipt can include output that was lost and refunded.
-            cost = isStream && payment is { Refunded.IsZero: false } ? cost + payment.Refunded : cost;
-            var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt, receipt, isStream) : null;
-            services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId));
-        }
+        // A stream's receipt can include output that was lost and refunded.
+        cost = isStream && payment is { Refunded.IsZero: false } ? cost + payment.Refunded : cost;
+        var paid = !cost.IsZero ? new PaidCall(cost, reservation.StartedAt, receipt, isStream) : null;
+        services.ReportToReputation(new ReputationCommands.CallCompleted(Channel.PayeePeerId, ok, paid, reservation.SessionId));
     }
 
     /// <summary>Returns whether an error counts against the seller's reputation.</summary>

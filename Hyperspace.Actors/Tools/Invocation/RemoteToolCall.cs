@@ -46,6 +46,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     /// <summary>The provider's last refusal of a request that it did not run.</summary>
     protected Refusal? Declined { get; private set; }
 
+    private string LostResultAdvice => CallerHasKey ? RetryAdvice : "A refund was requested.";
+
     protected sealed override async Task<Reply<InvocationResult>> ExecuteAsync()
     {
         if (Services.ValidateDisclosure(provider, Command.Params, Command.Scope) is { } denied)
@@ -53,22 +55,22 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             return await Reservation.RejectAsync(denied).ConfigureAwait(false);
         }
 
-        var (causes, lastPrice) = (new List<string>(), (ToolPrice?)null);
+        var causes = new List<string>();
+        ToolPrice? lastPrice = null;
         for (; ; Reservation.Id = Reservation.NewId())
         {
-            var record = _challenge is null ? await Services.GetCapabilityRecordAsync(provider, Name, Command.Scope, Deadline).ConfigureAwait(false) : null;
-            var tool = record?.Find(Name);
-            var offer =
-                tool is not null && record is { Payment: { } terms, Binding: { } binding } ? new Offer(ToolPrice.From(tool), terms, binding) : _challenge;
+            var (tool, offer) = await FindOfferAsync().ConfigureAwait(false);
             var price = offer?.Price ?? new ToolPrice(Amount.Zero(tool?.Price.Currency ?? Currency.Usdc));
             if (price == lastPrice && Declined is { Code: ErrorCodes.PriceChanged or ErrorCodes.PaymentInsufficient })
             {
                 return Declined;
             }
 
-            (lastPrice, Declined, _challenge, _settlement) = (price, null, null, null);
-            var invalid = Validate(tool) ?? (tool is null ? null : Services.Catalog.Schemas.Validate(tool.InputSchema, Command.Params));
-            if ((invalid ?? Services.ValidatePrice(provider, Name, price, Command.MaxPrice)) is { } rejected)
+            lastPrice = price;
+            Declined = null;
+            _challenge = null;
+            _settlement = null;
+            if (ValidateCall(tool, price) is { } rejected)
             {
                 return await Reservation.RejectAsync(rejected).ConfigureAwait(false);
             }
@@ -82,11 +84,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             }
 
             // A call that was declined for an outdated price or channel is repeated once for each cause.
-            var isOutdated =
-                Declined?.Code is ErrorCodes.PriceChanged or ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher
-                && offer is { Price.Amount.IsZero: false };
-            var isUnopened = Declined?.Code == ErrorCodes.ChannelNotFound && purchase.First?.Opening is not null;
-            if (!(isOutdated || isUnopened || _challenge is not null) || reply.Refusal != Declined || causes.Contains(Declined!.Code))
+            if (!IsDeclinedAsOutdated(purchase, offer) || reply.Refusal != Declined || causes.Contains(Declined!.Code))
             {
                 return reply;
             }
@@ -126,47 +124,7 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
             return await BuyAsync(purchase, offer, tool).ConfigureAwait(false);
         }
 
-        // A provider stores the result of a free call only if the call has a key, and only until the provider restarts.
-        var (isPaid, hasKey) = (payment?.Outcome == PaymentOutcome.Accepted, Command.IdempotencyKey is not null);
-        var mayHaveRun = !isUnsent && answer?.Refused is null && offer is null;
-        answer ??= await ResumeAsync(
-                purchase,
-                isPaid ? MaxResumptions
-                    : mayHaveRun && hasKey && !purchase.IsSellerLost ? 1
-                    : 0
-            )
-            .ConfigureAwait(false);
-        var error = answer?.Refused is { } refused ? Decline(refused) : Explain(purchase.Failure) with { IsUnsent = isUnsent };
-        IsCanceling = isPaid && answer is null && !CallerHasKey;
-        var outcome = (IsCanceling ? await SendAsync(purchase).ConfigureAwait(false) : answer)?.Outcome;
-        var hasFailed = !Aborted.IsCompleted && (isPaid || outcome is not null || (Declined is null && Purchase.IsSellersFault(error)));
-        purchase.Rate(outcome is { Ok: true } || hasFailed ? outcome is { Ok: true } : null, payment);
-        if (!CallerHasKey && (payment is null || (isPaid && outcome is null)))
-        {
-            await purchase.ClaimRefundAsync().ConfigureAwait(false);
-        }
-
-        var advice = CallerHasKey ? RetryAdvice : "A refund was requested.";
-        if (payment is null)
-        {
-            return Append(await purchase.HandOverAsync(error.Message).ConfigureAwait(false), advice);
-        }
-
-        if (!isPaid && outcome is null)
-        {
-            return await Reservation
-                .ReleaseAsync(Declined ?? Append(error, mayHaveRun && CallerHasKey ? advice : "Nothing was paid."), mayHaveRun)
-                .ConfigureAwait(false);
-        }
-
-        payment = await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false) ?? payment;
-        var run = outcome is null
-            ? ToolRunResult.Failure(error.Code, $"The provider accepted the payment, but the result was lost. {error.Message} {advice}")
-            : ToolRunResult.FromOutcome(outcome);
-        run = payment.Refunded.IsZero || run.Ok ? run : run with { Error = $"{run.Error} {payment.Refunded} was refunded." };
-        var result = await CommitAsync(run, payment.Cost, _receipt, isPaid && !run.Ok && payment.Refunded.IsZero, isLost: outcome is null)
-            .ConfigureAwait(false);
-        return result with { Refunded = payment.Refunded };
+        return await ConcludeAsync(purchase, payment, answer, isUnsent, isFree: offer is null).ConfigureAwait(false);
     }
 
     protected sealed override async Task<Reply<InvocationResult>> FetchAsync(IdempotencyLookupResult earlier)
@@ -183,7 +141,8 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
         switch (await SendAsync(purchase).ConfigureAwait(false))
         {
             case { Outcome: { } outcome }:
-                var (run, refund) = (ToolRunResult.FromOutcome(outcome), await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false));
+                var run = ToolRunResult.FromOutcome(outcome);
+                var refund = await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false);
                 var result = CreateResult(run, refund?.Cost ?? earlier.Cost, _receipt) with { Refunded = refund?.Refunded ?? default };
                 if (refund is { Refunded.IsZero: false })
                 {
@@ -221,6 +180,128 @@ internal class RemoteToolCall(InvocationServices services, ToolCommands.Invoke c
     {
         Services.Store.Remove(provider);
         return Declined = new(refused.Code.Length is > 0 and <= 64 ? refused.Code : ErrorCodes.ToolFailed, Truncation.ToLength(refused.Message, 2000));
+    }
+
+    private async ValueTask<(ToolDefinition? Tool, Offer? Offer)> FindOfferAsync()
+    {
+        if (_challenge is not null)
+        {
+            return (null, _challenge);
+        }
+
+        var record = await Services.GetCapabilityRecordAsync(provider, Name, Command.Scope, Deadline).ConfigureAwait(false);
+        var tool = record?.Find(Name);
+        if (tool is not null && record is { Payment: { } terms, Binding: { } binding })
+        {
+            return (tool, new Offer(ToolPrice.From(tool), terms, binding));
+        }
+
+        return (tool, null);
+    }
+
+    private Refusal? ValidateCall(ToolDefinition? tool, ToolPrice price)
+    {
+        var invalid = Validate(tool);
+        if (tool is not null)
+        {
+            invalid ??= Services.Catalog.Schemas.Validate(tool.InputSchema, Command.Params);
+        }
+
+        return invalid ?? Services.ValidatePrice(provider, Name, price, Command.MaxPrice);
+    }
+
+    private bool IsDeclinedAsOutdated(Purchase purchase, Offer? offer)
+    {
+        var isOutdated =
+            Declined?.Code is ErrorCodes.PriceChanged or ErrorCodes.PaymentInsufficient or ErrorCodes.PaymentStaleVoucher
+            && offer is { Price.Amount.IsZero: false };
+        var isUnopened = Declined?.Code == ErrorCodes.ChannelNotFound && purchase.First?.Opening is not null;
+        return isOutdated || isUnopened || _challenge is not null;
+    }
+
+    /// <summary>Recovers a lost result if possible, rates the seller and ends the reservation. The payment is null while its outcome is unknown.</summary>
+    private async Task<Reply<InvocationResult>> ConcludeAsync(
+        Purchase purchase,
+        PaymentStatus? payment,
+        ToolInvocationFrame? answer,
+        bool isUnsent,
+        bool isFree
+    )
+    {
+        var isPaid = payment?.Outcome == PaymentOutcome.Accepted;
+        var mayHaveRun = isFree && !isUnsent && answer?.Refused is null;
+        answer ??= await ResumeAsync(purchase, GetResumptions(purchase, isPaid, mayHaveRun)).ConfigureAwait(false);
+        var error = answer?.Refused is { } refused ? Decline(refused) : Explain(purchase.Failure) with { IsUnsent = isUnsent };
+        IsCanceling = isPaid && answer is null && !CallerHasKey;
+        if (IsCanceling)
+        {
+            answer = await SendAsync(purchase).ConfigureAwait(false);
+        }
+
+        var outcome = answer?.Outcome;
+        RateSeller(purchase, payment, outcome, error);
+        var isUnresolved = payment is null || (isPaid && outcome is null);
+        if (isUnresolved && !CallerHasKey)
+        {
+            await purchase.ClaimRefundAsync().ConfigureAwait(false);
+        }
+
+        if (payment is null)
+        {
+            return Append(await purchase.HandOverAsync(error.Message).ConfigureAwait(false), LostResultAdvice);
+        }
+
+        if (isPaid || outcome is not null)
+        {
+            return await CommitOutcomeAsync(purchase, payment, outcome, error).ConfigureAwait(false);
+        }
+
+        return await Reservation.ReleaseAsync(ExplainUnpaid(error, mayHaveRun), mayHaveRun).ConfigureAwait(false);
+    }
+
+    private Refusal ExplainUnpaid(Refusal error, bool mayHaveRun) => Declined ?? Append(error, mayHaveRun && CallerHasKey ? RetryAdvice : "Nothing was paid.");
+
+    private int GetResumptions(Purchase purchase, bool isPaid, bool mayHaveRun)
+    {
+        if (isPaid)
+        {
+            return MaxResumptions;
+        }
+
+        // A provider stores the result of a free call only if the call has a key, and only until the provider restarts.
+        return mayHaveRun && Command.IdempotencyKey is not null && !purchase.IsSellerLost ? 1 : 0;
+    }
+
+    private void RateSeller(Purchase purchase, PaymentStatus? payment, ToolOutcome? outcome, Refusal error)
+    {
+        var isPaid = payment?.Outcome == PaymentOutcome.Accepted;
+        var hasFailed = !Aborted.IsCompleted && (isPaid || outcome is not null || (Declined is null && Purchase.IsSellersFault(error)));
+        if (outcome is { Ok: true })
+        {
+            purchase.ReportSuccess(payment);
+        }
+        else if (hasFailed)
+        {
+            purchase.ReportFailure(payment);
+        }
+    }
+
+    /// <summary>Records a call that ran or was paid, less any refund. The outcome is null if the result was lost.</summary>
+    private async Task<Reply<InvocationResult>> CommitOutcomeAsync(Purchase purchase, PaymentStatus payment, ToolOutcome? outcome, Refusal error)
+    {
+        var isPaid = payment.Outcome == PaymentOutcome.Accepted;
+        payment = await purchase.ApplyRefundAsync(outcome).ConfigureAwait(false) ?? payment;
+        var run = outcome is null
+            ? ToolRunResult.Failure(error.Code, $"The provider accepted the payment, but the result was lost. {error.Message} {LostResultAdvice}")
+            : ToolRunResult.FromOutcome(outcome);
+        if (!run.Ok && !payment.Refunded.IsZero)
+        {
+            run = run with { Error = $"{run.Error} {payment.Refunded} was refunded." };
+        }
+
+        var result = await CommitAsync(run, payment.Cost, _receipt, isPaid && !run.Ok && payment.Refunded.IsZero, isLost: outcome is null)
+            .ConfigureAwait(false);
+        return result with { Refunded = payment.Refunded };
     }
 
     private Refusal Decline(PaymentRequired challenge)

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
@@ -22,15 +23,35 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
 
     protected override Amount GetMaxCost(ToolPrice price) => Terms.MaxCost;
 
-    protected override Refusal? Validate(ToolDefinition? tool) =>
-        tool is null ? new(ErrorCodes.ToolNotFound, $"Tool '{Name}' was not found, or its provider is unreachable. Discover the tool again.")
-        : !tool.Streams ? new(ErrorCodes.InvalidParams, $"'{Name}' is not a streaming tool. Call it with tool.invoke.")
-        : tool.Price.Currency != Terms.MaxCost.Currency
-            ? new(ErrorCodes.InvalidAmount, $"The tool is priced in {tool.Price.Currency}. Use a budget in that currency.")
-        : Terms.TokensPerVoucher < 1 || Terms.TokensPerVoucher > Terms.TokensAhead
-            ? new(ErrorCodes.InvalidParams, "tokensPerVoucher must be between 1 and tokensAhead.")
-        : tool.GetCost(1) > Terms.MaxCost ? OverBudget()
-        : null;
+    protected override Refusal? Validate(ToolDefinition? tool)
+    {
+        if (tool is null)
+        {
+            return new(ErrorCodes.ToolNotFound, $"Tool '{Name}' was not found, or its provider is unreachable. Discover the tool again.");
+        }
+
+        if (!tool.Streams)
+        {
+            return new(ErrorCodes.InvalidParams, $"'{Name}' is not a streaming tool. Call it with tool.invoke.");
+        }
+
+        if (tool.Price.Currency != Terms.MaxCost.Currency)
+        {
+            return new(ErrorCodes.InvalidAmount, $"The tool is priced in {tool.Price.Currency}. Use a budget in that currency.");
+        }
+
+        if (Terms.TokensPerVoucher < 1 || Terms.TokensPerVoucher > Terms.TokensAhead)
+        {
+            return new(ErrorCodes.InvalidParams, "tokensPerVoucher must be between 1 and tokensAhead.");
+        }
+
+        if (tool.GetCost(1) > Terms.MaxCost)
+        {
+            return OverBudget();
+        }
+
+        return null;
+    }
 
     protected override async Task<Reply<InvocationResult>> BuyAsync(Purchase purchase, Offer? offer, ToolDefinition? tool)
     {
@@ -45,8 +66,7 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
         ulong? costMicro = chargedMicro is { } charged ? Math.Max(charged, received.MicroUnits) : null;
         var payment = await purchase.SettleStreamAsync(costMicro, error == TokenRecipient.Gone ? null : received).ConfigureAwait(false);
         var isEmpty = reader.Count == 0 && payment is { Cost.IsZero: true };
-        var hasFailed = (error != TokenRecipient.Gone && Purchase.IsSellersFault(error)) || (reader.Count == 0 && !isEmpty);
-        purchase.Rate(hasFailed || !isEmpty || error is null ? !hasFailed : null, payment);
+        RateSeller(purchase, payment, error, isEmpty);
         if (payment is null)
         {
             // A refusal would discard the tokens that the caller has collected.
@@ -54,19 +74,41 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
             return CreateResult(reader.End(pending.ToErrorText()), received, null);
         }
 
-        var receipt =
-            payment.Cost.IsZero || _last is not { AcceptedMicro: <= Amount.MaxMicroUnits } || _last.SpentMicro > _last.AcceptedMicro
-                ? null
-                : new PaymentAccepted
-                {
-                    ChannelId = purchase.First!.Voucher.ChannelId,
-                    RequestId = Reservation.Id,
-                    AcceptedMicro = _last.AcceptedMicro,
-                    SpentMicro = _last.SpentMicro,
-                };
-        return isEmpty && error is not null && (offer is null || Declined is not null)
-            ? await Reservation.ReleaseAsync(error).ConfigureAwait(false)
-            : await CommitAsync(reader.End(error?.ToErrorText()), payment.Cost, receipt).ConfigureAwait(false);
+        if (isEmpty && error is not null && (offer is null || Declined is not null))
+        {
+            return await Reservation.ReleaseAsync(error).ConfigureAwait(false);
+        }
+
+        return await CommitAsync(reader.End(error?.ToErrorText()), payment.Cost, CreateReceipt(purchase, payment)).ConfigureAwait(false);
+    }
+
+    private void RateSeller(Purchase purchase, PaymentStatus? payment, Refusal? error, bool isEmpty)
+    {
+        var hasFailed = (error != TokenRecipient.Gone && Purchase.IsSellersFault(error)) || (reader.Count == 0 && !isEmpty);
+        if (hasFailed)
+        {
+            purchase.ReportFailure(payment);
+        }
+        else if (!isEmpty || error is null)
+        {
+            purchase.ReportSuccess(payment);
+        }
+    }
+
+    private PaymentAccepted? CreateReceipt(Purchase purchase, PaymentStatus payment)
+    {
+        if (payment.Cost.IsZero || _last is not { AcceptedMicro: <= Amount.MaxMicroUnits } || _last.SpentMicro > _last.AcceptedMicro)
+        {
+            return null;
+        }
+
+        return new PaymentAccepted
+        {
+            ChannelId = purchase.First!.Voucher.ChannelId,
+            RequestId = Reservation.Id,
+            AcceptedMicro = _last.AcceptedMicro,
+            SpentMicro = _last.SpentMicro,
+        };
     }
 
     /// <summary>Reads the stream to its end. Returns the error that ended it, and the cost if the provider stated one.</summary>
@@ -106,7 +148,8 @@ internal sealed class RemoteToolStream(InvocationServices services, ToolCommands
 
     private async Task<bool> DeliverAsync(Purchase purchase, ToolDefinition tool, ToolTokens tokens)
     {
-        var (received, affordable) = (reader.Count + tokens.Texts.Count, GetAffordableTokens(tool));
+        var received = reader.Count + tokens.Texts.Count;
+        var affordable = GetAffordableTokens(tool);
         await purchase.RaiseAsync(purchase.Authorized).ConfigureAwait(false);
         while (
             purchase.First is not null

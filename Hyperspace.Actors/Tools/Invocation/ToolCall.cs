@@ -33,9 +33,13 @@ internal abstract class ToolCall : IDisposable
 
     protected ToolCall(InvocationServices services, ToolCommands.Invoke command, string name)
     {
-        (Services, Command, Name, _started) = (services, command, name, services.Peer.Time.GetTimestamp());
+        Services = services;
+        Command = command;
+        Name = name;
+        _started = services.Peer.Time.GetTimestamp();
         _timer = new TimedCancellation(Patience, services.Peer.Time);
-        (Deadline, _fingerprint) = (_timer.Token, ToolResultCache.ComputeFingerprint(command.ToolId.Value, command.Params));
+        Deadline = _timer.Token;
+        _fingerprint = ToolResultCache.ComputeFingerprint(command.ToolId.Value, command.Params);
         Reservation = new(services.Registry, services.Peer.Time, command.SessionId, StepKinds.Tool, command.ToolId.Value, _fingerprint)
         {
             IdempotencyKey = command.IdempotencyKey,
@@ -91,12 +95,27 @@ internal abstract class ToolCall : IDisposable
 
         var isLocal = provider == services.Catalog.Self;
         var known = isLocal ? services.Catalog.FindForLocalCall(name)?.Definition : services.Store.FindInCircles(provider, name)?.Find(name);
-        return known is not null && !command.Scope.CanCall(known.Audience) ? ProjectScope.Outside(ErrorCodes.ToolNotFound, "The tool")
-            : command.Timeout <= TimeSpan.Zero || command.Timeout > ToolLimits.MaxRunDuration
-                ? new Refusal(ErrorCodes.InvalidParams, "timeoutMs must be between 1 and 600000.")
-            : isLocal ? new LocalToolCall(services, command, name, reader)
-            : reader is null ? new RemoteToolCall(services, command, provider, name)
-            : new RemoteToolStream(services, command, provider, name, reader);
+        if (known is not null && !command.Scope.CanCall(known.Audience))
+        {
+            return ProjectScope.Outside(ErrorCodes.ToolNotFound, "The tool");
+        }
+
+        if (command.Timeout <= TimeSpan.Zero || command.Timeout > ToolLimits.MaxRunDuration)
+        {
+            return new Refusal(ErrorCodes.InvalidParams, "timeoutMs must be between 1 and 600000.");
+        }
+
+        if (isLocal)
+        {
+            return new LocalToolCall(services, command, name, reader);
+        }
+
+        if (reader is null)
+        {
+            return new RemoteToolCall(services, command, provider, name);
+        }
+
+        return new RemoteToolStream(services, command, provider, name, reader);
     }
 
     /// <summary>Ends the call as if its deadline had passed.</summary>
@@ -238,13 +257,15 @@ internal abstract class ToolCall : IDisposable
             if (found.Value is { ReservationId: { } id, Result: var stored } earlier)
             {
                 Reservation.Id = id;
-                var repeated = (stored?.Outcome ?? Services.Results.Find(LocalKey, _fingerprint).Outcome) is { } outcome
-                    ? CreateResult(ToolRunResult.FromOutcome(outcome), earlier.Cost, stored?.Receipt) with
+                var repeated = (stored?.Outcome ?? Services.Results.Find(LocalKey, _fingerprint).Outcome) switch
+                {
+                    { } outcome => CreateResult(ToolRunResult.FromOutcome(outcome), earlier.Cost, stored?.Receipt) with
                     {
                         Duration = TimeSpan.FromMicroseconds(outcome.DurationUs),
                         Refunded = outcome.Ok || stored?.Receipt is null ? default : earlier.Amount - earlier.Cost,
-                    }
-                    : await FetchAsync(earlier).ConfigureAwait(false);
+                    },
+                    null => await FetchAsync(earlier).ConfigureAwait(false),
+                };
                 if (Reservation.Replaces != id)
                 {
                     return repeated;

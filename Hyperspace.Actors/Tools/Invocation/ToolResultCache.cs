@@ -73,11 +73,17 @@ internal sealed class ToolResultCache(
     {
         lock (_gate)
         {
-            return (_small.Find(call) ?? _largePaid.Find(call) ?? _largeFree.Find(call)) is { } entry
-                ? fingerprint.StartsWith(entry.Fingerprint, StringComparison.Ordinal)
-                    ? (entry.Outcome, false)
-                    : (null, true)
-                : (null, false);
+            if ((_small.Find(call) ?? _largePaid.Find(call) ?? _largeFree.Find(call)) is not { } entry)
+            {
+                return (null, false);
+            }
+
+            if (fingerprint.StartsWith(entry.Fingerprint, StringComparison.Ordinal))
+            {
+                return (entry.Outcome, false);
+            }
+
+            return (null, true);
         }
     }
 
@@ -87,10 +93,8 @@ internal sealed class ToolResultCache(
         var entry = new Entry(fingerprint, outcome, outcome.CalculateSize());
         lock (_gate)
         {
-            var partition =
-                entry.Bytes <= LargeThresholdBytes ? _small
-                : isPaid ? _largePaid
-                : _largeFree;
+            var large = isPaid ? _largePaid : _largeFree;
+            var partition = entry.Bytes <= LargeThresholdBytes ? _small : large;
             partition.Add(call, entry);
         }
     }

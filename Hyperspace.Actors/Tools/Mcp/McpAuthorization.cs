@@ -22,7 +22,9 @@ public static class McpAuthorization
         }
 
         using var finished = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var (cache, authorize, hasPrompted) = (new TokenCapture(finished), options.AuthorizationCallbackHandler!, false);
+        var cache = new TokenCapture(finished);
+        var authorize = options.AuthorizationCallbackHandler!;
+        var hasPrompted = false;
         options.TokenCache = cache;
         options.AuthorizationCallbackHandler = (context, token) =>
         {

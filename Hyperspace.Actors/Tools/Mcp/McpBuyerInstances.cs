@@ -24,7 +24,8 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
     /// <param name="create">Creates a server's instance that starts after the given task. Returns null if the server is no longer registered.</param>
     public McpBuyerInstances(TimeProvider time, Func<string, McpBuyer, Task, McpServer?> create)
     {
-        (_time, _create) = (time, create);
+        _time = time;
+        _create = create;
         _timer = time.CreateTimer(_ => StopIdle(), null, IdleCheckInterval, IdleCheckInterval);
     }
 
@@ -43,11 +44,16 @@ internal sealed class McpBuyerInstances : IAsyncDisposable
 
             var others = _instances.Values.Select(instance => instance.Buyer).Where(other => other.IsTrusted == buyer.IsTrusted).ToList();
             var limit = buyer.IsTrusted ? ToolLimits.MaxTrustedMcpInstances : ToolLimits.MaxStrangerMcpInstances;
-            var reason =
-                !buyer.IsTrusted && others.Count(other => other == buyer) >= ToolLimits.MaxMcpInstancesPerStranger
-                    ? $"You already use {ToolLimits.MaxMcpInstancesPerStranger} of this peer's MCP servers, which is the maximum."
-                : others.Count >= limit && FindEvictable(buyer) is null ? $"This peer runs a separate MCP server for each buyer, and all {limit} are in use."
-                : null;
+            string? reason = null;
+            if (!buyer.IsTrusted && others.Count(other => other == buyer) >= ToolLimits.MaxMcpInstancesPerStranger)
+            {
+                reason = $"You already use {ToolLimits.MaxMcpInstancesPerStranger} of this peer's MCP servers, which is the maximum.";
+            }
+            else if (others.Count >= limit && FindEvictable(buyer) is null)
+            {
+                reason = $"This peer runs a separate MCP server for each buyer, and all {limit} are in use.";
+            }
+
             return reason is null
                 ? null
                 : new Refusal(

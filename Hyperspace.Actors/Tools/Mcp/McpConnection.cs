@@ -209,7 +209,8 @@ internal sealed class McpConnection : IAsyncDisposable
         }
 
         // A result has its text twice: in the blocks and as plain text.
-        var (embedded, freeBytes) = (new List<JsonElement>(), ToolLimits.MaxResultBytes - (2 * JsonMarshal.GetRawUtf8Value(result).Length));
+        var embedded = new List<JsonElement>();
+        var freeBytes = ToolLimits.MaxResultBytes - (2 * JsonMarshal.GetRawUtf8Value(result).Length);
         using var timeout = new CancellationTokenSource(LinksTimeout, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         foreach (var uri in uris.TakeWhile(_ => !linked.IsCancellationRequested))
@@ -399,7 +400,8 @@ internal sealed class McpConnection : IAsyncDisposable
         try
         {
             var tools = new Dictionary<string, McpTool>(StringComparer.Ordinal);
-            var (cursor, length) = ((string?)null, 0L);
+            string? cursor = null;
+            var length = 0L;
             var cursors = new HashSet<string>(StringComparer.Ordinal);
             for (var page = 0; page < MaxPages; page++)
             {

@@ -26,7 +26,8 @@ internal sealed class McpProcess : IAsyncDisposable
 
     private McpProcess(Process process, Process? router = null)
     {
-        (_process, _router) = (process, router);
+        _process = process;
+        _router = router;
         _draining = DrainStderrAsync();
     }
 
@@ -74,33 +75,9 @@ internal sealed class McpProcess : IAsyncDisposable
             throw new IOException($"A public server needs a network sandbox. {noNetwork} To expose your local network instead, pass allowHosts '*'.");
         }
 
-        // A command without relative paths also runs where the directory is missing, such as on another machine of the cluster.
-        var directory =
-            spec.WorkingDirectoryProblem is not { } problem ? spec.WorkingDirectory ?? ""
-            : spec.NeedsWorkingDirectory ? throw new IOException($"{problem} Import the server from a folder that the peer can read.")
-            : "";
-        var start = new ProcessStartInfo(spec.HasRelativeCommand ? Path.Combine(directory, spec.Command!) : spec.Command!, spec.Args)
-        {
-            WorkingDirectory = directory,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            StandardErrorEncoding = Encoding.UTF8,
-            CreateNoWindow = true,
-        };
-        Programs.RestrictEnvironment(start);
-
-        // Programs prefer https_proxy to HTTPS_PROXY, so a configured variable replaces both.
-        var network = NetworkVariables.Read(Environment.GetEnvironmentVariable, spec.IsPublic);
-        foreach (var (name, value) in network.Where(e => !spec.Env.Keys.Contains(e.Name, StringComparer.OrdinalIgnoreCase)))
-        {
-            start.Environment[name] = value;
-        }
-
-        var (isSandboxed, advice) = (
-            McpSandbox.IsUsed(spec.Sandbox),
-            spec.Command!.Contains(' ', StringComparison.Ordinal) ? " (pass its arguments separately in args)" : ""
-        );
+        var start = CreateStartInfo(spec);
+        var isSandboxed = McpSandbox.IsUsed(spec.Sandbox);
+        var advice = spec.Command!.Contains(' ', StringComparison.Ordinal) ? " (pass its arguments separately in args)" : "";
         try
         {
             if (isSandboxed)
@@ -126,6 +103,37 @@ internal sealed class McpProcess : IAsyncDisposable
         {
             throw new IOException($"Could not start '{spec.Command}'{advice}: {e.Message}", e);
         }
+    }
+
+    private static ProcessStartInfo CreateStartInfo(McpServerSpec spec)
+    {
+        var problem = spec.WorkingDirectoryProblem;
+        if (problem is not null && spec.NeedsWorkingDirectory)
+        {
+            throw new IOException($"{problem} Import the server from a folder that the peer can read.");
+        }
+
+        // A command without relative paths also runs where the directory is missing, such as on another machine of the cluster.
+        var directory = problem is null ? spec.WorkingDirectory ?? "" : "";
+        var start = new ProcessStartInfo(spec.HasRelativeCommand ? Path.Combine(directory, spec.Command!) : spec.Command!, spec.Args)
+        {
+            WorkingDirectory = directory,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            StandardErrorEncoding = Encoding.UTF8,
+            CreateNoWindow = true,
+        };
+        Programs.RestrictEnvironment(start);
+
+        // Programs prefer https_proxy to HTTPS_PROXY, so a configured variable replaces both.
+        var network = NetworkVariables.Read(Environment.GetEnvironmentVariable, spec.IsPublic);
+        foreach (var (name, value) in network.Where(e => !spec.Env.Keys.Contains(e.Name, StringComparer.OrdinalIgnoreCase)))
+        {
+            start.Environment[name] = value;
+        }
+
+        return start;
     }
 
     public async ValueTask DisposeAsync()

@@ -42,17 +42,24 @@ internal static class McpResultConverter
             return InvalidResult("none of its content could be parsed.");
         }
 
+        var run = CreateResult(blocks, structured, isError: result.TryGetProperty("isError", out var flag) && flag.ValueKind == JsonValueKind.True);
+        return isComplete ? run : run with { TruncationNote = run.TruncationNote ?? "Parts of the MCP server's result could not be parsed." };
+    }
+
+    private static ToolRunResult CreateResult(IReadOnlyList<ContentBlock> blocks, string? structured, bool isError)
+    {
         var text = ContentBlocks.ToText(blocks);
         if (blocks is [var only] && ContentBlocks.IsPlainText(only))
         {
             blocks = [];
         }
 
-        var run =
-            result.TryGetProperty("isError", out var isError) && isError.ValueKind == JsonValueKind.True
-                ? ToolRunResult.Failure(ErrorCodes.ToolFailed, text.Length > 0 ? text : "The tool failed without an error message.", text, structured, blocks)
-                : ToolRunResult.Success(text, structured, blocks);
-        return isComplete ? run : run with { TruncationNote = run.TruncationNote ?? "Parts of the MCP server's result could not be parsed." };
+        if (isError)
+        {
+            return ToolRunResult.Failure(ErrorCodes.ToolFailed, text.Length > 0 ? text : "The tool failed without an error message.", text, structured, blocks);
+        }
+
+        return ToolRunResult.Success(text, structured, blocks);
     }
 
     private static ToolRunResult InvalidResult(string reason) =>

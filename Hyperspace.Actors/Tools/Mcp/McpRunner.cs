@@ -63,7 +63,8 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
     // A buyer's instance starts only in RunAsync, so that a caller who does not pay cannot start a process.
     public async ValueTask<Refusal?> PrepareAsync(ToolDefinition definition, string configuration, string? caller, CancellationToken cancellationToken)
     {
-        var (config, buyer) = (McpToolConfiguration.Parse(configuration), GetBuyer(caller));
+        var config = McpToolConfiguration.Parse(configuration);
+        var buyer = GetBuyer(caller);
         var (connection, refusal) = await ResolveAsync(servers.Find(config.Server), definition, config, buyer, cancellationToken).ConfigureAwait(false);
         return buyer is not null && !config.IsStateless && connection is { HasSession: true } ? servers.Buyers.CheckCapacity(config.Server, buyer) : refusal;
     }
@@ -244,17 +245,20 @@ internal sealed class McpRunner(McpServerPool servers, IPeerDirectory? directory
         }
 
         // An equal pin saves comparing the tool with its approved definition.
-        return tool.Pin == config.Pin || tool.DescribeChangesSince(definition) is not { } changes
-            ? (connection, null)
-            : (
-                null,
-                new Refusal(
-                    ErrorCodes.BridgeFailed,
-                    $"Tool '{definition.Name}' {BlockReason} "
-                        + (buyer is null ? "Review the changes, then call" : "Use another tool, or ask the provider to review the changes and call")
-                        + $" bridge.registerMCPServer again to accept them. Changes: {changes}."
-                )
-            );
+        if (tool.Pin == config.Pin || tool.DescribeChangesSince(definition) is not { } changes)
+        {
+            return (connection, null);
+        }
+
+        return (
+            null,
+            new Refusal(
+                ErrorCodes.BridgeFailed,
+                $"Tool '{definition.Name}' {BlockReason} "
+                    + (buyer is null ? "Review the changes, then call" : "Use another tool, or ask the provider to review the changes and call")
+                    + $" bridge.registerMCPServer again to accept them. Changes: {changes}."
+            )
+        );
     }
 
     private static string GetErrorMessage(McpProtocolException e)

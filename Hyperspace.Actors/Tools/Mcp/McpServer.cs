@@ -92,10 +92,15 @@ internal sealed class McpServer(
     }
 
     /// <summary>Creates the mask for the server's credentials, including those of its login.</summary>
-    public CredentialMask CreateMask() =>
-        spec.Command is null && login is not null
-            ? spec.CreateMask(login.Secrets)
-            : _mask ??= spec.CreateMask(spec.Command is null ? [] : NetworkVariables.GetPasswords(Environment.GetEnvironmentVariable));
+    public CredentialMask CreateMask()
+    {
+        if (spec.Command is null && login is not null)
+        {
+            return spec.CreateMask(login.Secrets);
+        }
+
+        return _mask ??= spec.CreateMask(spec.Command is null ? [] : NetworkVariables.GetPasswords(Environment.GetEnvironmentVariable));
+    }
 
     /// <summary>Masks the server's credentials in text that the server produced.</summary>
     public string Redact(string text) => CreateMask().Apply(text);
@@ -280,7 +285,8 @@ internal sealed class McpServer(
             var connection = await handshake.OpenAsync(linked.Token).ConfigureAwait(false);
             lock (_gate)
             {
-                (_connection, _failures) = (connection, 0);
+                _connection = connection;
+                _failures = 0;
             }
         }
         catch (Exception e) when (McpServerPool.IsServerFailure(e))

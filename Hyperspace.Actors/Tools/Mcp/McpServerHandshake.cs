@@ -68,10 +68,10 @@ internal sealed class McpServerHandshake(
         }
 
         var stderrNote = StderrTail is { Length: > 0 } stderr ? $" Last server output:\n{stderr}" : "";
+        var hostsNote = spec.IsPublic ? " Grant hosts on this machine or its network, including a proxy, with allowHosts." : "";
         var sandboxNote =
             _process is not null && McpSandbox.IsUsed(spec.Sandbox)
-                ? "\nThe server ran in a sandbox. If it needs more files, grant them with allowRead or allowWrite."
-                    + (spec.IsPublic ? " Grant hosts on this machine or its network, including a proxy, with allowHosts." : "")
+                ? "\nThe server ran in a sandbox. If it needs more files, grant them with allowRead or allowWrite." + hostsNote
                 : "";
         throw new IOException(string.Join(" Then: ", failures.Distinct()) + stderrNote + sandboxNote, last);
     }

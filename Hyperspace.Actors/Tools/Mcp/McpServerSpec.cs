@@ -59,10 +59,12 @@ internal sealed record McpServerSpec(string Url, IReadOnlyList<string> Args, IRe
     {
         get
         {
-            object[] identity =
-                Name is not null ? [Name]
-                : NeedsWorkingDirectory ? [Url, Args, WorkingDirectory!]
-                : [Url, Args];
+            object[] identity = Name switch
+            {
+                not null => [Name],
+                null when NeedsWorkingDirectory => [Url, Args, WorkingDirectory!],
+                null => [Url, Args],
+            };
             return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(identity))))[..16];
         }
     }

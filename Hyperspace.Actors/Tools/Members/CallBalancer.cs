@@ -58,7 +58,8 @@ internal sealed class CallBalancer(OutboundCalls processes)
     {
         if (_recent.Count >= ClusterLimits.RememberedCalls)
         {
-            (_older, _recent) = (_recent, []);
+            _older = _recent;
+            _recent = [];
         }
 
         _recent[call] = worker;

@@ -21,7 +21,8 @@ internal sealed class InvocationRouter(PeerCluster cluster, CallBalancer balance
     /// <summary>Serves <c>tool.invoke</c>.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (request, caller) = (ToolRpc.Parse(call.Payload, Parser, r => r.RequestId), call.Caller.ToString());
+        var request = ToolRpc.Parse(call.Payload, Parser, r => r.RequestId);
+        var caller = call.Caller.ToString();
         using var callScope = await seller.TryBeginAsync(cancellationToken).ConfigureAwait(false);
         if ((callScope is null ? Seller.ShuttingDown : seller.CheckResponses(caller)) is { } refused)
         {
@@ -38,7 +39,8 @@ internal sealed class InvocationRouter(PeerCluster cluster, CallBalancer balance
             var canceling = cancellationToken.Register(() =>
                 abandoned = seller.Responses.Track(caller, Math.Max(call.Payload.Length, UnsentResponseLimiter.LargeThresholdBytes))
             );
-            var (serve, wasServed) = (new ServeInvocation(WorkHeader.Create(cluster, key, request.Tool), call.Payload.ToArray(), call.Deadline), false);
+            var serve = new ServeInvocation(WorkHeader.Create(cluster, key, request.Tool), call.Payload.ToArray(), call.Deadline);
+            var wasServed = false;
             try
             {
                 await foreach (InvocationFrame frame in cluster.Outbound.CallAsync(member, serve, cancellationToken).ConfigureAwait(false))

@@ -49,7 +49,8 @@ public sealed class MemberToolSales(ActorSystem system)
     /// <summary>Opens a connection to the leader's HTTP 402 endpoint, through the cluster port.</summary>
     public async ValueTask<Stream> ConnectToLeaderAsync(CancellationToken cancellationToken)
     {
-        var (leader, certificate) = (_cluster.GatewayAddress!, system.Settings.Setup.Get<ClusterTransportSetup>().Value.Certificate);
+        var leader = _cluster.GatewayAddress!;
+        var certificate = system.Settings.Setup.Get<ClusterTransportSetup>().Value.Certificate;
         return await ForwardedConnection
             .OpenAsync($"{leader.Host}:{leader.Port}", certificate, ClusterConnection.PayProtocol, cancellationToken)
             .ConfigureAwait(false);

@@ -56,7 +56,8 @@ internal sealed class MemberToolServer(PeerCluster cluster, ToolCatalog catalog,
     {
         if (await FindReadyToolAsync(run.Header, stop).ConfigureAwait(false) is { } tool && tool.Provider.Configuration == run.Configuration)
         {
-            var (started, progress) = (peer.Time.GetTimestamp(), new ProgressReports(peer.Time));
+            var started = peer.Time.GetTimestamp();
+            var progress = new ProgressReports(peer.Time);
             var call = new PricedCall(run.Header.GetKey(), ToolPrice.From(tool.Definition)) { OnProgress = progress.Report };
             var running = catalog.Runners.GetRunner(tool.Provider).RunAsync(tool.Definition, run.Configuration, run.Parameters, call, stop);
             while (await progress.ReadAsync(running).ConfigureAwait(false) is { } report)

@@ -55,7 +55,9 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
     /// <summary>Opens or creates the quote file in a data directory.</summary>
     public PriceQuotes(string directory, ILoggingAdapter log, int capacity = Capacity, Func<StoreOutboxWriter>? share = null, IPeerDirectory? peers = null)
     {
-        (_log, _capacity, _peers) = (log, capacity, peers);
+        _log = log;
+        _capacity = capacity;
+        _peers = peers;
         _database = new(Path.Combine(directory, FileName), Schema) { CreateMirror = share, MaxIdleLogBytes = MaxLogBytes };
 
         // Open the file now, so that no paid call waits for PostgreSQL.
@@ -71,9 +73,17 @@ internal sealed class PriceQuotes : IPriceQuotes, IDisposable
         {
             const string Select = "SELECT micro, currency, per_tokens FROM shown WHERE tool = $0";
             var cache = _cache;
-            return cache.TryGetValue(toolId, out var cached) ? cached
-                : _database.Read(file => file.Query(Select, ToPrice, toolId.Value)) is [{ } stored] ? cache[toolId] = stored
-                : null;
+            if (cache.TryGetValue(toolId, out var cached))
+            {
+                return cached;
+            }
+
+            if (_database.Read(file => file.Query(Select, ToPrice, toolId.Value)) is [{ } stored])
+            {
+                return cache[toolId] = stored;
+            }
+
+            return null;
         }
         catch (SqliteException e)
         {

@@ -108,7 +108,8 @@ internal sealed partial record ToolRegistryState
         }
 
         var listed = command.ListedTools.ToDictionary(t => t.Name);
-        var (events, blocked) = (new List<IToolRegistryEvent>(), new List<Refusal>());
+        var events = new List<IToolRegistryEvent>();
+        var blocked = new List<Refusal>();
         foreach (var (name, tool) in Tools.Concat(Withdrawn).Where(t => GetServerKey(t.Value) == command.Key))
         {
             var approved = McpToolConfiguration.Parse(tool.Provider.Configuration);
@@ -154,7 +155,8 @@ internal sealed partial record ToolRegistryState
 
     private static (List<ToolAdded> Added, List<Refusal> Skipped) CreateToolEvents(McpServerAdded server, McpOffer offer, IEnumerable<McpTool> tools)
     {
-        var (added, skipped) = (new List<ToolAdded>(), new List<Refusal>());
+        var added = new List<ToolAdded>();
+        var skipped = new List<Refusal>();
         foreach (var tool in tools.OrderBy(t => t.Name, StringComparer.Ordinal))
         {
             var (definition, refusal) = tool.UnusableReason is { } reason

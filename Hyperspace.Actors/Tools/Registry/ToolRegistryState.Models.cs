@@ -30,7 +30,8 @@ internal sealed partial record ToolRegistryState
     /// <summary>Registers or replaces models. Repeating an identical registration has no effect.</summary>
     public ToolDecision Decide(AddModels add)
     {
-        var (command, names) = (add.Command, add.Models.Select(model => model.Offer.Name).ToList());
+        var command = add.Command;
+        var names = add.Models.Select(model => model.Offer.Name).ToList();
         if (Models.Keys.Union(names).Count() > ToolLimits.MaxModels)
         {
             return ToolDecision.Refused(

@@ -57,7 +57,8 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
     )
     {
         using var document = StrictJson.Parse(parameters);
-        var (arguments, task) = (document.RootElement, document.RootElement.GetProperty("task"));
+        var arguments = document.RootElement;
+        var task = document.RootElement.GetProperty("task");
         var data = arguments.TryGetProperty("data", out var dataElement) ? UntrustedJson.Sanitize(dataElement.GetRawText()) : null;
         if (data is null && dataElement.ValueKind != JsonValueKind.Undefined)
         {
@@ -67,7 +68,8 @@ internal sealed class AgentRunner(IReadOnlyActorRegistry registry) : IToolRunner
             );
         }
 
-        var (peer, workId) = (task.GetStringOrNull("peer") ?? "", task.GetStringOrNull("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N"));
+        var peer = task.GetStringOrNull("peer") ?? "";
+        var workId = task.GetStringOrNull("id") is { Length: > 0 } id ? id : Guid.CreateVersion7().ToString("N");
         var assign = new WorkerCommands.Assign(peer, workId, GetTaskType(configuration), arguments.GetStringOrNull("message") ?? "", data, task.GetRawText())
         {
             Traceparent = TraceContext.Current,

@@ -43,7 +43,8 @@ internal sealed class DocumentIndex : IDisposable
     /// <param name="beginWork">Reports indexing progress.</param>
     public DocumentIndex(string folder, BeginWork? beginWork = null)
     {
-        (_folder, _beginWork) = (Path.GetFullPath(folder), beginWork);
+        _folder = Path.GetFullPath(folder);
+        _beginWork = beginWork;
         _database.Execute("CREATE VIRTUAL TABLE passages USING fts5(title, heading, body, file UNINDEXED, line UNINDEXED, tokenize='porter unicode61')");
     }
 

@@ -41,14 +41,23 @@ internal sealed class DocumentIndexCache(ToolFolders? allowedFolders = null, Beg
     }
 
     /// <summary>Validates that the configuration specifies an existing folder. Returns a refusal, or null if it does.</summary>
-    public static Refusal? Validate(JsonElement configuration) =>
-        configuration.GetStringOrNull("folder") is not { Length: > 0 } folder
-            ? new Refusal(
+    public static Refusal? Validate(JsonElement configuration)
+    {
+        if (configuration.GetStringOrNull("folder") is not { Length: > 0 } folder)
+        {
+            return new Refusal(
                 ErrorCodes.InvalidParams,
                 "The tool's configuration requires a \"folder\" property with the path of the folder that contains the documents."
-            )
-        : Directory.Exists(folder) ? null
-        : new Refusal(ErrorCodes.InvalidParams, $"The folder '{folder}' does not exist. Create it or specify another folder.");
+            );
+        }
+
+        if (Directory.Exists(folder))
+        {
+            return null;
+        }
+
+        return new Refusal(ErrorCodes.InvalidParams, $"The folder '{folder}' does not exist. Create it or specify another folder.");
+    }
 
     public void Dispose()
     {

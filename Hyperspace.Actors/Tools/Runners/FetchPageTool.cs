@@ -151,9 +151,17 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
         }
 
         var charset = response.Content.Headers.ContentType?.CharSet ?? (html ? DetectCharset(bytes) : null);
-        return BoundedReader.Decode(bytes, charset) is not { } text ? Failed(ErrorCodes.ToolFailed, $"{url} uses the unsupported charset {charset}.")
-            : html ? (new FetchedPage(url, ReadablePage.FromHtml(text, url)), null)
-            : (new FetchedPage(url, new ReadablePage("", text, [])), null);
+        if (BoundedReader.Decode(bytes, charset) is not { } text)
+        {
+            return Failed(ErrorCodes.ToolFailed, $"{url} uses the unsupported charset {charset}.");
+        }
+
+        if (html)
+        {
+            return (new FetchedPage(url, ReadablePage.FromHtml(text, url)), null);
+        }
+
+        return (new FetchedPage(url, new ReadablePage("", text, [])), null);
     }
 
     private static (FetchedPage?, Refusal?) Failed(string code, string message) => (null, new Refusal(code, message));
@@ -161,7 +169,13 @@ internal sealed partial class FetchPageTool : IBuiltinTool, IDisposable
     private static ToolRunResult CreateResult(FetchedPage fetched, int maxCharacters)
     {
         var page = fetched.Page;
-        var shown = page.Text.Length <= maxCharacters ? page.Text : page.Text[..(maxCharacters - (char.IsHighSurrogate(page.Text[maxCharacters - 1]) ? 1 : 0))];
+        var shown = page.Text;
+        if (shown.Length > maxCharacters)
+        {
+            var splitsPair = char.IsHighSurrogate(shown[maxCharacters - 1]);
+            shown = shown[..(splitsPair ? maxCharacters - 1 : maxCharacters)];
+        }
+
         var cut = page.Text.Length - shown.Length;
         var structured = JsonSerializer.Serialize(
             new

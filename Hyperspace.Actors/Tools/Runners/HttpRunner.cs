@@ -101,17 +101,20 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
             }
 
             var run = ToResult(bytes, response.Content.Headers.ContentType).Mask(GetEndpoint(configuration).Mask);
-            return response.IsSuccessStatusCode
-                ? run
-                : ToolRunResult.Failure(
-                    ErrorCodes.ToolFailed,
-                    response.Headers.Contains(FunctionHeader)
-                        ? "The tool reported an error."
-                        : $"The endpoint returned {(int)response.StatusCode} {response.ReasonPhrase}.",
-                    run.Content,
-                    run.Structured,
-                    run.Blocks
-                );
+            if (response.IsSuccessStatusCode)
+            {
+                return run;
+            }
+
+            return ToolRunResult.Failure(
+                ErrorCodes.ToolFailed,
+                response.Headers.Contains(FunctionHeader)
+                    ? "The tool reported an error."
+                    : $"The endpoint returned {(int)response.StatusCode} {response.ReasonPhrase}.",
+                run.Content,
+                run.Structured,
+                run.Blocks
+            );
         }
         catch (Exception e) when (FailureReasons.IsHttpFailure(e))
         {
@@ -189,7 +192,8 @@ internal sealed class HttpRunner(ToolRequestSigner? signer = null, HttpRunner.Co
 
     private HttpRequestMessage CreateRequest(ToolDefinition definition, string configuration, string parameters, PricedCall? call)
     {
-        var (endpoint, body) = (GetEndpoint(configuration), Encoding.UTF8.GetBytes(parameters));
+        var endpoint = GetEndpoint(configuration);
+        var body = Encoding.UTF8.GetBytes(parameters);
         var request = new HttpRequestMessage(HttpMethod.Post, endpoint.Url) { Content = new ByteArrayContent(body) };
         request.Content.Headers.TryAddWithoutValidation("Content-Type", "application/json; charset=utf-8");
         endpoint.Headers.ForEach(header => TryAdd(request, header));

@@ -105,11 +105,15 @@ internal sealed record ReadablePage(string Title, string Text, IReadOnlyList<Pag
             else if (child is IElement element && !IsSkipped(element) && depth < MaxDepth)
             {
                 var block = BlockElements.Contains(element.LocalName);
-                text.Append(
-                    block ? "\n"
-                    : element.LocalName is "td" or "th" ? " | "
-                    : ""
-                );
+                if (block)
+                {
+                    text.Append('\n');
+                }
+                else if (element.LocalName is "td" or "th")
+                {
+                    text.Append(" | ");
+                }
+
                 text.Append(
                     element.LocalName switch
                     {

@@ -20,7 +20,11 @@ internal sealed class TableFile : IDisposable
     private readonly SqliteConnection _database;
     private readonly SqliteCommand _query;
 
-    private TableFile(SqliteConnection database) => (_database, _query) = (database, database.CreateCommand());
+    private TableFile(SqliteConnection database)
+    {
+        _database = database;
+        _query = database.CreateCommand();
+    }
 
     /// <summary>The tables and views, each formatted as <c>name(column, …)</c>.</summary>
     public IReadOnlyList<string> Tables { get; private set; } = [];

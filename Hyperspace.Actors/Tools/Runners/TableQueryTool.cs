@@ -104,7 +104,9 @@ internal sealed class TableQueryTool(ToolFolders files) : IBuiltinTool
     {
         using var reader = table.Query(sql);
         var columns = Enumerable.Range(0, reader.FieldCount).Select(reader.GetName).ToList();
-        var (rows, text, isTruncated) = (new List<IReadOnlyList<object?>>(), new StringBuilder(), false);
+        var rows = new List<IReadOnlyList<object?>>();
+        var text = new StringBuilder();
+        var isTruncated = false;
         text.AppendJoin(" | ", columns).Append('\n').AppendJoin(" | ", columns.Select(_ => "---")).Append('\n');
         while (!isTruncated && reader.Read())
         {

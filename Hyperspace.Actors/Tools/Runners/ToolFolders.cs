@@ -29,11 +29,20 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
     /// Returns the folders that a tool may read. A tool with a "folder" setting may read only that folder. Without that setting, a tool reserved for this
     /// peer's agents may read the agents' folders. Any other tool has no folder access.
     /// </summary>
-    public ToolFolders ForConfiguration(JsonElement configuration) =>
-        configuration.GetStringOrNull("folder") is { } folder
-            ? new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory, isOffered: true)
-        : configuration.GetBooleanOrFalse(LocalSetting) ? this
-        : new ToolFolders([], dataDirectory);
+    public ToolFolders ForConfiguration(JsonElement configuration)
+    {
+        if (configuration.GetStringOrNull("folder") is { } folder)
+        {
+            return new ToolFolders([Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))], dataDirectory, isOffered: true);
+        }
+
+        if (configuration.GetBooleanOrFalse(LocalSetting))
+        {
+            return this;
+        }
+
+        return new ToolFolders([], dataDirectory);
+    }
 
     /// <summary>The name of the setting that marks a tool as available only to this peer's agents.</summary>
     public const string LocalSetting = "local";
@@ -75,10 +84,17 @@ internal sealed class ToolFolders(IReadOnlyList<string> folders, string dataDire
         }
 
         var existing = candidates.Find(c => Path.Exists(c.Full));
-        return existing.Full is null ? Refused($"'{path}' was not found in {FolderNames}.")
-            : IsBlocked(existing.Folder, existing.Full)
-                ? Refused($"Access to '{path}' is denied. Tools cannot read hidden files, links or the peer's data directory.")
-            : (existing.Full, null);
+        if (existing.Full is null)
+        {
+            return Refused($"'{path}' was not found in {FolderNames}.");
+        }
+
+        if (IsBlocked(existing.Folder, existing.Full))
+        {
+            return Refused($"Access to '{path}' is denied. Tools cannot read hidden files, links or the peer's data directory.");
+        }
+
+        return (existing.Full, null);
     }
 
     /// <summary>

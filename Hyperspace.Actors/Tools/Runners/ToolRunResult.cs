@@ -86,34 +86,31 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
         var structured = outcome.Structured.Length > 0 ? UntrustedJson.Sanitize(outcome.Structured) : null;
         var blocks = outcome.Blocks.Take(MaxBlocks).Select(ContentBlocks.Sanitize).OfType<ContentBlock>().ToList();
         var isComplete = blocks.Count == outcome.Blocks.Count && (structured is not null || outcome.Structured.Length == 0);
-        return new ToolRunResult(
-            outcome.Ok,
-            outcome.Content,
-            structured,
-            outcome.Ok ? null
-                : outcome.Error.Length > 0 ? Truncation.ToLength(outcome.Error, MaxMessageLength)
-                : ErrorCodes.ToolFailed
-        )
+        var error = outcome.Error.Length > 0 ? Truncation.ToLength(outcome.Error, MaxMessageLength) : ErrorCodes.ToolFailed;
+        var parseNote = isComplete ? null : "Parts of the provider's result could not be parsed.";
+        return new ToolRunResult(outcome.Ok, outcome.Content, structured, outcome.Ok ? null : error)
         {
             Blocks = blocks,
-            TruncationNote =
-                outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxMessageLength)
-                : isComplete ? null
-                : "Parts of the provider's result could not be parsed.",
+            TruncationNote = outcome.LeftOut.Length > 0 ? Truncation.ToLength(outcome.LeftOut, MaxMessageLength) : parseNote,
         };
     }
 
     /// <summary>Masks the provider's credentials. Servers echo rejected credentials, and some also echo accepted credentials.</summary>
-    public ToolRunResult Mask(CredentialMask mask) =>
-        mask.IsEmpty
-            ? this
-            : this with
-            {
-                Error = Error is null ? null : mask.Apply(Error),
-                Content = Content == Structured ? mask.ApplyToJson(Content) : mask.Apply(Content),
-                Structured = Structured is null ? null : mask.ApplyToJson(Structured),
-                Blocks = [.. Blocks.Select(b => new ContentBlock { Json = mask.ApplyToJson(b.Json), Data = b.Data })],
-            };
+    public ToolRunResult Mask(CredentialMask mask)
+    {
+        if (mask.IsEmpty)
+        {
+            return this;
+        }
+
+        return this with
+        {
+            Error = Error is null ? null : mask.Apply(Error),
+            Content = Content == Structured ? mask.ApplyToJson(Content) : mask.Apply(Content),
+            Structured = Structured is null ? null : mask.ApplyToJson(Structured),
+            Blocks = [.. Blocks.Select(b => new ContentBlock { Json = mask.ApplyToJson(b.Json), Data = b.Data })],
+        };
+    }
 
     /// <summary>Converts the result to its wire format.</summary>
     /// <param name="duration">The duration of the run.</param>
@@ -161,7 +158,8 @@ internal sealed record ToolRunResult(bool Ok, string Content, string? Structured
             return run;
         }
 
-        var (remainingBytes, omitted) = (ToolLimits.MaxResultBytes, new List<string>());
+        var remainingBytes = ToolLimits.MaxResultBytes;
+        var omitted = new List<string>();
         var content = Truncation.ToBytes(run.Content, remainingBytes);
         remainingBytes -= Encoding.UTF8.GetByteCount(content);
         if (content.Length < run.Content.Length)

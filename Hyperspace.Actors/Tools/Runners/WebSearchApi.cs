@@ -45,10 +45,17 @@ internal static class WebSearchApi
         }
 
         // MediaWiki omits "query" when there are no results.
-        return root.ValueKind == JsonValueKind.Object && root.TryGetProperty("query", out var query) && query.TryGetProperty("pages", out var pages)
-                ? ToHits(pages.EnumerateArray().OrderBy(page => page.GetClampedInt32("index", int.MaxValue, int.MaxValue)), "fullurl", "")
-            : root.ValueKind == JsonValueKind.Object && root.TryGetProperty("batchcomplete", out _) ? []
-            : throw new InvalidDataException("the response has neither \"results\" nor \"query\".");
+        if (root.ValueKind == JsonValueKind.Object && root.TryGetProperty("query", out var query) && query.TryGetProperty("pages", out var pages))
+        {
+            return ToHits(pages.EnumerateArray().OrderBy(page => page.GetClampedInt32("index", int.MaxValue, int.MaxValue)), "fullurl", "");
+        }
+
+        if (root.ValueKind == JsonValueKind.Object && root.TryGetProperty("batchcomplete", out _))
+        {
+            return [];
+        }
+
+        throw new InvalidDataException("the response has neither \"results\" nor \"query\".");
     }
 
     private static IReadOnlyList<SearchHit> ToHits(IEnumerable<JsonElement> found, string url, string snippet) =>

@@ -120,12 +120,10 @@ internal sealed class AuthorizedPayment(HttpShop shop, VerifiedCharge charge, st
         var reply = await AskAsync<ChargeAccepted>(accept).ConfigureAwait(false);
         if (reply.Value is { } accepted)
         {
-            (RequestId, IsRetry, IsUsed, WasRefunded) = (
-                accepted.PaymentId,
-                accepted.IsDuplicate,
-                accepted.WasServed || accepted.WasRefunded,
-                accepted.WasRefunded
-            );
+            RequestId = accepted.PaymentId;
+            IsRetry = accepted.IsDuplicate;
+            IsUsed = accepted.WasServed || accepted.WasRefunded;
+            WasRefunded = accepted.WasRefunded;
         }
 
         return reply.Refusal;

@@ -67,7 +67,8 @@ internal sealed record BatchResponses(X402PaymentRequired Resource, BatchOffer O
         }
 
         var json = CreateSettlement(isSuccess: true, transfer?.TransactionHash);
-        (json["amount"], json["extra"]) = (transfer is null ? "" : Format(transfer.AmountMicro), extra);
+        json["amount"] = transfer is null ? "" : Format(transfer.AmountMicro);
+        json["extra"] = extra;
         return (X402Headers.Response, X402Headers.Write(json));
     }
 
@@ -75,7 +76,8 @@ internal sealed record BatchResponses(X402PaymentRequired Resource, BatchOffer O
     public (string, string) CreateFailure(string reason, string message)
     {
         var json = CreateSettlement(isSuccess: false, transactionHash: null);
-        (json["errorReason"], json["errorMessage"]) = (reason, message);
+        json["errorReason"] = reason;
+        json["errorMessage"] = message;
         return (X402Headers.Response, X402Headers.Write(json));
     }
 

@@ -42,7 +42,8 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
     public static async Task<SaleResponse?> TryServeAsync(HttpShop shop, SaleRequest request, ToolOrder order, ChargeRoute route, CancellationToken stop)
     {
         // To get a refund, a client sends two GET requests without parameters. The first must receive status 402, and the second carries the refund request.
-        var (json, isInvalid) = (request.FindBatchPayment(), order.Refusal?.Code == ErrorCodes.InvalidParams);
+        var json = request.FindBatchPayment();
+        var isInvalid = order.Refusal?.Code == ErrorCodes.InvalidParams;
         var payment = json is null ? null : BatchPayment.Read(json);
         if (
             isInvalid
@@ -94,16 +95,41 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
         // After a failed charge, the chain must be readable again before the tool does more unpaid work.
         var mustRead = _channel.Value is not { Open: true } || payment.Deposit is not null || CumulativeMicro > Channel.Deposit.MicroUnits;
-        _channel = mustRead || shop.Unpaid.GetValueOrDefault(_id).HasFailed ? await AdmitChannelAsync().ConfigureAwait(false) : _channel;
-        _rejection =
-            _channel.IsRefused ? RefuseChannel(_channel.Refusal)
-            : !Channel.Open ? Reject("channel_busy", "A refund or withdrawal of this channel is pending. Nothing was charged. Try again when it is complete.")
-            : CumulativeMicro != Channel.Spent.MicroUnits + payment.PriceMicro
-            || CumulativeMicro > Channel.Deposit.MicroUnits + (payment.Deposit?.AmountMicro ?? 0)
-                ? await CorrectAsync().ConfigureAwait(false)
-            : payment.Deposit is { } deposit ? await DepositAsync(deposit).ConfigureAwait(false)
-            : null;
+        if (mustRead || shop.Unpaid.GetValueOrDefault(_id).HasFailed)
+        {
+            _channel = await AdmitChannelAsync().ConfigureAwait(false);
+        }
+
+        _rejection = await CheckVoucherAsync().ConfigureAwait(false);
         return _rejection is null ? null : new Refusal(ErrorCodes.PaymentRequired, "The voucher was rejected.");
+    }
+
+    private async Task<SaleResponse?> CheckVoucherAsync()
+    {
+        if (_channel.IsRefused)
+        {
+            return RefuseChannel(_channel.Refusal);
+        }
+
+        if (!Channel.Open)
+        {
+            return Reject("channel_busy", "A refund or withdrawal of this channel is pending. Nothing was charged. Try again when it is complete.");
+        }
+
+        if (
+            CumulativeMicro != Channel.Spent.MicroUnits + payment.PriceMicro
+            || CumulativeMicro > Channel.Deposit.MicroUnits + (payment.Deposit?.AmountMicro ?? 0)
+        )
+        {
+            return await CorrectAsync().ConfigureAwait(false);
+        }
+
+        if (payment.Deposit is { } deposit)
+        {
+            return await DepositAsync(deposit).ConfigureAwait(false);
+        }
+
+        return null;
     }
 
     public override async ValueTask<Refusal?> SettleAsync(Amount total, PaidOutcome? result = null)
@@ -125,7 +151,8 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
                 ?? new(ErrorCodes.PeerUnreachable, $"The result was withheld because the voucher was not accepted. {PaidStreams.ToRefusal(reply)!.Message}");
         }
 
-        (Charged, _channel) = (total, Channel with { Spent = accepted.Spent });
+        Charged = total;
+        _channel = Channel with { Spent = accepted.Spent };
         shop.RecordSale(Account, total.MicroUnits);
         return null;
     }
@@ -186,10 +213,22 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
 
         var (state, unfunded) = await ReadEscrowAsync().ConfigureAwait(false);
         var tooSmall = $"The channel's deposit is below the minimum of {ToAmount(BatchLimits.MinDepositMicro)}. Nothing was charged.";
-        return unfunded is { } known ? known
-            : state!.Deposit < BatchLimits.MinDepositMicro ? new Refusal(ErrorCodes.ChannelRefused, $"{tooSmall} Add to it on chain, or use another salt.")
-            : !shop.Sponsored.TryAcquire(Account) ? new Refusal(ErrorCodes.RateLimited, DescribeLimit("pay with the exact scheme"))
-            : await ReadChannelAsync().ConfigureAwait(false);
+        if (unfunded is { } known)
+        {
+            return known;
+        }
+
+        if (state!.Deposit < BatchLimits.MinDepositMicro)
+        {
+            return new Refusal(ErrorCodes.ChannelRefused, $"{tooSmall} Add to it on chain, or use another salt.");
+        }
+
+        if (!shop.Sponsored.TryAcquire(Account))
+        {
+            return new Refusal(ErrorCodes.RateLimited, DescribeLimit("pay with the exact scheme"));
+        }
+
+        return await ReadChannelAsync().ConfigureAwait(false);
     }
 
     /// <summary>Reads the channel's current state from the chain. A channel without funds is not opened.</summary>
@@ -249,7 +288,8 @@ internal sealed class BatchVoucherPayment(HttpShop shop, BatchPayment payment, B
         }
 
         // The chain's state decides, so a pending deposit that has arrived in the meantime counts.
-        (_channel, _deposit) = (await ReadChannelAsync().ConfigureAwait(false), new BatchTransfer(deposit.AmountMicro, result.TransactionHash));
+        _channel = await ReadChannelAsync().ConfigureAwait(false);
+        _deposit = new BatchTransfer(deposit.AmountMicro, result.TransactionHash);
         if (_channel.Value is { Open: true } && Channel.Deposit.MicroUnits >= total)
         {
             return null;

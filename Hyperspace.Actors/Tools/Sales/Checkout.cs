@@ -51,7 +51,8 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
         if (route is not null)
         {
             // A client takes the first option that it supports. upto is last, because only that scheme needs an approval on chain.
-            var (charge, settlers) = (shop.Charges.CreateChallenge(route, problem.X402Error ?? problem.Detail), shop.Upto.GetAsync(route.Price.Currency));
+            var charge = shop.Charges.CreateChallenge(route, problem.X402Error ?? problem.Detail);
+            var settlers = shop.Upto.GetAsync(route.Price.Currency);
             var batch = route.IsMetered ? [] : await shop.ListBatchOffersAsync(route.Price).ConfigureAwait(false);
             var upto = (await settlers.ConfigureAwait(false)).Select(offer => shop.Charges.CreateUptoOffer(route, offer.Chain, offer.Settler));
             if (charge.X402 with { OtherAccepts = [.. batch, .. upto] } is not { Accepts: [], OtherAccepts: [] } and var x402)
@@ -60,11 +61,19 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
             }
         }
 
-        return mpp.Count > 0 ? SaleResponses.PaymentRequired(problem, mpp, null)
-            : route is null ? SaleResponses.Refused(new(ErrorCodes.InvalidParams, "The request body is empty. Send the request as JSON."))
-            : SaleResponses.Refused(
-                new(ErrorCodes.PeerUnreachable, "This peer cannot accept x402 upto or MPP sessions now. Retry later, or call it from a peer.")
-            );
+        if (mpp.Count > 0)
+        {
+            return SaleResponses.PaymentRequired(problem, mpp, null);
+        }
+
+        if (route is null)
+        {
+            return SaleResponses.Refused(new(ErrorCodes.InvalidParams, "The request body is empty. Send the request as JSON."));
+        }
+
+        return SaleResponses.Refused(
+            new(ErrorCodes.PeerUnreachable, "This peer cannot accept x402 upto or MPP sessions now. Retry later, or call it from a peer.")
+        );
     }
 
     /// <summary>Applies a session's credential to its channel. Returns the payment of the requested stream, or else a receipt or a rejection.</summary>
@@ -123,7 +132,8 @@ internal sealed class Checkout(HttpShop shop, SaleRequest request, ChargeRoute? 
     /// </summary>
     public MppReceipt CreateReceipt((ulong AcceptedMicro, ulong SpentMicro) channel, long? tokens)
     {
-        var (accepted, spent) = (new Amount(channel.AcceptedMicro, session!.UnitPrice.Currency), new Amount(channel.SpentMicro, session.UnitPrice.Currency));
+        var accepted = new Amount(channel.AcceptedMicro, session!.UnitPrice.Currency);
+        var spent = new Amount(channel.SpentMicro, session.UnitPrice.Currency);
         return StreamEvents.CreateReceipt(_credential, session.IsPricedPerRequest ? spent : accepted, spent, tokens, shop.Time.GetUtcNow());
     }
 

@@ -55,7 +55,8 @@ internal sealed class HttpShop(
     /// <summary>Creates the payment methods of a process.</summary>
     public static HttpShop Create(Seller seller, PayOptions pay, IDependencyResolver resolver, ILoggingAdapter log)
     {
-        var (wallet, key) = (seller.Peer.Identity.Wallet.Address, ChallengeKey.LoadOrCreate(seller.Peer.Options.DataDirectory));
+        var wallet = seller.Peer.Identity.Wallet.Address;
+        var key = ChallengeKey.LoadOrCreate(seller.Peer.Options.DataDirectory);
         return new(seller, pay, resolver.GetService<IChains>(), resolver.GetService<IEvmNodes>(), Escrows.Get(resolver), wallet, key, log);
     }
 

@@ -39,12 +39,16 @@ internal static class MeteredCall
     )
     {
         using var stop = new TimedCancellation(UptoLimits.MaxDuration, time, cancellationToken);
-        var (tokens, bytes, isTruncated, error) = (new List<string>(), 0, false, (string?)null);
+        var tokens = new List<string>();
+        var bytes = 0;
+        var isTruncated = false;
+        string? error = null;
         try
         {
             await foreach (var token in run(stop.Token).ConfigureAwait(false))
             {
-                (error, bytes) = (token.Error, bytes + Encoding.UTF8.GetByteCount(token.Text));
+                error = token.Error;
+                bytes = bytes + Encoding.UTF8.GetByteCount(token.Text);
                 isTruncated = error is null && (tokens.Count == GetMaxTokens(tool) || bytes > MaxTextBytes);
                 if (isTruncated || error is not null)
                 {
@@ -59,10 +63,11 @@ internal static class MeteredCall
             isTruncated = true;
         }
 
-        error ??=
-            tokens.Count > 0
-                ? null
-                : ErrorText.Format(stop.Token.IsCancellationRequested ? ErrorCodes.Timeout : ErrorCodes.ToolFailed, "The tool returned no tokens.");
+        if (tokens.Count == 0)
+        {
+            error ??= ErrorText.Format(stop.Token.IsCancellationRequested ? ErrorCodes.Timeout : ErrorCodes.ToolFailed, "The tool returned no tokens.");
+        }
+
         var usage = new JsonObject
         {
             ["tokens"] = new JsonArray([.. tokens.Where(_ => error is null).Select(token => (JsonNode)token)]),

@@ -125,9 +125,17 @@ internal sealed class PeerPayment(Seller seller, ToolOrder order, ToolInvocation
         }
 
         // After a timeout, the payer learns of the refund from channel.status.
-        return !reply.IsRefused ? WithRefund(call.Outcome, reply.Value.Record)
-            : reply.Refusal.Code == ErrorCodes.Timeout ? call.Outcome
-            : call.NotRefunded(reply.Refusal.Message);
+        if (!reply.IsRefused)
+        {
+            return WithRefund(call.Outcome, reply.Value.Record);
+        }
+
+        if (reply.Refusal.Code == ErrorCodes.Timeout)
+        {
+            return call.Outcome;
+        }
+
+        return call.NotRefunded(reply.Refusal.Message);
     }
 
     public override async ValueTask<Reply<ToolOutcome>> ReplayAsync(ToolOutcome? stored)

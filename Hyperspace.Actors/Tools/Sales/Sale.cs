@@ -61,14 +61,18 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     /// <summary>Checks the call, accepts its payment, and starts or joins the run. Returns a refusal, or null.</summary>
     public async ValueTask<Refusal?> StartAsync(CancellationToken cancellationToken)
     {
-        if ((seller.CheckResponses(payment.Account) ?? (seller.Results.Find(Key, _fingerprint).IsConflict ? Conflict : null)) is { } rejected)
+        if (seller.CheckResponses(payment.Account) is { } rejected)
         {
             return rejected;
         }
 
+        if (seller.Results.Find(Key, _fingerprint).IsConflict)
+        {
+            return Conflict;
+        }
+
         var isKnown = seller.HasCall(Key);
-        var slot =
-            IsPaid || order.RunsToEnd ? (IsPaid ? seller.PaidRuns : seller.FreeRuns).TryEnter(payment.Account, seller.IsStranger(payment.Account)) : null;
+        var slot = TryTakeSlot();
         try
         {
             var refusal = isKnown ? order.Refusal : await ValidateAsync(hasSlot: slot is not null, cancellationToken).ConfigureAwait(false);
@@ -83,12 +87,14 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             }
 
             // The run starts before anything is sent, so that a broken connection cannot leave a payment without a run.
-            var (held, isDetached) = (slot, IsPaid || isKnown || slot is not null);
+            var held = slot;
+            var isDetached = IsPaid || isKnown || slot is not null;
             _result = new(() => CompleteAsync(refusal, held, isDetached ? null : cancellationToken));
             var running = isDetached ? seller.Running.GetOrAdd(Key, this) : this;
             if (running == this)
             {
-                (slot, _) = (null, Result);
+                slot = null;
+                _ = Result;
                 return null;
             }
 
@@ -102,6 +108,17 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         {
             slot?.Dispose();
         }
+    }
+
+    private IDisposable? TryTakeSlot()
+    {
+        if (!IsPaid && !order.RunsToEnd)
+        {
+            return null;
+        }
+
+        var runs = IsPaid ? seller.PaidRuns : seller.FreeRuns;
+        return runs.TryEnter(payment.Account, seller.IsStranger(payment.Account));
     }
 
     /// <summary>Runs a streaming tool whose payment is accepted, and meters its tokens.</summary>
@@ -127,7 +144,14 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
 
         var refusal = await seller.PrepareAsync(order, payment.Account, cancellationToken).ConfigureAwait(false);
-        refusal ??= IsPaid ? (hasSlot ? null : Full) : await seller.Quotas.AdmitFreeCallAsync(payment.Account).ConfigureAwait(false);
+        if (!IsPaid)
+        {
+            refusal ??= await seller.Quotas.AdmitFreeCallAsync(payment.Account).ConfigureAwait(false);
+        }
+        else if (!hasSlot)
+        {
+            refusal ??= Full;
+        }
 
         // An HTTP client must not mistake the tool's state for an error in its request.
         return refusal is not null && order.Caller is null ? refusal with { Code = ErrorCodes.PeerUnreachable } : refusal;
@@ -152,7 +176,8 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             running._canceled.TrySetResult();
         }
 
-        (_result, running.OnProgress) = (running._result, OnProgress ?? running.OnProgress);
+        _result = running._result;
+        running.OnProgress = OnProgress ?? running.OnProgress;
         return null;
     }
 
@@ -166,29 +191,31 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
             var (stored, isConflict) = payment.IsRetry
                 ? await seller.Results.FindPaidAsync(Key, _fingerprint).ConfigureAwait(false)
                 : seller.Results.Find(Key, _fingerprint);
-            if (isConflict || stored is not null || payment.IsUsed)
+            if (isConflict)
             {
-                return isConflict ? Conflict : await payment.ReplayAsync(stored).ConfigureAwait(false);
+                return Conflict;
             }
 
-            var outcome =
-                order.Cancels ? ToolRunResult.Canceled.ToOutcome(default)
-                : refusal is not null ? Fail(refusal.Code, refusal.Message)
-                : await ExecuteAsync(caller).ConfigureAwait(false);
-            var cost = order.Tool is { Definition.Streams: true } ? MeteredCall.GetCost(Tool.Definition, outcome) : payment.Authorized;
-            if (!outcome.Ok && seller.Peer.Options.RefundsFailedCalls)
+            if (stored is not null || payment.IsUsed)
             {
-                outcome = await payment.RefundAsync(new FailedCall(outcome, cost, order.Cancels || _canceled.Task.IsCompleted, Store)).ConfigureAwait(false);
+                return await payment.ReplayAsync(stored).ConfigureAwait(false);
             }
 
-            var unpaid = outcome.Refund.IsEmpty ? await payment.SettleAsync(cost, Store(outcome)).ConfigureAwait(false) : null;
-            if (unpaid is null && payment.IsFinal(outcome) && (outcome.Ok || caller is not { IsCancellationRequested: true }))
+            ToolOutcome outcome;
+            if (order.Cancels)
             {
-                seller.Results.Add(Key, _fingerprint, outcome, IsPaid);
+                outcome = ToolRunResult.Canceled.ToOutcome(default);
+            }
+            else if (refusal is not null)
+            {
+                outcome = Fail(refusal.Code, refusal.Message);
+            }
+            else
+            {
+                outcome = await ExecuteAsync(caller).ConfigureAwait(false);
             }
 
-            seller.Report(order.Name, order.Parameters, payment, TimeSpan.FromMicroseconds(outcome.DurationUs), outcome.Ok ? null : outcome.Error);
-            return unpaid is null ? outcome : unpaid;
+            return await SettleAsync(outcome, caller).ConfigureAwait(false);
         }
         catch (DbException)
         {
@@ -201,19 +228,39 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
         }
     }
 
+    /// <summary>Charges or refunds a finished run, and stores its outcome for retries.</summary>
+    private async ValueTask<Reply<ToolOutcome>> SettleAsync(ToolOutcome outcome, CancellationToken? caller)
+    {
+        var cost = order.Tool is { Definition.Streams: true } ? MeteredCall.GetCost(Tool.Definition, outcome) : payment.Authorized;
+        if (!outcome.Ok && seller.Peer.Options.RefundsFailedCalls)
+        {
+            outcome = await payment.RefundAsync(new FailedCall(outcome, cost, order.Cancels || _canceled.Task.IsCompleted, Store)).ConfigureAwait(false);
+        }
+
+        var unpaid = outcome.Refund.IsEmpty ? await payment.SettleAsync(cost, Store(outcome)).ConfigureAwait(false) : null;
+        if (unpaid is null && payment.IsFinal(outcome) && (outcome.Ok || caller is not { IsCancellationRequested: true }))
+        {
+            seller.Results.Add(Key, _fingerprint, outcome, IsPaid);
+        }
+
+        seller.Report(order.Name, order.Parameters, payment, TimeSpan.FromMicroseconds(outcome.DurationUs), outcome.Ok ? null : outcome.Error);
+        return unpaid is null ? outcome : unpaid;
+    }
+
     private PaidOutcome? Store(ToolOutcome outcome) => IsPaid && payment.IsFinal(outcome) ? ToolResultCache.ToPaidOutcome(Key, _fingerprint, outcome) : null;
 
     private async Task<ToolOutcome> ExecuteAsync(CancellationToken? caller)
     {
         var maxDuration = payment.GetTimeLeft(seller.GetMaxDuration(order));
         using var limit = caller is null ? new CancellationTokenSource(maxDuration, Time) : null;
+        var stop = caller ?? limit!.Token;
 
         // The entry point has already decided whether to trace this call.
-        var (started, activity) = (Time.GetTimestamp(), Activity.Current is null ? null : PeerTelemetry.StartTool(order.Name));
+        var started = Time.GetTimestamp();
+        var activity = Activity.Current is null ? null : PeerTelemetry.StartTool(order.Name);
         ToolRunResult run;
         try
         {
-            var stop = caller ?? limit!.Token;
             var running = Tool.Definition.Streams ? MeteredCall.RunAsync(Tool.Definition, ReadTokensAsync, Time, stop) : CallAsync(stop);
             if (limit is not null && await Task.WhenAny(running, _canceled.Task).ConfigureAwait(false) != running)
             {
@@ -222,7 +269,7 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
 
             run = await running.ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when ((caller ?? limit!.Token).IsCancellationRequested)
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             var when = maxDuration < seller.GetMaxDuration(order) ? "before its payment expired" : $"within {maxDuration.TotalMinutes:0} minutes";
             run =
@@ -254,7 +301,8 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     private async IAsyncEnumerable<ToolToken> ReadTokensAsync([EnumeratorCancellation] CancellationToken stop)
     {
         using var turn = await seller.EnterBackendAsync(Tool.Provider, payment.Account, stop).ConfigureAwait(false);
-        var (runner, call) = (seller.Catalog.Runners.GetRunner(Tool.Provider), new PricedCall(Key, ToolPrice.From(Tool.Definition)));
+        var runner = seller.Catalog.Runners.GetRunner(Tool.Provider);
+        var call = new PricedCall(Key, ToolPrice.From(Tool.Definition));
         await foreach (var token in runner.StreamAsync(Tool.Definition, Tool.Provider.Configuration, Parameters, call, stop).ConfigureAwait(false))
         {
             yield return token;
@@ -266,7 +314,8 @@ internal sealed class Sale(Seller seller, ToolOrder order, Payment payment)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var queue = Channel.CreateBounded<string>(ToolLimits.MaxBufferedTokens);
-        var (pump, total) = (PumpAsync(), 0L);
+        var pump = PumpAsync();
+        var total = 0L;
         try
         {
             while (await queue.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))

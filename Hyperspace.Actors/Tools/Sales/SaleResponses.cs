@@ -22,7 +22,8 @@ internal static class SaleResponses
     /// <summary>Creates a response that asks for a payment with MPP challenges, x402 options, or both.</summary>
     public static SaleResponse PaymentRequired(PaymentProblem problem, IEnumerable<string> mpp, X402PaymentRequired? x402)
     {
-        var (body, headers) = (problem.ToJson(), mpp.Select(header => ("WWW-Authenticate", header)).Prepend(NoStore).ToList());
+        var body = problem.ToJson();
+        var headers = mpp.Select(header => ("WWW-Authenticate", header)).Prepend(NoStore).ToList();
         if (x402 is not null)
         {
             X402Version1.AddTo(body, x402);
@@ -45,7 +46,8 @@ internal static class SaleResponses
             _ => (503, "Service Unavailable"),
         };
         var json = new PaymentProblem("", title, status, refusal.Message).ToJson();
-        (json["type"], json["code"]) = ("about:blank", refusal.Code);
+        json["type"] = "about:blank";
+        json["code"] = refusal.Code;
         return new(status, status is 429 or 503 ? [NoStore, ("Retry-After", "10")] : [NoStore], PaymentProblem.ContentType, Bytes(json)) { Refusal = refusal };
     }
 
@@ -70,10 +72,15 @@ internal static class SaleResponses
         );
 
     /// <summary>Creates the response for a call that ran. The status is 200 if the call was charged.</summary>
-    public static SaleResponse Result(ToolOutcome outcome, params IEnumerable<(string, string)> receipt) =>
-        outcome.Refund.IsEmpty
-            ? new(200, [("Cache-Control", "private"), .. receipt], Json, SerializeBody(outcome))
-            : new(ErrorText.HasCode(outcome.Error, ErrorCodes.Timeout) ? 504 : 502, [NoStore, .. receipt], Json, SerializeBody(outcome));
+    public static SaleResponse Result(ToolOutcome outcome, params IEnumerable<(string, string)> receipt)
+    {
+        if (outcome.Refund.IsEmpty)
+        {
+            return new(200, [("Cache-Control", "private"), .. receipt], Json, SerializeBody(outcome));
+        }
+
+        return new(ErrorText.HasCode(outcome.Error, ErrorCodes.Timeout) ? 504 : 502, [NoStore, .. receipt], Json, SerializeBody(outcome));
+    }
 
     /// <summary>Creates the response to a session credential that requests no content.</summary>
     public static SaleResponse Receipt(MppReceipt receipt) => Receipt((MppReceipt.Header, receipt.ToHeader()), receipt.ToJson());

@@ -65,10 +65,8 @@ internal sealed class Seller(
     /// <summary>Creates the seller of a process.</summary>
     public static Seller Create(ActorSystem system, IDependencyResolver resolver, ProviderServices peer, ToolCatalog catalog)
     {
-        var (results, log) = (
-            new ToolResultCache(PaidOutcomes.For(system)),
-            new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time)
-        );
+        var results = new ToolResultCache(PaidOutcomes.For(system));
+        var log = new CallLog(resolver.GetService<ILoggerFactory>().CreateLogger<CallLog>(), peer.Time);
         return new(peer, catalog, PaidStreams.For(system), results, system.Report, log, resolver.GetService<DailyQuotas>())
         {
             ProcessId = PeerCluster.GetProcessId(system),

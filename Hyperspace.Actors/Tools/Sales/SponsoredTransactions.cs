@@ -26,7 +26,8 @@ internal sealed class SponsoredTransactions(TimeProvider time)
                 return false;
             }
 
-            (_payers[payer], _total) = (used, _total + Cost);
+            _payers[payer] = used;
+            _total = _total + Cost;
             return true;
         }
     }
@@ -49,7 +50,8 @@ internal sealed class SponsoredTransactions(TimeProvider time)
     {
         if (time.GetUtcNow().UtcDateTime.Date is var today && today != _day)
         {
-            (_day, _total) = (today, 0);
+            _day = today;
+            _total = 0;
             _payers.Clear();
         }
     }

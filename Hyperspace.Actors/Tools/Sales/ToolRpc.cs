@@ -63,7 +63,8 @@ internal sealed class ToolRpc(Seller seller)
     /// <summary>Serves <c>tool.invoke</c>.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> InvokeAsync(RpcCall call, [EnumeratorCancellation] CancellationToken stop)
     {
-        var (request, caller) = (Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId), call.Caller);
+        var request = Parse(call.Payload, ToolInvocation.Parser, r => r.RequestId);
+        var caller = call.Caller;
         using var scope = await seller.TryBeginAsync(stop).ConfigureAwait(false);
         var order = WithAgreedPrice(
             await seller.FindAsync(request.Tool, request.Params, streams: false, caller, stop).ConfigureAwait(false),
@@ -75,15 +76,22 @@ internal sealed class ToolRpc(Seller seller)
             KeepsChargedRun = request.KeepIfCharged,
             RequiresCompleteResult = request.CompleteOnly,
         };
-        if (!order.Price.IsZero && request.Voucher is null && seller.HasFreeCall(new(caller.ToString(), request.RequestId), order.Fingerprint))
+        var lacksVoucher = !order.Price.IsZero && request.Voucher is null;
+        if (lacksVoucher && seller.HasFreeCall(new(caller.ToString(), request.RequestId), order.Fingerprint))
         {
             // The tool was free when this call ran. A challenge would make the buyer run it again.
             order = order with { Tool = null, Refusal = new(ErrorCodes.AlreadyServed, "The call's result is no longer stored. Make a new call.") };
         }
 
-        if (scope is null || (!order.Price.IsZero && request.Voucher is null))
+        if (scope is null)
         {
-            yield return scope is null ? Refuse(Seller.ShuttingDown) : new ToolInvocationFrame { PaymentRequired = CreateChallenge(order.Price) }.ToByteArray();
+            yield return Refuse(Seller.ShuttingDown);
+            yield break;
+        }
+
+        if (lacksVoucher && !order.Price.IsZero)
+        {
+            yield return new ToolInvocationFrame { PaymentRequired = CreateChallenge(order.Price) }.ToByteArray();
             yield break;
         }
 
@@ -141,7 +149,8 @@ internal sealed class ToolRpc(Seller seller)
 
         var maxPricedTokens = (long)(Amount.MaxMicroUnits / Math.Max(1, tool!.Price.MicroUnits));
         stream.MaxRefundMicro = tool.GetCost(Math.Min(ChannelLimits.MaxRefundedTokens, maxPricedTokens)).MicroUnits;
-        var (started, total) = (seller.Peer.Time.GetTimestamp(), 0UL);
+        var started = seller.Peer.Time.GetTimestamp();
+        var total = 0UL;
         await foreach (var next in new Sale(seller, order, stream).StreamAsync(stop).ConfigureAwait(false))
         {
             var frame = new ToolStreamFrame();

@@ -9,6 +9,7 @@ using Hyperspace.Actors.Micropayments.Metering;
 using Hyperspace.Actors.Micropayments.Sessions;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Tools;
 
 namespace Hyperspace.Actors.Tools.Sales;
 
@@ -37,10 +38,15 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
             : Encoding.UTF8.GetString(request.Body.Span);
         var order = await seller.FindAsync(request.Tool, parameters, tool?.Streams == true, caller: null, cancellationToken).ConfigureAwait(false);
         tool = order.Tool?.Definition ?? tool;
-        if (scope is null || tool is null || tool.Price.IsZero || !shop.Charges.Accepts(tool.Price.Currency))
+        if (scope is null)
+        {
+            return SaleResponses.Refused(Seller.ShuttingDown);
+        }
+
+        if (tool is null || tool.Price.IsZero || !shop.Charges.Accepts(tool.Price.Currency))
         {
             var unsold = new Refusal(ErrorCodes.ToolNotFound, $"'{request.Tool}' is not sold over HTTP. Call it from a Hyperspace peer instead.");
-            return SaleResponses.Refused(scope is null ? Seller.ShuttingDown : order.Refusal ?? unsold);
+            return SaleResponses.Refused(order.Refusal ?? unsold);
         }
 
         if (
@@ -52,6 +58,19 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
             return SaleResponses.Refused(new(ErrorCodes.InvalidParams, $"Invalid Idempotency-Key: {expected}."));
         }
 
+        return await CheckOutAsync(shop, request, order, tool, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Serves an order with the payment scheme that the request uses: a session, a batch voucher or a single charge.</summary>
+    private async Task<SaleResponse> CheckOutAsync(
+        HttpShop shop,
+        SaleRequest request,
+        ToolOrder order,
+        ToolDefinition tool,
+        CancellationToken cancellationToken
+    )
+    {
+        var seller = shop.Seller;
         var digest = request.Body.IsEmpty ? null : $"sha-256=:{Convert.ToBase64String(SHA256.HashData(request.Body.Span))}:";
         var route = new ChargeRoute(request.Path, tool.Streams ? MeteredCall.GetMaxCost(tool) : tool.Price, tool.Description, digest)
         {
@@ -71,12 +90,17 @@ public sealed class ToolSales(IHttpTrafficLog? traffic = null)
                 };
         }
 
-        return (tool.Streams ? null : await BatchVoucherPayment.TryServeAsync(shop, request, order, route, cancellationToken).ConfigureAwait(false))
-            ?? (
-                order.Refusal is { } refusal
-                    ? SaleResponses.Refused(refusal)
-                    : await SellAsync(seller, order, checkout, request.Key, cancellationToken).ConfigureAwait(false)
-            );
+        if (!tool.Streams && await BatchVoucherPayment.TryServeAsync(shop, request, order, route, cancellationToken).ConfigureAwait(false) is { } served)
+        {
+            return served;
+        }
+
+        if (order.Refusal is { } refusal)
+        {
+            return SaleResponses.Refused(refusal);
+        }
+
+        return await SellAsync(seller, order, checkout, request.Key, cancellationToken).ConfigureAwait(false);
     }
 
     private static async Task<SaleResponse> SellAsync(Seller seller, ToolOrder order, Checkout checkout, string? key, CancellationToken cancellationToken)

@@ -214,9 +214,17 @@ public sealed class JsonSchema
 
         if (!reference.StartsWith("#/", StringComparison.Ordinal))
         {
-            return reference.Length == 1 ? _root
-                : _anchors.TryGetValue(reference[1..], out var anchored) ? anchored
-                : null;
+            if (reference.Length == 1)
+            {
+                return _root;
+            }
+
+            if (_anchors.TryGetValue(reference[1..], out var anchored))
+            {
+                return anchored;
+            }
+
+            return null;
         }
 
         var target = _root;

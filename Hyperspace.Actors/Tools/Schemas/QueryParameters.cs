@@ -22,22 +22,40 @@ internal static class QueryParameters
         {
             var propertySchemas = schema is null ? [] : GetPropertySchemas(schema, schema.Root, name, 0).ToList();
             var types = CollectTypes(schema, propertySchemas);
-            parameters[name] =
-                types.Contains("array") && !(types.Contains("string") && values.Count == 1)
-                    ? new JsonArray([
-                        .. values.Select(value => ConvertValue(value, CollectTypes(schema, propertySchemas.SelectMany(w => GetItemSchemas(schema!, w, 0))))),
-                    ])
-                    : ConvertValue(values.Count > 0 ? values[^1] : "", types);
+            if (types.Contains("array") && !(types.Contains("string") && values.Count == 1))
+            {
+                parameters[name] = new JsonArray([
+                    .. values.Select(value => ConvertValue(value, CollectTypes(schema, propertySchemas.SelectMany(w => GetItemSchemas(schema!, w, 0))))),
+                ]);
+            }
+            else
+            {
+                parameters[name] = ConvertValue(values.Count > 0 ? values[^1] : "", types);
+            }
         }
 
         return parameters.ToJsonString();
     }
 
-    private static JsonNode ConvertValue(string text, HashSet<string> types) =>
-        types.Contains("string") ? text
-        : types.Contains("boolean") && text is "true" or "false" ? text == "true"
-        : (types.Contains("number") || types.Contains("integer")) && ParseNumber(text) is { } number ? number
-        : text;
+    private static JsonNode ConvertValue(string text, HashSet<string> types)
+    {
+        if (types.Contains("string"))
+        {
+            return text;
+        }
+
+        if (types.Contains("boolean") && text is "true" or "false")
+        {
+            return text == "true";
+        }
+
+        if ((types.Contains("number") || types.Contains("integer")) && ParseNumber(text) is { } number)
+        {
+            return number;
+        }
+
+        return text;
+    }
 
     private static JsonNode? ParseNumber(string text)
     {

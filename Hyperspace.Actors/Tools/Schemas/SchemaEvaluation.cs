@@ -30,11 +30,20 @@ internal sealed partial class SchemaEvaluation(JsonSchema schema)
 
     private SubschemaResult Evaluate(JsonElement node, JsonElement value, string path)
     {
-        var (errors, indeterminateBefore) = (new List<SchemaError>(), _indeterminateCount);
+        var errors = new List<SchemaError>();
+        var indeterminateBefore = _indeterminateCount;
         Check(node, value, path, errors);
-        return errors.Count > 0 ? SubschemaResult.Invalid
-            : _indeterminateCount > indeterminateBefore ? SubschemaResult.Indeterminate
-            : SubschemaResult.Valid;
+        if (errors.Count > 0)
+        {
+            return SubschemaResult.Invalid;
+        }
+
+        if (_indeterminateCount > indeterminateBefore)
+        {
+            return SubschemaResult.Indeterminate;
+        }
+
+        return SubschemaResult.Valid;
     }
 
     private void Check(JsonElement node, JsonElement value, string path, List<SchemaError> errors)

@@ -26,7 +26,8 @@ internal sealed class McpLoginStore
     /// <param name="database">The database that stores the file, or null.</param>
     public McpLoginStore(string dataDirectory, Action<string> warn, DatabaseOptions? database = null)
     {
-        (_files, _warn) = (new SmallFiles(dataDirectory, database), warn);
+        _files = new SmallFiles(dataDirectory, database);
+        _warn = warn;
         Logins = Load();
     }
 

@@ -119,7 +119,8 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
             { IsTrusted: true } => CreateFolder($"{key}.{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(buyer.Id)), 0, 16)}"),
             _ => null,
         };
-        var (home, current) = (Resolve(Home), start.WorkingDirectory.Length > 0 ? Resolve(start.WorkingDirectory) : Environment.CurrentDirectory);
+        var home = Resolve(Home);
+        var current = start.WorkingDirectory.Length > 0 ? Resolve(start.WorkingDirectory) : Environment.CurrentDirectory;
         var mounts = GetMounts(start, settings, privateHome, certificates);
         AddPackageCaches(start, mounts, key, isOwner: buyer is null, isInstaller);
         if (privateHome is not null)
@@ -175,7 +176,8 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
                 continue;
             }
 
-            var (source, original) = (CreateCache(key, cache), Path.Combine(OwnersCaches, Path.GetFileName(cache)));
+            var source = CreateCache(key, cache);
+            var original = Path.Combine(OwnersCaches, Path.GetFileName(cache));
             if (cache.EndsWith(NpxPackages, StringComparison.Ordinal) ? isInstaller : isOwner)
             {
                 mounts.Add(new Mount(cache, source, Access.Write));
@@ -216,16 +218,23 @@ internal sealed class McpSandbox(string dataDirectory, string? homeDirectory = n
 
         // A server that can write above the data directory could rename a folder in between, and so move the directory out of hiding.
         var real = Resolve(path);
-        return FilePaths.IsInside(Data, real) || (access == Access.Write && FilePaths.IsInside(real, Data))
-                ? $"Cannot grant access to '{path}' because it overlaps the peer's data directory. Grant another folder."
-            : FilePaths.IsInside(real, Resolve(Home))
-                ? $"Cannot grant access to '{path}' because it contains the home directory and its secrets. Grant the folders that the server needs."
-            : null;
+        if (FilePaths.IsInside(Data, real) || (access == Access.Write && FilePaths.IsInside(real, Data)))
+        {
+            return $"Cannot grant access to '{path}' because it overlaps the peer's data directory. Grant another folder.";
+        }
+
+        if (FilePaths.IsInside(real, Resolve(Home)))
+        {
+            return $"Cannot grant access to '{path}' because it contains the home directory and its secrets. Grant the folders that the server needs.";
+        }
+
+        return null;
     }
 
     private List<Mount> GetMounts(ProcessStartInfo start, SandboxSettings settings, string? privateHome, IEnumerable<string> certificates)
     {
-        var (data, home) = (Data, Resolve(Home));
+        var data = Data;
+        var home = Resolve(Home);
         string[] tooBroad = [data, home, Resolve(Path.GetTempPath()), Temp];
         List<string> writable = [Path.Combine(data, HomesFolder), .. settings.AllowWrite.Select(Resolve)];
         var program = ProgramFiles

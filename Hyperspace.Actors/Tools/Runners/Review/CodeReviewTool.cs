@@ -132,7 +132,8 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
 
     private static async Task<FileSelection> ReadFilesAsync(ToolFolders allowedFolders, string path, CancellationToken cancellationToken)
     {
-        var (selection, skipped) = (new List<ReviewedFile>(), new List<string>());
+        var selection = new List<ReviewedFile>();
+        var skipped = new List<string>();
         foreach (var file in (IEnumerable<string>)(File.Exists(path) ? [path] : allowedFolders.EnumerateFiles(path).Order(StringComparer.Ordinal)))
         {
             var extension = Path.GetExtension(file);
@@ -232,13 +233,16 @@ internal sealed class CodeReviewTool(ToolFolders files, FetchPageTool pages) : I
                 .SelectMany(review => review.Files.Select(file => $"{file.Name} ({review.Linter.Name}: {review.Error})")),
         ];
         var done = reviews.Where(review => review.Error is null).ToList();
-        return done.Count > 0
-            ? ReviewReport.Create(done, skipped)
-            : ToolRunResult.Failure(
-                ErrorCodes.ToolFailed,
-                $"No files were reviewed{(skipped.Count > 0 ? $": {string.Join("; ", skipped.Take(MaxListedSkips))}" : "")}. "
-                    + $"Supported linters, if installed: {string.Join(", ", Linter.All.Select(linter => linter.Name))}."
-            );
+        if (done.Count > 0)
+        {
+            return ReviewReport.Create(done, skipped);
+        }
+
+        return ToolRunResult.Failure(
+            ErrorCodes.ToolFailed,
+            $"No files were reviewed{(skipped.Count > 0 ? $": {string.Join("; ", skipped.Take(MaxListedSkips))}" : "")}. "
+                + $"Supported linters, if installed: {string.Join(", ", Linter.All.Select(linter => linter.Name))}."
+        );
     }
 
     private static string DescribeMissingLinter(string extension) =>

@@ -43,12 +43,11 @@ internal sealed partial record Linter(
         from line in output.Split('\n')
         let match = FindingPattern().Match(line)
         where match.Success
+        let defaultSeverity = match.Groups["message"].Value.Contains("syntax", StringComparison.OrdinalIgnoreCase) ? "error" : "warning"
         select new LintFinding(
             ParseNumber(match.Groups["file"].Value),
             ParseNumber(match.Groups["line"].Value),
-            match.Groups["severity"].Value is { Length: > 0 } severity ? severity
-                : match.Groups["message"].Value.Contains("syntax", StringComparison.OrdinalIgnoreCase) ? "error"
-                : "warning",
+            match.Groups["severity"].Value is { Length: > 0 } severity ? severity : defaultSeverity,
             match.Groups["message"].Value.Trim()
         );
 

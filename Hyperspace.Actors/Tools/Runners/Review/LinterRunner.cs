@@ -14,10 +14,23 @@ namespace Hyperspace.Actors.Tools.Runners.Review;
 internal sealed record ReviewedFile(string Name, string Text, IReadOnlyCollection<int>? Lines)
 {
     /// <summary>The file extension that identifies the language. A shell script without an extension is detected by its shebang.</summary>
-    public string Extension =>
-        Path.GetExtension(Name) is { Length: > 0 } extension ? extension.ToLowerInvariant()
-        : Text.StartsWith("#!", StringComparison.Ordinal) && Text.Split('\n')[0].TrimEnd().EndsWith("sh", StringComparison.Ordinal) ? ".sh"
-        : "";
+    public string Extension
+    {
+        get
+        {
+            if (Path.GetExtension(Name) is { Length: > 0 } extension)
+            {
+                return extension.ToLowerInvariant();
+            }
+
+            if (Text.StartsWith("#!", StringComparison.Ordinal) && Text.Split('\n')[0].TrimEnd().EndsWith("sh", StringComparison.Ordinal))
+            {
+                return ".sh";
+            }
+
+            return "";
+        }
+    }
 }
 
 /// <summary>

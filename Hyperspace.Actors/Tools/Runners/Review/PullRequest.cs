@@ -9,11 +9,12 @@ internal sealed record PullRequest(Uri Repository, int Number)
 {
     /// <summary>The URL of the diff. Hosts other than GitHub and GitLab are assumed to run Gitea or Forgejo.</summary>
     public Uri DiffUrl =>
-        BuildUrl(
-            IsGitHub ? $"/pull/{Number}.diff"
-            : IsGitLab ? $"/-/merge_requests/{Number}.diff"
-            : $"/pulls/{Number}.diff"
-        );
+        this switch
+        {
+            { IsGitHub: true } => BuildUrl($"/pull/{Number}.diff"),
+            { IsGitLab: true } => BuildUrl($"/-/merge_requests/{Number}.diff"),
+            _ => BuildUrl($"/pulls/{Number}.diff"),
+        };
 
     private bool IsGitHub => Repository.Host.Contains("github", StringComparison.OrdinalIgnoreCase);
 
@@ -39,9 +40,17 @@ internal sealed record PullRequest(Uri Repository, int Number)
     public Uri? GetFileUrl(string path)
     {
         var escaped = string.Join('/', path.Split('/').Select(Uri.EscapeDataString));
-        return IsGitHub ? BuildUrl($"/raw/refs/pull/{Number}/head/{escaped}")
-            : IsGitLab ? BuildUrl($"/-/raw/refs/merge-requests/{Number}/head/{escaped}")
-            : null;
+        if (IsGitHub)
+        {
+            return BuildUrl($"/raw/refs/pull/{Number}/head/{escaped}");
+        }
+
+        if (IsGitLab)
+        {
+            return BuildUrl($"/-/raw/refs/merge-requests/{Number}/head/{escaped}");
+        }
+
+        return null;
     }
 
     private static string TrimGitSuffix(string url) => url.EndsWith(".git", StringComparison.Ordinal) ? url[..^".git".Length] : url;

@@ -28,7 +28,12 @@ internal static partial class UnifiedDiff
     public static IReadOnlyList<ChangedFile> Parse(string diff)
     {
         var files = new List<ChangedFile>();
-        var (oldPath, path, added, line, remainingNewLines, remainingOldLines) = ("", "", new Dictionary<int, string>(), 0, 0, 0);
+        var oldPath = "";
+        var path = "";
+        var added = new Dictionary<int, string>();
+        var line = 0;
+        var remainingNewLines = 0;
+        var remainingOldLines = 0;
         foreach (var raw in diff.Split('\n'))
         {
             var text = raw.TrimEnd('\r');
@@ -42,9 +47,16 @@ internal static partial class UnifiedDiff
                     added[line] = text[1..];
                 }
 
-                line += kind is '+' or ' ' ? 1 : 0;
-                remainingNewLines -= kind is '+' or ' ' ? 1 : 0;
-                remainingOldLines -= kind is '-' or ' ' ? 1 : 0;
+                if (kind is '+' or ' ')
+                {
+                    line++;
+                    remainingNewLines--;
+                }
+
+                if (kind is '-' or ' ')
+                {
+                    remainingOldLines--;
+                }
             }
             else if (text.StartsWith("--- ", StringComparison.Ordinal))
             {
@@ -57,7 +69,9 @@ internal static partial class UnifiedDiff
             }
             else if (Hunk().Match(text) is { Success: true } hunk)
             {
-                (remainingOldLines, line, remainingNewLines) = (ParseNumber(hunk.Groups[1]), ParseNumber(hunk.Groups[2]), ParseNumber(hunk.Groups[3]));
+                remainingOldLines = ParseNumber(hunk.Groups[1]);
+                line = ParseNumber(hunk.Groups[2]);
+                remainingNewLines = ParseNumber(hunk.Groups[3]);
             }
         }
 
@@ -68,21 +82,33 @@ internal static partial class UnifiedDiff
         {
             if (added.Count > 0 && path.Length > 0 && path != NoFile)
             {
-                files.Add(
-                    new ChangedFile(Prefix().IsMatch(path) && (oldPath == NoFile || Prefix().IsMatch(oldPath)) ? path[2..] : path, oldPath == NoFile, added)
-                );
+                files.Add(new ChangedFile(RemoveGitPrefix(path, oldPath), oldPath == NoFile, added));
             }
 
-            (path, added) = ("", []);
+            path = "";
+            added = [];
         }
     }
 
+    private static string RemoveGitPrefix(string path, string oldPath) =>
+        Prefix().IsMatch(path) && (oldPath == NoFile || Prefix().IsMatch(oldPath)) ? path[2..] : path;
+
     private static string ParseFileName(string header) => header[4..].Split('\t')[0].Trim('"');
 
-    private static int ParseNumber(Group group) =>
-        !group.Success ? 1
-        : int.TryParse(group.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
-        : 0;
+    private static int ParseNumber(Group group)
+    {
+        if (!group.Success)
+        {
+            return 1;
+        }
+
+        if (int.TryParse(group.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        {
+            return number;
+        }
+
+        return 0;
+    }
 
     [GeneratedRegex(@"^@@ -\d+(?:,(\d+))? \+(\d+)(?:,(\d+))? @@")]
     private static partial Regex Hunk();
