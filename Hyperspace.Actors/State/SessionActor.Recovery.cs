@@ -168,12 +168,13 @@ internal sealed partial class SessionActor
             return;
         }
 
-        var step = CreateRecoveredStep(
-            reservation,
-            payment.Refunded.IsZero ? "the payment was accepted, but the operation's result was lost"
-                : payment.Cost.IsZero ? "the operation failed and its price was refunded"
-                : "the stream broke, and its lost output was refunded"
-        );
+        var reason = payment switch
+        {
+            { Refunded.IsZero: true } => "the payment was accepted, but the operation's result was lost",
+            { Cost.IsZero: true } => "the operation failed and its price was refunded",
+            _ => "the stream broke, and its lost output was refunded",
+        };
+        var step = CreateRecoveredStep(reservation, reason);
         if (step.Kind == StepKinds.Payment)
             step = step with { Ok = true, Error = null };
         var commit = new SessionCommands.Commit(_state.Begun.Id, reservation.ReservationId, payment.Cost, step) { MayBeRefunded = payment.MayBeRefunded };

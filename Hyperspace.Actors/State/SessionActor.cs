@@ -134,6 +134,11 @@ internal sealed partial class SessionActor : JournaledActor, IWithTimers
         if (command is SessionCommands.Resolve resolve && _state is not null)
             Self.Tell(new PollPayment(resolve.ReservationId, _options.InitialResolveDelay));
 
+        Execute(command, now);
+    }
+
+    private void Execute(ISessionMessage command, DateTimeOffset now)
+    {
         var decision = SessionState.Decide(_state, command, _options.Guard, now);
         if (decision.Refusal is { } refusal)
             Sender.Tell(refusal);

@@ -62,13 +62,16 @@ internal static class SessionLimits
             Input = Truncate(step.Input, MaxStepTextBytes),
             Output = Truncate(step.Output, MaxStepTextBytes),
         };
-        return GetTextBytes(truncated) <= remainingTextBytes
-            ? truncated
-            : truncated with
-            {
-                Input = truncated.Input is null ? null : OmittedPlaceholder,
-                Output = truncated.Output is null ? null : OmittedPlaceholder,
-            };
+        if (GetTextBytes(truncated) <= remainingTextBytes)
+        {
+            return truncated;
+        }
+
+        return truncated with
+        {
+            Input = truncated.Input is null ? null : OmittedPlaceholder,
+            Output = truncated.Output is null ? null : OmittedPlaceholder,
+        };
     }
 
     /// <summary>Returns the size of a step's input and output in bytes, as counted against <see cref="MaxTraceTextBytes"/>.</summary>
@@ -86,7 +89,8 @@ internal static class SessionLimits
         if (text is null || GetByteCount(text) is var totalBytes && totalBytes <= bytes)
             return text;
         const int markerBytes = 48;
-        var (keptChars, used) = (0, 0);
+        var keptChars = 0;
+        var used = 0;
         foreach (var rune in text.EnumerateRunes())
         {
             if (used + rune.Utf8SequenceLength > bytes - markerBytes)

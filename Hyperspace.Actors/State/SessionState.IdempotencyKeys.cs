@@ -140,24 +140,36 @@ internal sealed partial record SessionState
     /// Records that an operation has completed. Does nothing unless the operation has an idempotency key. The operation must be the last step in the session's
     /// trace.
     /// </summary>
-    private SessionState CompleteIdempotentOperation(SessionEvents.AmountReserved reserved, bool keepKey, KeptAnswer? result) =>
-        reserved.IdempotencyKey is not { } key ? this
-        : keepKey ? CacheResult(key, Trace.Count - 1, result)
-        : this with { IdempotentOperations = IdempotentOperations.Remove(key) };
+    private SessionState CompleteIdempotentOperation(SessionEvents.AmountReserved reserved, bool keepKey, KeptAnswer? result)
+    {
+        if (reserved.IdempotencyKey is not { } key)
+        {
+            return this;
+        }
+
+        if (keepKey)
+        {
+            return CacheResult(key, Trace.Count - 1, result);
+        }
+
+        return this with
+        {
+            IdempotentOperations = IdempotentOperations.Remove(key),
+        };
+    }
 
     private SessionState CacheResult(string key, int step, KeptAnswer? result)
     {
-        var (keyed, bytes) = (
-            IdempotentOperations.SetItem(key, IdempotentOperations[key] with { Step = step, Answer = result }),
-            CachedResultBytes + GetResultBytes(result)
-        );
+        var keyed = IdempotentOperations.SetItem(key, IdempotentOperations[key] with { Step = step, Answer = result });
+        var bytes = CachedResultBytes + GetResultBytes(result);
         var cachedKeysByStep = result?.Outcome is null ? CachedKeysByStep : CachedKeysByStep.SetItem(step, key);
         while (bytes > SessionLimits.MaxResultCacheBytes)
         {
             var (at, oldest) = cachedKeysByStep.First();
             var operation = keyed[oldest];
             cachedKeysByStep = cachedKeysByStep.Remove(at);
-            (keyed, bytes) = (keyed.SetItem(oldest, operation with { Answer = ToReceiptOnly(operation.Answer!) }), bytes - GetResultBytes(operation.Answer));
+            keyed = keyed.SetItem(oldest, operation with { Answer = ToReceiptOnly(operation.Answer!) });
+            bytes = bytes - GetResultBytes(operation.Answer);
         }
 
         return this with

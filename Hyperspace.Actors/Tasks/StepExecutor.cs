@@ -59,9 +59,12 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
         if (step.NamesWorker)
         {
             var tool = new ToolId(step.Step.Work);
-            return step.FailedWorkers.IsEmpty && !declined.Contains(tool)
-                ? new StepRouted(tool, CreateParameters(state, step, input))
-                : new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error?.ToErrorText() ?? "The tool is unreachable.");
+            if (step.FailedWorkers.IsEmpty && !declined.Contains(tool))
+            {
+                return new StepRouted(tool, CreateParameters(state, step, input));
+            }
+
+            return new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, step.Error?.ToErrorText() ?? "The tool is unreachable.");
         }
 
         var limit = GetCostLimit(state, step);
@@ -120,7 +123,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     public async Task AbandonAsync(TaskId task, TaskEffects.Abandon abandon, CancellationToken cancellationToken)
     {
         // The refund is requested first, because the aborted call queries the payee, and a response without a refund is final.
-        var (session, key) = (TaskServices.GetSessionId(task), GetIdempotencyKey(abandon.StepId, abandon.Attempt));
+        var session = TaskServices.GetSessionId(task);
+        var key = GetIdempotencyKey(abandon.StepId, abandon.Attempt);
         await services.AskSessionAsync<PayerChannelView>(new SessionCommands.Abandon(session, key)).ConfigureAwait(false);
         services.Registry.Get<ActorKeys.Tools>().Tell(new ToolCommands.Abort(session, key), ActorRefs.NoSender);
         if (GetRemotePeer(abandon.Worker) is { } peer)
@@ -185,7 +189,8 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     /// <summary>Calls the worker that was selected for a step. If the same call was made earlier, retrieves its outcome instead of calling again.</summary>
     public async Task<Reply<InvocationResult>> CallToolAsync(TaskState state, StepState step, ToolId worker)
     {
-        var (remaining, limit) = (GetTimeToDeadline(state), GetCostLimit(state, step));
+        var remaining = GetTimeToDeadline(state);
+        var limit = GetCostLimit(state, step);
         var timeout = remaining < MaxCallDuration ? remaining : MaxCallDuration;
         using var progressSubscription = workers.SubscribeToProgress(state.Begun.Id, worker);
         var invoke = new ToolCommands.Invoke(worker, step.Input!, TaskServices.GetSessionId(state.Begun.Id), timeout)
@@ -269,14 +274,22 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     // The worker declined the call that carried an answer. No other worker can use that answer.
-    private static Reply<StepRouted> RouteAnswer(TaskState state, StepState step, ToolId asker, IReadOnlySet<ToolId> declined) =>
-        declined.Contains(asker)
-            ? new Refusal(IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed, $"The worker declined the answer. {step.Error?.ToErrorText()}")
-            : new StepRouted(
-                asker,
-                WorkerInput.WithWorkId(step.Input!, TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value),
-                step.PriceMicro is { } price ? new Amount(price, step.Cost.Currency) : null
+    private static Reply<StepRouted> RouteAnswer(TaskState state, StepState step, ToolId asker, IReadOnlySet<ToolId> declined)
+    {
+        if (declined.Contains(asker))
+        {
+            return new Refusal(
+                IsBusy(step.Error) ? ErrorCodes.RateLimited : ErrorCodes.ToolFailed,
+                $"The worker declined the answer. {step.Error?.ToErrorText()}"
             );
+        }
+
+        return new StepRouted(
+            asker,
+            WorkerInput.WithWorkId(step.Input!, TaskValidation.GetSubtaskId(state.Begun.Id, step.Step.Id, step.Attempt + 1).Value),
+            step.PriceMicro is { } price ? new Amount(price, step.Cost.Currency) : null
+        );
+    }
 
     private static string GetIdempotencyKey(string stepId, int attempt) => $"{stepId}.{attempt}";
 
@@ -315,14 +328,19 @@ internal sealed class StepExecutor(TaskServices services, WorkerSelector workers
     }
 
     // Tools take objects, so text is the message for a worker. Only a worker with a task type is known to accept the other parameters.
-    private string CreateParameters(TaskState state, StepState step, string input) =>
-        input.StartsWith('"')
-            ? WorkerInput.CreateParameters(
-                step.Step.Work.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal) ? WorkerInput.Schema : "{}",
-                input,
-                CreateOrigin(state, step)
-            )
-            : input;
+    private string CreateParameters(TaskState state, StepState step, string input)
+    {
+        if (!input.StartsWith('"'))
+        {
+            return input;
+        }
+
+        return WorkerInput.CreateParameters(
+            step.Step.Work.Contains("/" + WorkerTags.TypePrefix, StringComparison.Ordinal) ? WorkerInput.Schema : "{}",
+            input,
+            CreateOrigin(state, step)
+        );
+    }
 
     private WorkOrigin CreateOrigin(TaskState state, StepState step) =>
         new(

@@ -43,8 +43,12 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
     public TaskActor(string id, TaskServices services, TaskBudget budget, StepExecutor executor)
         : base(GetPersistenceId(id), Journals.Default)
     {
-        (_id, _services, _budget, _executor) = (new TaskId(id), services, budget, executor);
-        (_execution, _subscribers) = (new TaskExecution(_id), new TaskSubscribers(CreateReply));
+        _id = new TaskId(id);
+        _services = services;
+        _budget = budget;
+        _executor = executor;
+        _execution = new TaskExecution(_id);
+        _subscribers = new TaskSubscribers(CreateReply);
         Recover<ITaskEvent>(Apply);
         Recover<RecoveryCompleted>(_ => OnRecovered());
 
@@ -408,7 +412,8 @@ internal sealed class TaskActor : JournaledActor, IWithTimers
 
     private void Rate(TaskCommands.Rate rate, IActorRef replyTo)
     {
-        var (view, rated) = (CreateReply(), _execution.State is { } state ? WorkerCredit.RateAsync(_services, state, rate) : Task.FromResult<Refusal?>(null));
+        var view = CreateReply();
+        var rated = _execution.State is { } state ? WorkerCredit.RateAsync(_services, state, rate) : Task.FromResult<Refusal?>(null);
         rated.PipeTo(replyTo, Self, refusal => refusal ?? view, ReportException);
     }
 

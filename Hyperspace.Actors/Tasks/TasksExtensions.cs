@@ -62,7 +62,8 @@ public static class TasksExtensions
                         registry,
                         services.Time
                     );
-                    var (budget, calls) = (new TaskBudget(services), new StepExecutor(services, new WorkerSelector(services, network, Random.Shared), network));
+                    var budget = new TaskBudget(services);
+                    var calls = new StepExecutor(services, new WorkerSelector(services, network, Random.Shared), network);
                     return id => ActorProps.Create(() => new TaskActor(id, services, budget, calls));
                 },
                 EntityExtensions.CreateIdExtractor<ITaskMessage>(message => message.TaskId.Value)
@@ -70,7 +71,8 @@ public static class TasksExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
-                    var (tasks, list) = (registry.Get<TaskActorKeys.TaskRegion>(), registry.Get<TaskActorKeys.TaskLists>());
+                    var tasks = registry.Get<TaskActorKeys.TaskRegion>();
+                    var list = registry.Get<TaskActorKeys.TaskLists>();
                     var services = new TaskServices(
                         registry,
                         resolver.GetService<IPeerDirectory>(),

@@ -62,7 +62,8 @@ internal static class WorkerInput
     /// <param name="origin">The caller and task that the work belongs to.</param>
     public static string CreateParameters(string inputSchema, string input, WorkOrigin origin)
     {
-        var (node, propertyNames) = (StrictJson.ParseNode(input), GetPropertyNames(inputSchema));
+        var node = StrictJson.ParseNode(input);
+        var propertyNames = GetPropertyNames(inputSchema);
         var isText = node?.GetValueKind() == JsonValueKind.String;
         var parameters = new JsonObject { [Message] = isText ? node!.GetValue<string>() : input };
         if (!isText && propertyNames.Contains(Data))

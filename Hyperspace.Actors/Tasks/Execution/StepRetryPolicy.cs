@@ -50,11 +50,25 @@ internal static class StepRetryPolicy
     /// <summary>
     /// Classifies an attempt at a step by its error code. Returns null if the outcome is unknown, in which case the same call must be repeated.
     /// </summary>
-    public static StepOutcome? ClassifyError(string code) =>
-        UnknownOutcomeCodes.Contains(code) ? null
-        : DeclinedCodes.Contains(code) ? StepOutcome.Declined
-        : FatalCodes.Contains(code) ? StepOutcome.Fatal
-        : StepOutcome.Failed;
+    public static StepOutcome? ClassifyError(string code)
+    {
+        if (UnknownOutcomeCodes.Contains(code))
+        {
+            return null;
+        }
+
+        if (DeclinedCodes.Contains(code))
+        {
+            return StepOutcome.Declined;
+        }
+
+        if (FatalCodes.Contains(code))
+        {
+            return StepOutcome.Fatal;
+        }
+
+        return StepOutcome.Failed;
+    }
 
     /// <summary>Returns whether a step has failed permanently, either with a fatal error or because it has used all its tries.</summary>
     public static bool IsExhausted(StepOutcome outcome, int failures, int maxTries) =>

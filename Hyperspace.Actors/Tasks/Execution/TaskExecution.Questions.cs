@@ -1,5 +1,3 @@
-using System.Text;
-using System.Text.Json;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Tasks.Common;
 using Hyperspace.Contracts;
@@ -24,7 +22,7 @@ internal sealed partial record TaskExecution
 
         if (IsOverdue || State.Questions.FindAll(open => stepId is null || open.StepId == stepId) is not [var question])
         {
-            return Emit(new TaskEffects.ReplyToSender(CreateNoQuestionRefusal()));
+            return Emit(new TaskEffects.ReplyToSender(TaskAnswers.CreateNoQuestionRefusal(Id, State, IsOverdue)));
         }
 
         if (question.IsApproval && !canApprove)
@@ -33,7 +31,7 @@ internal sealed partial record TaskExecution
             return Emit(new TaskEffects.ReplyToSender(new Refusal(ErrorCodes.OperationDenied, message)));
         }
 
-        if (ValidateAnswer(question, input) is { } invalid)
+        if (TaskAnswers.Validate(question, input) is { } invalid)
         {
             return Emit(new TaskEffects.ReplyToSender(invalid));
         }
@@ -57,7 +55,11 @@ internal sealed partial record TaskExecution
         }
 
         var denial = new Refusal(ErrorCodes.OperationDenied, "The approval was denied. The decision is final, so the steps that depend on it were not run.");
-        return EndStep(step, ParseApproval(input) == true ? new(StepOutcome.Done, step.Input, null, Zero) : new(StepOutcome.Denied, null, denial, Zero), now);
+        return EndStep(
+            step,
+            TaskAnswers.ParseApproval(input) == true ? new(StepOutcome.Done, step.Input, null, Zero) : new(StepOutcome.Denied, null, denial, Zero),
+            now
+        );
     }
 
     /// <summary>
@@ -79,34 +81,4 @@ internal sealed partial record TaskExecution
 
     private static TaskEvents.SubtaskAsked? GetNewerQuestions(StepState step, TaskView subtask, DateTimeOffset now) =>
         subtask.QuestionsVersion > (step.SubtaskQuestions?.Version ?? 0) ? new(step.Step.Id, subtask.QuestionsVersion, subtask.Questions, now) : null;
-
-    private Refusal CreateNoQuestionRefusal() =>
-        State!.Ended is not null || IsOverdue
-            ? new Refusal(ErrorCodes.Conflict, $"Task {Id} has ended and accepts no answer. Call recursive.get for its outcome.")
-        : State.Questions.IsEmpty ? new Refusal(ErrorCodes.Conflict, $"Task {Id} has no open question. Call recursive.get for its status.")
-        : new Refusal(
-            ErrorCodes.InvalidParams,
-            $"Name the step to answer. The steps with an open question are {string.Join(", ", State.Questions.Select(open => $"'{open.StepId}'"))}."
-        );
-
-    private static Refusal? ValidateAnswer(TaskQuestion question, string input) =>
-        Encoding.UTF8.GetByteCount(input) > TaskLimits.MaxInputBytes
-            ? new Refusal(ErrorCodes.TooLarge, $"The answer exceeds {TaskLimits.MaxInputBytes} bytes. Send a shorter answer.")
-        : UntrustedJson.Sanitize(input) is null
-            ? new Refusal(ErrorCodes.InvalidParams, $"Invalid answer: expected JSON with unique property names and at most {UntrustedJson.MaxDepth} levels.")
-        : question.IsApproval && ParseApproval(input) is null
-            ? new Refusal(ErrorCodes.InvalidParams, $"Step '{question.StepId}' is an approval. Answer yes or no.")
-        : null;
-
-    private static bool? ParseApproval(string input)
-    {
-        using var answer = StrictJson.Parse(input);
-        var text = answer.RootElement.ValueKind == JsonValueKind.String ? answer.RootElement.GetString()! : input;
-        return text.Trim().ToUpperInvariant() switch
-        {
-            "YES" or "TRUE" => true,
-            "NO" or "FALSE" => false,
-            _ => null,
-        };
-    }
 }

@@ -74,10 +74,20 @@ internal sealed partial record TaskExecution
         FindActiveAttempt(stepId, attempt) is { } step ? OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now) : this;
 
     /// <summary>Handles the reply from a subtask that was started to run a step. A subtask replies when it ends or its questions change.</summary>
-    public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now) =>
-        FindActiveAttempt(stepId, attempt) is not { } step ? this
-        : reply.Value is { EndedAt: null } live ? OnSubtaskAsked(step, live, now)
-        : OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now);
+    public TaskExecution OnSubtaskReplied(string stepId, int attempt, Reply<TaskView> reply, DateTimeOffset now)
+    {
+        if (FindActiveAttempt(stepId, attempt) is not { } step)
+        {
+            return this;
+        }
+
+        if (reply.Value is { EndedAt: null } live)
+        {
+            return OnSubtaskAsked(step, live, now);
+        }
+
+        return OnResult(step, StepResult.From(reply, step.Step.OutputSchema, Zero), now);
+    }
 
     /// <summary>Handles the timeout of a worker's heartbeats by searching for a replacement. The call to the worker stays in flight.</summary>
     public TaskExecution OnWorkerLost(string stepId, int attempt) =>
@@ -113,10 +123,20 @@ internal sealed partial record TaskExecution
     public bool IsRunning(string stepId, int attempt) => FindActiveAttempt(stepId, attempt) is not null;
 
     /// <summary>Retries a step after the retry delay has passed, either by calling the worker again or by searching for a worker again.</summary>
-    public TaskExecution OnRetryDue(string stepId) =>
-        !ActiveSteps.TryGetValue(stepId, out var active) ? this
-        : State!.GetStep(stepId) is { Status: WorkStatus.Working } running ? (IsEnding(running) ? this : Call(running, active))
-        : Route(State.GetStep(stepId), active);
+    public TaskExecution OnRetryDue(string stepId)
+    {
+        if (!ActiveSteps.TryGetValue(stepId, out var active))
+        {
+            return this;
+        }
+
+        if (State!.GetStep(stepId) is not { Status: WorkStatus.Working } running)
+        {
+            return Route(State.GetStep(stepId), active);
+        }
+
+        return IsEnding(running) ? this : Call(running, active);
+    }
 
     /// <summary>Records a progress report. Reports from any peer other than the step's worker are ignored.</summary>
     public TaskExecution OnProgressed(string stepId, string peer, string progress) =>
@@ -155,14 +175,20 @@ internal sealed partial record TaskExecution
                 .StartTimeout(step, started.At)
             : WithoutActive(started.StepId);
 
-    private TaskExecution OnStepEnded(TaskEvents.StepEnded ended) =>
-        !IsOverdue && ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step
-            ? Route(step, ended.End == StepOutcome.Declined ? active : active with { Backoff = StepRetryPolicy.InitialBackoff })
-            : WithoutActive(ended.StepId);
+    private TaskExecution OnStepEnded(TaskEvents.StepEnded ended)
+    {
+        if (!IsOverdue && ActiveSteps.TryGetValue(ended.StepId, out var active) && State!.GetStep(ended.StepId) is { Status: WorkStatus.Waiting } step)
+        {
+            return Route(step, ended.End == StepOutcome.Declined ? active : active with { Backoff = StepRetryPolicy.InitialBackoff });
+        }
+
+        return WithoutActive(ended.StepId);
+    }
 
     private TaskExecution OnResult(StepState step, StepResult result, DateTimeOffset now)
     {
-        var (id, active) = (step.Step.Id, ActiveSteps[step.Step.Id]);
+        var id = step.Step.Id;
+        var active = ActiveSteps[step.Step.Id];
         if (IsEnding(step) && result.End is not (StepOutcome.Done or StepOutcome.Asked))
         {
             // The call was aborted. OnCallEnded receives its outcome.
@@ -206,17 +232,28 @@ internal sealed partial record TaskExecution
             : task.Persist(ended);
     }
 
-    private Refusal? CheckLimits(StepState step, TaskEvents.StepEnded ended) =>
-        State!.Steps.Sum(other => other.OutputBytes) - step.OutputBytes + TaskState.GetOutputBytes(ended) > TaskLimits.MaxTotalOutputBytes
-            ? new Refusal(
+    private Refusal? CheckLimits(StepState step, TaskEvents.StepEnded ended)
+    {
+        if (State!.Steps.Sum(other => other.OutputBytes) - step.OutputBytes + TaskState.GetOutputBytes(ended) > TaskLimits.MaxTotalOutputBytes)
+        {
+            return new Refusal(
                 ErrorCodes.TooLarge,
                 $"The outputs of the task's steps exceed {TaskLimits.MaxTotalOutputBytes} bytes in total. Split the plan, or have steps return links."
-            )
-        : ended.End == StepOutcome.Asked && step.QuestionCount >= TaskLimits.MaxQuestions
-            ? new Refusal(ErrorCodes.ToolFailed, $"The worker asked more than {TaskLimits.MaxQuestions} questions. Put the missing details in the task.")
-        : ended.End == StepOutcome.Asked && (IsOverdue || State.GetRemainingTime(ended.At) <= TimeSpan.Zero)
-            ? new Refusal(ErrorCodes.Timeout, "The worker's question arrived after the task's deadline. Resume the task with a longer timeout.")
-        : null;
+            );
+        }
+
+        if (ended.End == StepOutcome.Asked && step.QuestionCount >= TaskLimits.MaxQuestions)
+        {
+            return new Refusal(ErrorCodes.ToolFailed, $"The worker asked more than {TaskLimits.MaxQuestions} questions. Put the missing details in the task.");
+        }
+
+        if (ended.End == StepOutcome.Asked && (IsOverdue || State.GetRemainingTime(ended.At) <= TimeSpan.Zero))
+        {
+            return new Refusal(ErrorCodes.Timeout, "The worker's question arrived after the task's deadline. Resume the task with a longer timeout.");
+        }
+
+        return null;
+    }
 
     private TaskExecution Route(StepState step, ActiveStep active) => WithActive(step.Step.Id, active).Emit(new TaskEffects.Route(step, active.Declined));
 

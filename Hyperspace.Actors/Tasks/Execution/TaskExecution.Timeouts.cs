@@ -39,17 +39,41 @@ internal sealed partial record TaskExecution
     /// Handles the timeout of an attempt. A step's explicit timeout always ends the attempt. The default timeout ends it only if the worker reported no
     /// progress and another worker is available.
     /// </summary>
-    public TaskExecution OnStepDue(string stepId, int attempt, DateTimeOffset now) =>
-        FindActiveAttempt(stepId, attempt) is not { } step || IsEnding(step) ? this
-        : step.Step.Timeout is not null ? EndCall(step)
-        : ActiveSteps[stepId].ProgressedAttempt == attempt ? WithActive(stepId, ActiveSteps[stepId] with { ProgressedAttempt = 0 }).StartTimeout(step, now)
-        : Emit(new TaskEffects.FindAlternative(step, step.FailedWorkers.Add(step.Worker!.Value)));
+    public TaskExecution OnStepDue(string stepId, int attempt, DateTimeOffset now)
+    {
+        if (FindActiveAttempt(stepId, attempt) is not { } step || IsEnding(step))
+        {
+            return this;
+        }
+
+        if (step.Step.Timeout is not null)
+        {
+            return EndCall(step);
+        }
+
+        if (ActiveSteps[stepId].ProgressedAttempt == attempt)
+        {
+            return WithActive(stepId, ActiveSteps[stepId] with { ProgressedAttempt = 0 }).StartTimeout(step, now);
+        }
+
+        return Emit(new TaskEffects.FindAlternative(step, step.FailedWorkers.Add(step.Worker!.Value)));
+    }
 
     /// <summary>Ends an attempt that has exceeded the default timeout if another worker was found. Otherwise extends the timeout.</summary>
-    public TaskExecution OnAlternativeSearched(string stepId, int attempt, bool isFound, DateTimeOffset now) =>
-        FindActiveAttempt(stepId, attempt) is not { } step ? this
-        : isFound ? EndCall(step)
-        : StartTimeout(step, now);
+    public TaskExecution OnAlternativeSearched(string stepId, int attempt, bool isFound, DateTimeOffset now)
+    {
+        if (FindActiveAttempt(stepId, attempt) is not { } step)
+        {
+            return this;
+        }
+
+        if (isFound)
+        {
+            return EndCall(step);
+        }
+
+        return StartTimeout(step, now);
+    }
 
     /// <summary>
     /// Handles the last reply for an attempt that timed out. If the worker was unreachable, the refund is claimed when the worker is reachable again.
@@ -95,10 +119,17 @@ internal sealed partial record TaskExecution
     {
         var half = State!.GetRemainingTime(now) / 2;
         var isReplaceable = !step.IsPinned && step.Failures + 1 < step.Step.Tries && half >= MinDefaultStepTimeout;
-        return IsOverdue ? EndCall(step)
-            : step.Worker is not null && (step.Step.Timeout ?? (isReplaceable ? half : null)) is { } delay
-                ? Emit(new TaskEffects.ScheduleStepTimeout(step.Step.Id, step.Attempt, delay))
-            : this;
+        if (IsOverdue)
+        {
+            return EndCall(step);
+        }
+
+        if (step.Worker is not null && (step.Step.Timeout ?? (isReplaceable ? half : null)) is { } delay)
+        {
+            return Emit(new TaskEffects.ScheduleStepTimeout(step.Step.Id, step.Attempt, delay));
+        }
+
+        return this;
     }
 
     // A nested plan has no call to end. Its subtask has its own deadline.

@@ -72,10 +72,15 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// Returns a payment status that states how much of its reserved budget the task spent. The status is meant for the session that pays for the task. It is
     /// unknown until the task's final cost is determined.
     /// </summary>
-    public PaymentStatus GetPaymentStatus(string reservationId) =>
-        State?.Spent is { } spent
-            ? new PaymentStatus(reservationId, PaymentOutcome.Accepted, spent) { MayBeRefunded = State.MayBeRefunded }
-            : new PaymentStatus(reservationId, IsIdle ? PaymentOutcome.Refused : PaymentOutcome.Unknown, Amount.Zero(Currency.Usdc));
+    public PaymentStatus GetPaymentStatus(string reservationId)
+    {
+        if (State?.Spent is { } spent)
+        {
+            return new PaymentStatus(reservationId, PaymentOutcome.Accepted, spent) { MayBeRefunded = State.MayBeRefunded };
+        }
+
+        return new PaymentStatus(reservationId, IsIdle ? PaymentOutcome.Refused : PaymentOutcome.Unknown, Amount.Zero(Currency.Usdc));
+    }
 
     /// <summary>Resumes the task after its events are replayed.</summary>
     public TaskExecution OnRecovered(DateTimeOffset now) =>
@@ -122,7 +127,7 @@ internal sealed partial record TaskExecution(TaskId Id)
 
     /// <summary>Validates a task request after its budget has been determined.</summary>
     public TaskExecution OnBudgetResolved(Reply<TaskRequest> request, DateTimeOffset now) =>
-        (request.IsRefused ? request.Refusal : TaskValidation.Validate(request.Value)) is { } refusal
+        (request.Refusal ?? TaskValidation.Validate(request.Value!)) is { } refusal
             ? (this with { Funding = FundingPhase.Unfunded }).Emit(new TaskEffects.ReplyToRunCallers(refusal)).CloseStaleListEntry(now)
             : Emit(new TaskEffects.StartTrace(request.Value!));
 
@@ -209,9 +214,17 @@ internal sealed partial record TaskExecution(TaskId Id)
         }
 
         var next = (Funding == FundingPhase.Unfunded ? Fund(State.Begun) : this).StartSteps(now);
-        return State.DecideEnd(now) is { } ended ? next.End(ended)
-            : IsOverdue && !State.GetRunningSteps().Any() ? next.End(CreateTimeout(now))
-            : next;
+        if (State.DecideEnd(now) is { } ended)
+        {
+            return next.End(ended);
+        }
+
+        if (IsOverdue && !State.GetRunningSteps().Any())
+        {
+            return next.End(CreateTimeout(now));
+        }
+
+        return next;
     }
 
     /// <summary>Cancels the task unless it has ended.</summary>
@@ -235,10 +248,20 @@ internal sealed partial record TaskExecution(TaskId Id)
     /// Closes this task's entry in the task list if the entry is outdated. The list may still show the task as open, although its final cost was already
     /// charged or it never began.
     /// </summary>
-    public TaskExecution CloseStaleListEntry(DateTimeOffset now) =>
-        !IsIdle ? this
-        : State is null ? Emit(new TaskEffects.CloseListEntry(new(Id, WorkStatus.Failed, now)))
-        : CloseListEntry();
+    public TaskExecution CloseStaleListEntry(DateTimeOffset now)
+    {
+        if (!IsIdle)
+        {
+            return this;
+        }
+
+        if (State is null)
+        {
+            return Emit(new TaskEffects.CloseListEntry(new(Id, WorkStatus.Failed, now)));
+        }
+
+        return CloseListEntry();
+    }
 
     private TaskExecution Fund(TaskEvents.Begun begun) => Emit(new TaskEffects.Fund(begun)) with { Funding = FundingPhase.Pending };
 
@@ -249,13 +272,15 @@ internal sealed partial record TaskExecution(TaskId Id)
             .Aggregate(this, (task, abandon) => task.Emit(abandon));
 
     // Questions and their answers move the deadline.
-    private TaskExecution ScheduleDeadline(DateTimeOffset now) =>
-        State is { Ended: null, Deadline: var deadline } && !IsOverdue && deadline != ScheduledDeadline
-            ? Emit(new TaskEffects.ScheduleDeadline(deadline > now ? deadline - now : TimeSpan.Zero)) with
-            {
-                ScheduledDeadline = deadline,
-            }
-            : this;
+    private TaskExecution ScheduleDeadline(DateTimeOffset now)
+    {
+        if (State is { Ended: null, Deadline: var deadline } && !IsOverdue && deadline != ScheduledDeadline)
+        {
+            return Emit(new TaskEffects.ScheduleDeadline(deadline > now ? deadline - now : TimeSpan.Zero)) with { ScheduledDeadline = deadline };
+        }
+
+        return this;
+    }
 
     private TaskExecution End(TaskEvents.Ended ended) =>
         State is { Ended: null } ? Emit(new TaskEffects.Persist([ended]) { StepsToCancel = [.. State.GetRunningSteps()] }) : this;

@@ -49,7 +49,8 @@ internal static class TaskProjections
             return null;
         }
 
-        var (request, withResults) = (state.Begun.Request, state.Begun.Request.Sharing.IncludesResults);
+        var request = state.Begun.Request;
+        var withResults = state.Begun.Request.Sharing.IncludesResults;
         var steps = state
             .Steps.Where(step => step.Worker is not null && step.Attempt > 0)
             .Select(step => new TrajectoryStepView(
@@ -90,9 +91,7 @@ internal static class TaskProjections
     private static TaskStepView ToView(TaskState state, StepState step, string? progress) =>
         new(
             step.Step.Id,
-            step.Status is WorkStatus.Working or WorkStatus.InputRequired && state.Ended is not null ? WorkStatus.Canceled
-                : step.GetQuestions().Any() ? WorkStatus.InputRequired
-                : step.Status,
+            GetStepStatus(state, step),
             step.Step.Kind switch
             {
                 StepKind.Plan => "plan",
@@ -114,12 +113,27 @@ internal static class TaskProjections
             IsDenied = step.IsDenied,
         };
 
-    private static IEnumerable<string> ToBlocks(StepState step) =>
-        step.Blocks.Count > 0
-            ? step.Blocks
-            : new[] { step.Text, step.Output is ['"', ..] ? (string?)StrictJson.ParseNode(step.Output) : step.Output }
-                .OfType<string>()
-                .Select(text => new JsonObject { ["type"] = "text", ["text"] = text }.ToText());
+    private static WorkStatus GetStepStatus(TaskState state, StepState step)
+    {
+        if (step.Status is WorkStatus.Working or WorkStatus.InputRequired && state.Ended is not null)
+        {
+            return WorkStatus.Canceled;
+        }
+
+        return step.GetQuestions().Any() ? WorkStatus.InputRequired : step.Status;
+    }
+
+    private static IEnumerable<string> ToBlocks(StepState step)
+    {
+        if (step.Blocks.Count > 0)
+        {
+            return step.Blocks;
+        }
+
+        return new[] { step.Text, step.Output is ['"', ..] ? (string?)StrictJson.ParseNode(step.Output) : step.Output }
+            .OfType<string>()
+            .Select(text => new JsonObject { ["type"] = "text", ["text"] = text }.ToText());
+    }
 
     // An answer is not proof of success, so a completed task is recorded only with the caller's reward.
     private static double? GetReward(TaskState state) =>

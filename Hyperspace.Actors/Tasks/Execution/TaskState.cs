@@ -222,11 +222,20 @@ internal sealed record TaskState
     public IEnumerable<StepState> GetRunningSteps() => Steps.Where(step => step.Status == WorkStatus.Working);
 
     /// <summary>Returns the event that ends the task now, or null if the task continues or has already ended.</summary>
-    public TaskEvents.Ended? DecideEnd(DateTimeOffset now) =>
-        Ended is not null || !Questions.IsEmpty || GetRunningSteps().Any(step => !step.GetQuestions().Any()) || GetReadySteps().Any() ? null
-        : (Steps.Find(step => step.IsDenied) ?? Steps.Find(step => step.Status == WorkStatus.Failed)) is { } failed
-            ? new TaskEvents.Ended(WorkStatus.Failed, GetTaskError(failed), now)
-        : new TaskEvents.Ended(WorkStatus.Completed, null, now);
+    public TaskEvents.Ended? DecideEnd(DateTimeOffset now)
+    {
+        if (Ended is not null || !Questions.IsEmpty || GetRunningSteps().Any(step => !step.GetQuestions().Any()) || GetReadySteps().Any())
+        {
+            return null;
+        }
+
+        if ((Steps.Find(step => step.IsDenied) ?? Steps.Find(step => step.Status == WorkStatus.Failed)) is { } failed)
+        {
+            return new TaskEvents.Ended(WorkStatus.Failed, GetTaskError(failed), now);
+        }
+
+        return new TaskEvents.Ended(WorkStatus.Completed, null, now);
+    }
 
     /// <summary>Returns the step with the given id.</summary>
     public StepState GetStep(string id) => Steps.Find(step => step.Step.Id == id) ?? throw new InvalidOperationException($"The plan has no step '{id}'.");
@@ -296,20 +305,20 @@ internal sealed record TaskState
         var isAsked = ended.End == StepOutcome.Asked;
 
         // A worker that is too busy for an answer receives the answer again.
-        var question =
-            isAsked ? WorkerQuestion.Parse(ended.Output)
-            : ended.End == StepOutcome.Declined ? step.Question
-            : null;
+        var repeatedQuestion = ended.End == StepOutcome.Declined ? step.Question : null;
+        var question = isAsked ? WorkerQuestion.Parse(ended.Output) : repeatedQuestion;
+        var questionCount = step.QuestionCount + (isAsked ? 1 : 0);
         var failures = step.Failures + (ended.End == StepOutcome.Failed ? 1 : 0);
         var isExhausted = StepRetryPolicy.IsExhausted(ended.End, failures, step.Step.Tries);
         var hasTried = ended.End is StepOutcome.Done or StepOutcome.Failed or StepOutcome.Replaced && step.Worker is not null;
         return step with
         {
-            Status =
-                ended.End == StepOutcome.Done ? WorkStatus.Completed
-                : isAsked ? WorkStatus.InputRequired
-                : isExhausted ? WorkStatus.Failed
-                : WorkStatus.Waiting,
+            Status = ended.End switch
+            {
+                StepOutcome.Done => WorkStatus.Completed,
+                StepOutcome.Asked => WorkStatus.InputRequired,
+                _ => isExhausted ? WorkStatus.Failed : WorkStatus.Waiting,
+            },
             Failures = failures,
             Output = isAsked ? null : ended.Output,
             Text = ended.Text,
@@ -317,7 +326,7 @@ internal sealed record TaskState
             OutputBytes = GetOutputBytes(ended),
             IsDenied = ended.End == StepOutcome.Denied,
             Question = question,
-            QuestionCount = question is null ? 0 : step.QuestionCount + (isAsked ? 1 : 0),
+            QuestionCount = question is null ? 0 : questionCount,
             SubtaskQuestions = null,
             History = UpdateAttempt(step, ended, isOpen: question is not null),
             Error = ended.Error,

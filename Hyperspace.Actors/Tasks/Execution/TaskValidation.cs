@@ -72,9 +72,16 @@ internal static class TaskValidation
             return new Refusal(ErrorCodes.LoopDetected, "Task cycle detected: an ancestor task has the same type and input.");
         }
 
-        return path.Count >= TaskLimits.MaxDepth
-                ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum nesting depth of {TaskLimits.MaxDepth} levels.")
-            : request.Lineage.MaxTasks < 1 ? new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum of {TaskLineage.MaxTreeTasks} subtasks in total.")
-            : TaskState.ParsePlan(request, request.Budget!.Value.Currency).Refusal;
+        if (path.Count >= TaskLimits.MaxDepth)
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum nesting depth of {TaskLimits.MaxDepth} levels.");
+        }
+
+        if (request.Lineage.MaxTasks < 1)
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"The task exceeds the maximum of {TaskLineage.MaxTreeTasks} subtasks in total.");
+        }
+
+        return TaskState.ParsePlan(request, request.Budget!.Value.Currency).Refusal;
     }
 }

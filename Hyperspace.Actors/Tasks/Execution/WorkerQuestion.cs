@@ -22,13 +22,16 @@ internal sealed record WorkerQuestion(string TaskId, string? ContextId, string T
 
         using var document = StrictJson.Parse(structured);
         var root = document.RootElement;
-        return root.GetStringOrNull("state") == State && root.GetStringOrNull("taskId") is { } taskId
-            ? new WorkerQuestion(
+        if (root.GetStringOrNull("state") == State && root.GetStringOrNull("taskId") is { } taskId)
+        {
+            return new WorkerQuestion(
                 taskId,
                 root.GetStringOrNull("contextId") is { Length: > 0 } contextId ? contextId : null,
                 root.GetStringOrNull("question") ?? "",
                 root.TryGetProperty("data", out var data) ? data.GetRawText() : null
-            )
-            : null;
+            );
+        }
+
+        return null;
     }
 }

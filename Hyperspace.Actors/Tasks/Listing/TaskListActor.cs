@@ -86,10 +86,20 @@ internal sealed class TaskListActor : JournaledActor
     protected override object WriteFailedReply =>
         new Refusal(ErrorCodes.JournalFailed, "The task could not be persisted, and nothing was done. Check the disk or the database, then retry.");
 
-    private TaskEntry WithReportedStatus(TaskEntry task) =>
-        _settling.TryGetValue(task.Id, out var ended) ? task with { Status = ended.Status, EndedAt = ended.At }
-        : _asking.Contains(task.Id) ? task with { Status = WorkStatus.InputRequired }
-        : task;
+    private TaskEntry WithReportedStatus(TaskEntry task)
+    {
+        if (_settling.TryGetValue(task.Id, out var ended))
+        {
+            return task with { Status = ended.Status, EndedAt = ended.At };
+        }
+
+        if (_asking.Contains(task.Id))
+        {
+            return task with { Status = WorkStatus.InputRequired };
+        }
+
+        return task;
+    }
 
     private void PersistAndAcknowledge(ITaskListEvent evt, TaskId id, bool isKnown)
     {

@@ -69,12 +69,7 @@ internal static class PlanReader
 
         var (kind, work) = ReadTarget(step, currency, depth, path);
         var input = step.TryGetPropertyValue("input", out var given) ? given : new JsonObject { ["$from"] = StepInput.TaskInputId };
-        var after = step["after"] switch
-        {
-            null => [],
-            JsonArray ids => ids.Select(i => i is JsonValue v && v.TryGetValue<string>(out var text) ? text : throw InvalidAfterError(path)),
-            _ => throw InvalidAfterError(path),
-        };
+        var after = ReadAfter(step, path);
         var dependencies = StepInput
             .GetReferencedSteps(input)
             .Concat(kind == StepKind.Plan ? GetPlanReferences(step["plan"]) : [])
@@ -96,9 +91,19 @@ internal static class PlanReader
         };
     }
 
+    private static IEnumerable<string> ReadAfter(JsonObject step, string path) =>
+        step["after"] switch
+        {
+            null => [],
+            JsonArray ids => ids.Select(i => i is JsonValue v && v.TryGetValue<string>(out var text) ? text : throw InvalidAfterError(path)),
+            _ => throw InvalidAfterError(path),
+        };
+
     private static (StepKind Kind, string Work) ReadTarget(JsonObject step, Currency currency, int depth, string path)
     {
-        var (taskType, tool, plan) = (ReadString(step, "taskType", path), ReadString(step, "tool", path), step["plan"]);
+        var taskType = ReadString(step, "taskType", path);
+        var tool = ReadString(step, "tool", path);
+        var plan = step["plan"];
         var approval = ReadString(step, "approval", path);
         if (new object?[] { taskType, tool, plan, approval }.Count(w => w is not null) != 1)
         {
@@ -201,7 +206,9 @@ internal static class PlanReader
             }
         }
 
-        var (max, amount, error) = (budget is JsonObject ? budget["max"] : budget, default(Amount), "expected an amount or {\"max\": amount}.");
+        var max = budget is JsonObject ? budget["max"] : budget;
+        var amount = default(Amount);
+        var error = "expected an amount or {\"max\": amount}.";
         var isAmount = max?.GetValueKind() switch
         {
             JsonValueKind.Number => Amount.TryParseJsonNumber(max.ToJsonString(), currency, out amount, out error),

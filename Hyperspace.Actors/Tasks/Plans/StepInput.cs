@@ -32,7 +32,8 @@ internal static class StepInput
     /// <param name="getOutput">Returns a step's output as JSON text, given the step's id.</param>
     public static (string? Json, Refusal? Refusal) Resolve(string input, Func<string, string> getOutput)
     {
-        var (outputs, length) = (new Dictionary<string, JsonNode?>(StringComparer.Ordinal), 0);
+        var outputs = new Dictionary<string, JsonNode?>(StringComparer.Ordinal);
+        var length = 0;
         try
         {
             var json = Replace(StrictJson.ParseNode(input), ResolveWithinLimit).ToText();
@@ -121,8 +122,18 @@ internal static class StepInput
         }
     }
 
-    private static string? GetReferencePath(JsonObject node) =>
-        node.Count != 1 || !node.TryGetPropertyValue(Reference, out var path) ? null
-        : path is JsonValue value && value.TryGetValue<string>(out var text) && text.Length > 0 ? text
-        : throw new JsonException($"Invalid {Reference}: expected a path to a step's output, such as {{\"{Reference}\":\"find.output.title\"}}.");
+    private static string? GetReferencePath(JsonObject node)
+    {
+        if (node.Count != 1 || !node.TryGetPropertyValue(Reference, out var path))
+        {
+            return null;
+        }
+
+        if (path is JsonValue value && value.TryGetValue<string>(out var text) && text.Length > 0)
+        {
+            return text;
+        }
+
+        throw new JsonException($"Invalid {Reference}: expected a path to a step's output, such as {{\"{Reference}\":\"find.output.title\"}}.");
+    }
 }

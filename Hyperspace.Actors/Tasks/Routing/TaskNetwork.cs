@@ -74,7 +74,8 @@ internal sealed class TaskNetwork(
     /// <param name="workerCount">The number of known workers, or 0 if the number is unknown.</param>
     public async Task<IReadOnlyList<DiscoveredTool>> OfferAsync(string taskType, Amount budget, int workerCount)
     {
-        var (id, bids) = (Guid.CreateVersion7().ToString("N"), Channel.CreateBounded<DiscoveredTool>(TaskOffers.TargetBids * 4));
+        var id = Guid.CreateVersion7().ToString("N");
+        var bids = Channel.CreateBounded<DiscoveredTool>(TaskOffers.TargetBids * 4);
         if (_offers.Count >= MaxOffers || !TryCountOffer(taskType) || !_offers.TryAdd(id, bids))
         {
             return [];
@@ -208,7 +209,8 @@ internal sealed class TaskNetwork(
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> HandleProgressAsync(RpcCall call, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var progress = TaskProgress.Parser.ParsePayload(call.Payload.Span);
-        var (task, peer) = (new TaskId(progress.TaskId), call.Caller.ToString());
+        var task = new TaskId(progress.TaskId);
+        var peer = call.Caller.ToString();
         if (_progressSubscriptions.ContainsKey((task, peer)))
         {
             var message = new TaskMessages.Progressed(task, progress.StepId, peer, Truncation.ToLength(progress.Progress, MaxProgressLength));

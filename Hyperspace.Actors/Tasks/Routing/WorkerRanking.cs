@@ -23,7 +23,8 @@ internal static class WorkerRanking
     {
         // Identities are free, so all strangers together get the benefit of the doubt of two workers.
         var strangers = Math.Max(2, workers.Count(worker => !worker.IsTrusted));
-        var (optimism, priorWeight) = (Optimism * 2 / strangers, Math.Min(strangers, MaxPriorWeight));
+        var optimism = Optimism * 2 / strangers;
+        var priorWeight = Math.Min(strangers, MaxPriorWeight);
         return (
             from worker in workers
             let scores = weigh(worker)

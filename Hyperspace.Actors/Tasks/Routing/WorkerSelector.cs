@@ -50,11 +50,55 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     /// <param name="request">The task, whose audience or scope determines the peers that may receive the step.</param>
     public async Task<Reply<DiscoveredTool>> FindAsync(StepState step, string input, Amount limit, IReadOnlySet<ToolId> declined, TaskRequest request)
     {
-        var (work, isTool, audience) = (step.Step.Work, step.Step.Kind == StepKind.Tool, request.Audience);
-        string[] tags =
-            isTool ? []
-            : work.Length > 0 ? [GetToolName(work)]
-            : [AgentTag];
+        var work = step.Step.Work;
+        var audience = request.Audience;
+        var found = await DiscoverAsync(step.Step, request).ConfigureAwait(false);
+        if (found.Value is not { } matching)
+        {
+            return found.Refusal!;
+        }
+
+        List<DiscoveredTool> capable = [.. matching.Where(IsAllowed)];
+        List<DiscoveredTool> affordable = [.. capable.Where(IsAffordable)];
+        List<DiscoveredTool> free = [.. affordable.Where(IsFree)];
+
+        // Every peer can read an offer, which contains the task type.
+        if (free.Count == 0 && step.Step.Kind != StepKind.Tool && work.Length > 0 && audience is { IsPublic: true })
+        {
+            free = [.. (await network.OfferAsync(work, limit, capable.Count).ConfigureAwait(false)).Where(t => IsAllowed(t) && IsAffordable(t) && IsFree(t))];
+        }
+
+        if (free.Count == 0)
+        {
+            // Fall back to workers that already failed. The failure may have been transient, and a retry is better than no worker.
+            free = [.. affordable.Where(t => !declined.Contains(t.Id))];
+        }
+
+        if (free.Count == 0)
+        {
+            var strangers = audience is null ? matching.Count(t => !IsAllowed(t)) : 0;
+            return CreateNoWorkerRefusal(step, capable, affordable, limit, strangers);
+        }
+
+        return await ChooseAsync(free, work, input, request).ConfigureAwait(false);
+
+        bool IsAllowed(DiscoveredTool tool) => MayReceive(tool, request);
+
+        bool IsAffordable(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(limit));
+
+        bool IsFree(DiscoveredTool tool) => !step.FailedWorkers.Contains(tool.Id) && !declined.Contains(tool.Id);
+    }
+
+    private async Task<Reply<List<DiscoveredTool>>> DiscoverAsync(PlanStep step, TaskRequest request)
+    {
+        var work = step.Work;
+        var isTool = step.Kind == StepKind.Tool;
+        string[] tags = step switch
+        {
+            { Kind: StepKind.Tool } => [],
+            { Work: "" } => [AgentTag],
+            _ => [GetToolName(work)],
+        };
 
         var discover = new ToolCommands.Discover(isTool ? work : null, tags, null, null, MaxCandidates, SearchTimeout) { MinScore = 0, Scope = request.Scope };
         var found = await services.AskAsync<ActorKeys.Tools, DiscoveryResult>(discover, SearchTimeout + GracePeriod).ConfigureAwait(false);
@@ -72,32 +116,15 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
             );
         }
 
-        List<DiscoveredTool> matching =
-        [
-            .. found.Value.Tools.Where(t => isTool ? t.IsTrusted && t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema)),
-        ];
-        List<DiscoveredTool> capable = [.. matching.Where(IsAllowed)];
-        List<DiscoveredTool> affordable = [.. capable.Where(IsAffordable)];
-        List<DiscoveredTool> free = [.. affordable.Where(IsFree)];
+        return found.Value.Tools.Where(t => isTool ? t.IsTrusted && t.Definition.Name == work : WorkerInput.IsSupportedBy(t.Definition.InputSchema)).ToList();
+    }
 
-        // Every peer can read an offer, which contains the task type.
-        if (free.Count == 0 && !isTool && work.Length > 0 && audience is { IsPublic: true })
-        {
-            free = [.. (await network.OfferAsync(work, limit, capable.Count).ConfigureAwait(false)).Where(t => IsAllowed(t) && IsAffordable(t) && IsFree(t))];
-        }
+    private bool MayReceive(DiscoveredTool tool, TaskRequest request) =>
+        services.Directory.IsInAudience(tool.PeerId, request.Audience ?? request.Owner)
+        || (request.Audience is null && tool.Relation == PeerRelation.Trusted && !request.Scope.IsPrivateProject);
 
-        if (free.Count == 0)
-        {
-            // Fall back to workers that already failed. The failure may have been transient, and a retry is better than no worker.
-            free = [.. affordable.Where(t => !declined.Contains(t.Id))];
-        }
-
-        if (free.Count == 0)
-        {
-            var strangers = audience is null ? matching.Count(t => !IsAllowed(t)) : 0;
-            return CreateNoWorkerRefusal(step, capable, affordable, limit, strangers);
-        }
-
+    private async Task<DiscoveredTool> ChooseAsync(List<DiscoveredTool> free, string work, string input, TaskRequest request)
+    {
         if (free.FindAll(t => services.Directory.In(request.Scope).IsTrusted(t.PeerId)) is { Count: > 0 } trusted)
         {
             free = trusted;
@@ -118,14 +145,6 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
 
         await services.Outcomes.WaitAsync().ConfigureAwait(false);
         return WorkerRanking.Choose(free, t => services.Outcomes.Weigh(OutcomeKind.Worker, t.Id.Value, t.PeerId), random);
-
-        bool IsAllowed(DiscoveredTool tool) =>
-            services.Directory.IsInAudience(tool.PeerId, audience ?? request.Owner)
-            || (audience is null && tool.Relation == PeerRelation.Trusted && !request.Scope.IsPrivateProject);
-
-        bool IsAffordable(DiscoveredTool tool) => new ToolPrice(tool.Definition.Price).IsWithin(new ToolPrice(limit));
-
-        bool IsFree(DiscoveredTool tool) => !step.FailedWorkers.Contains(tool.Id) && !declined.Contains(tool.Id);
     }
 
     /// <summary>Notifies a local or remote worker that a work item is canceled.</summary>
@@ -144,28 +163,50 @@ internal sealed class WorkerSelector(TaskServices services, TaskNetwork network,
     /// <summary>Accepts a worker's progress reports for a task until the returned object is disposed.</summary>
     public IDisposable SubscribeToProgress(TaskId task, ToolId worker) => network.SubscribeToProgress(task, worker.Value.Split('/')[0]);
 
-    private static Refusal CreateNoWorkerRefusal(StepState step, List<DiscoveredTool> capable, List<DiscoveredTool> affordable, Amount limit, int strangers) =>
-        affordable.Count > 0 ? new Refusal(ErrorCodes.RateLimited, $"All {affordable.Count} workers for {DescribeTarget(step)} are busy.")
-        : capable.Count > 0
-            ? new Refusal(
+    private static Refusal CreateNoWorkerRefusal(StepState step, List<DiscoveredTool> capable, List<DiscoveredTool> affordable, Amount limit, int strangers)
+    {
+        if (affordable.Count > 0)
+        {
+            return new Refusal(ErrorCodes.RateLimited, $"All {affordable.Count} workers for {DescribeTarget(step)} are busy.");
+        }
+
+        if (capable.Count > 0)
+        {
+            return new Refusal(
                 ErrorCodes.BudgetExceeded,
                 $"The lowest price for {DescribeTarget(step)} is {capable.Min(t => t.Definition.Price.MicroUnits) / (decimal)Amount.Scale:0.######}, but only "
                     + $"{limit} is available for the step."
-            )
-        : strangers > 0
-            ? new Refusal(
+            );
+        }
+
+        if (strangers > 0)
+        {
+            return new Refusal(
                 ErrorCodes.NotFound,
                 $"No trusted worker was found for {DescribeTarget(step)}. Nothing was sent or paid for this step. Strangers offer {strangers} public "
                     + $"worker{(strangers == 1 ? "" : "s")}. To use one, name it by its full ID, or set 'audience' to public in recursive.run."
-            )
-        : new Refusal(
+            );
+        }
+
+        return new Refusal(
             ErrorCodes.NotFound,
             $"No worker was found for {DescribeTarget(step)}. Start a worker with recursive.serve, or specify another task type, a tool or a plan. "
                 + "The workers of another circle are used only if 'audience' names that circle."
         );
+    }
 
-    private static string DescribeTarget(StepState step) =>
-        step.Step.Kind == StepKind.Tool ? $"the tool '{step.Step.Work}'"
-        : step.Step.Work.Length > 0 ? $"task type '{step.Step.Work}'"
-        : "this task";
+    private static string DescribeTarget(StepState step)
+    {
+        if (step.Step.Kind == StepKind.Tool)
+        {
+            return $"the tool '{step.Step.Work}'";
+        }
+
+        if (step.Step.Work.Length > 0)
+        {
+            return $"task type '{step.Step.Work}'";
+        }
+
+        return "this task";
+    }
 }

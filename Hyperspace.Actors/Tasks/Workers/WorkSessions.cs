@@ -42,7 +42,8 @@ internal static class WorkSessions
             return new WorkSession(workId, TaskServices.GetSessionId(new TaskId(localTaskId)), IsDedicated: false);
         }
 
-        var (budget, context) = (isLocal ? Amount.Zero(price.Currency) : price, origin?.Lineage is { } lineage ? WorkerInput.ToSessionContext(lineage) : null);
+        var budget = isLocal ? Amount.Zero(price.Currency) : price;
+        var context = origin?.Lineage is { } lineage ? WorkerInput.ToSessionContext(lineage) : null;
         for (var n = 1; ; n++)
         {
             // Skip sessions that have ended (a failed attempt) or that have different terms (an earlier request).

@@ -39,7 +39,9 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
 
     public WorkersActor(TaskServices services, TaskNetwork network, Random random)
     {
-        (_services, _network, _random) = (services, network, random);
+        _services = services;
+        _network = network;
+        _random = random;
         Receive<WorkerCommands.Serve>(Serve);
         Receive<Registered>(OnRegistered);
         Receive<WorkerCommands.CheckAvailability>(ask =>
@@ -105,7 +107,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
             return;
         }
 
-        var (agent, name) = (Sender, WorkerSelector.GetToolName(serve.TaskType));
+        var agent = Sender;
+        var name = WorkerSelector.GetToolName(serve.TaskType);
         var definition = new ToolDefinition(name, serve.Description, [WorkerSelector.AgentTag, name], WorkerInput.Schema, serve.Price);
         var register = new ToolCommands.Register(definition, new ToolProvider("agent", new JsonObject { ["taskType"] = serve.TaskType }.ToJsonString()))
         {
@@ -156,7 +159,8 @@ internal sealed class WorkersActor : HandlerActor, IWithTimers
     {
         foreach (var taskType in taskTypes)
         {
-            var (topic, isWanted) = (Topics.Tasks(taskType), _publicTypes.Contains(taskType) && !_offers.IsExhausted);
+            var topic = Topics.Tasks(taskType);
+            var isWanted = _publicTypes.Contains(taskType) && !_offers.IsExhausted;
             _services.Registry.Get<ActorKeys.Gossip>().Tell(isWanted ? new GossipCommands.Subscribe(topic) : new GossipCommands.Unsubscribe(topic));
         }
     }

@@ -59,11 +59,20 @@ internal sealed record WorkersState
     public bool WasCanceled(WorkerCommands.Assign assign) => Canceled.Exists(cancel => cancel.Peer == assign.Peer && cancel.WorkId == assign.WorkId);
 
     /// <summary>Returns a refusal if no agent can start a task of the given type now, or null if an agent is available.</summary>
-    public Refusal? CheckAvailability(string taskType, bool isStranger = false) =>
-        FindFreeWorker(taskType) is not null && WorkItems.Count < TaskLimits.MaxConcurrentWork && !(isStranger && IsFullForStrangers(taskType)) ? null
-        : Workers.Exists(w => w.TaskType == taskType)
-            ? new Refusal(ErrorCodes.RateLimited, $"All agents that serve '{taskType}' on this peer are busy. Retry later, or use another peer.")
-        : new Refusal(ErrorCodes.RateLimited, $"No agent that serves '{taskType}' is currently connected to this peer. Retry later, or use another peer.");
+    public Refusal? CheckAvailability(string taskType, bool isStranger = false)
+    {
+        if (FindFreeWorker(taskType) is not null && WorkItems.Count < TaskLimits.MaxConcurrentWork && !(isStranger && IsFullForStrangers(taskType)))
+        {
+            return null;
+        }
+
+        if (Workers.Exists(w => w.TaskType == taskType))
+        {
+            return new Refusal(ErrorCodes.RateLimited, $"All agents that serve '{taskType}' on this peer are busy. Retry later, or use another peer.");
+        }
+
+        return new Refusal(ErrorCodes.RateLimited, $"No agent that serves '{taskType}' is currently connected to this peer. Retry later, or use another peer.");
+    }
 
     /// <summary>Returns the least busy agent that serves a task type and has spare capacity, or null if there is no such agent.</summary>
     public Worker? FindFreeWorker(string taskType) =>
