@@ -46,7 +46,8 @@ public sealed class BackgroundWork : IExtension
     /// <param name="time">The time provider.</param>
     internal static BeginWork For(ActorSystem peer, Type component, TimeProvider time)
     {
-        var (work, log) = (For(peer), Logging.GetLogger(peer, component));
+        var work = For(peer);
+        var log = Logging.GetLogger(peer, component);
         return (description, lastOutput) => work.Begin(description, lastOutput, time, message => log.Info("{0}", message));
     }
 
@@ -91,7 +92,12 @@ internal sealed class WorkItem : IDisposable
 
     public WorkItem(string description, Func<string>? lastOutput, TimeProvider time, Action<string> log, Action<WorkItem> ended)
     {
-        (_description, _lastOutput, _time, _log, _onEnded, _startedAt) = (description, lastOutput, time, log, ended, time.GetTimestamp());
+        _description = description;
+        _lastOutput = lastOutput;
+        _time = time;
+        _log = log;
+        _onEnded = ended;
+        _startedAt = time.GetTimestamp();
         _timer = time.CreateTimer(_ => LogProgress(), null, FirstLogDelay, LogInterval);
     }
 

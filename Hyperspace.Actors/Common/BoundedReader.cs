@@ -44,10 +44,12 @@ internal static class BoundedReader
     /// </summary>
     public static string? Decode(byte[] body, string? charset)
     {
-        var encoding =
-            charset is not null ? FindEncoding(charset)
-            : Utf8.IsValid(body) ? Encoding.UTF8
-            : CodePagesEncodingProvider.Instance.GetEncoding(1252);
+        var encoding = charset switch
+        {
+            not null => FindEncoding(charset),
+            null when Utf8.IsValid(body) => Encoding.UTF8,
+            null => CodePagesEncodingProvider.Instance.GetEncoding(1252),
+        };
         if (encoding is null)
         {
             return null;

@@ -77,7 +77,8 @@ public static partial class Programs
             // cmd.exe expands variables only once, so a % in an argument stays as it is.
             start.Environment[BatchVariable] = string.Join(' ', start.ArgumentList.Prepend(start.FileName).Select(QuoteForBatch));
             start.ArgumentList.Clear();
-            (start.FileName, start.Arguments) = (Path.Combine(Environment.SystemDirectory, "cmd.exe"), $"/d /v:off /c %{BatchVariable}%");
+            start.FileName = Path.Combine(Environment.SystemDirectory, "cmd.exe");
+            start.Arguments = $"/d /v:off /c %{BatchVariable}%";
         }
 
         return Process.Start(start)!;

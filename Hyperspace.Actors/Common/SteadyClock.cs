@@ -33,7 +33,8 @@ public sealed class SteadyClock(TimeProvider system) : TimeProvider
     /// <inheritdoc/>
     public override DateTimeOffset GetUtcNow()
     {
-        var (wall, monotonic) = (system.GetUtcNow(), system.GetElapsedTime(0).Ticks);
+        var wall = system.GetUtcNow();
+        var monotonic = system.GetElapsedTime(0).Ticks;
         var offset = wall.UtcTicks - monotonic;
         if (!_isHolding && Math.Abs(offset - Volatile.Read(ref _offsetTicks)) < TimeSpan.TicksPerSecond)
         {

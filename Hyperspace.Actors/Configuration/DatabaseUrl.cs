@@ -19,7 +19,11 @@ public sealed class DatabaseUrl
 
     private DatabaseUrl(string host, int port, string name, string? user, string? password)
     {
-        (Host, Port, Name, User, Password) = (host, port, name, user, password);
+        Host = host;
+        Port = port;
+        Name = name;
+        User = user;
+        Password = password;
     }
 
     /// <summary>The host name or IP address of the server.</summary>
@@ -50,7 +54,8 @@ public sealed class DatabaseUrl
     /// </param>
     public static bool TryParse(string text, [NotNullWhen(true)] out DatabaseUrl? url, [NotNullWhen(false)] out string? error)
     {
-        (url, error) = (null, $"Invalid PostgreSQL URL. {FormatHint}.");
+        url = null;
+        error = $"Invalid PostgreSQL URL. {FormatHint}.";
         if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("postgres" or "postgresql") || uri.Host.Length == 0)
         {
             return false;

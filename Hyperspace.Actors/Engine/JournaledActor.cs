@@ -89,7 +89,8 @@ internal abstract class JournaledActor : PersistentActor
     protected void PersistAllFor<TEvent>(IActorRef replyTo, IReadOnlyCollection<TEvent> events, Action<TEvent> onEachPersisted, Action onAllPersisted)
     {
         var remaining = events.Count;
-        (_replyTo, _pendingEvents) = (replyTo, _pendingEvents + remaining);
+        _replyTo = replyTo;
+        _pendingEvents = _pendingEvents + remaining;
         PersistAll(events, written =>
         {
             CompletePendingEvent();

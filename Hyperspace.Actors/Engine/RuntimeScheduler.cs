@@ -77,7 +77,9 @@ internal sealed class RuntimeScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
 
         public ScheduledAction(RuntimeScheduler scheduler, Action action, TimeSpan interval)
         {
-            (_scheduler, _action, _interval) = (scheduler, action, interval);
+            _scheduler = scheduler;
+            _action = action;
+            _interval = interval;
 
             // Avoid the Timer class, which has a finalizer. Actors start and cancel several timers per call.
             _timer = scheduler.Time.CreateTimer(static state => ((ScheduledAction)state!).Run(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);

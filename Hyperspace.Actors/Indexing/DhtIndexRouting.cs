@@ -82,8 +82,9 @@ internal sealed class DhtIndexRouting(KademliaService dht, ISwitch network, IPee
     }
 
     // The first 24 bits of an IPv4 address, or the first 48 bits of an IPv6 address.
-    private static string GetBlock(IPAddress ip) =>
-        (ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip).GetAddressBytes() is var bytes && bytes.Length == 4
-            ? Convert.ToHexString(bytes, 0, 3)
-            : Convert.ToHexString(bytes, 0, 6);
+    private static string GetBlock(IPAddress ip)
+    {
+        var bytes = (ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip).GetAddressBytes();
+        return Convert.ToHexString(bytes, 0, bytes.Length == 4 ? 3 : 6);
+    }
 }

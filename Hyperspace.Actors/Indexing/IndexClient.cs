@@ -29,7 +29,9 @@ internal sealed class IndexClient(IRpc rpc, ISwitch network, Action<PeerId> onUn
         // Each step adds at most two events, and the lookup bounds its steps.
         var events = Channel.CreateUnbounded<Action?>();
         using var deadline = time.CreateTimer(_ => events.Writer.TryWrite(null), null, timeout, Timeout.InfiniteTimeSpan);
-        var (lookup, unreachable, isOnline) = (operation.Lookup, new List<PeerId>(), false);
+        var lookup = operation.Lookup;
+        var unreachable = new List<PeerId>();
+        var isOnline = false;
         TimeSpan? typical = null;
         while (true)
         {

@@ -11,7 +11,11 @@ internal sealed class IndexEntry
 
     private IndexEntry(SignedEnvelope envelope, IndexKind kind, IndexPlacement placement, DateTimeOffset expiresAt)
     {
-        (Envelope, Kind, Placement, ExpiresAt, Id) = (envelope, kind, placement, expiresAt, ShortenId(envelope.Id));
+        Envelope = envelope;
+        Kind = kind;
+        Placement = placement;
+        ExpiresAt = expiresAt;
+        Id = ShortenId(envelope.Id);
         _terms = [.. placement.Terms.Distinct().Order()];
         Positions = IsTermList ? [.. _terms.Select(term => term.Prefix).Distinct()] : [placement.Key];
     }

@@ -123,7 +123,12 @@ internal sealed class IndexLookup(PeerId self, int quorum, int hitsToFinish, int
         var isExhausted = responded == closest.Count && (target.Responses > 0 || !target.Candidates.Exists(c => c.Status == Status.Slow));
         target.IsFinished = target.Hits >= hitsToFinish || responded >= quorum || isExhausted;
         target.IsNear |= closest is [var first, ..] && (first.Status == Status.Responded || first.Distance <= target.NearDistance);
-        return target.IsFinished ? [] : [.. closest.Take(target.IsNear ? quorum + 1 : Alpha).Where(c => c.Status == Status.Unasked)];
+        if (target.IsFinished)
+        {
+            return [];
+        }
+
+        return [.. closest.Take(target.IsNear ? quorum + 1 : Alpha).Where(c => c.Status == Status.Unasked)];
     }
 
     private void AddCandidates(Target target, IEnumerable<IndexContact> contacts)

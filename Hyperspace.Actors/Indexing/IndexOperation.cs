@@ -17,7 +17,8 @@ internal abstract class IndexOperation
 
     protected IndexOperation(IndexNode node, string method, IEnumerable<IndexKey> keys, int quorum, int hitsToFinish, int maxInFlight)
     {
-        (_node, Method) = (node, method);
+        _node = node;
+        Method = method;
         Lookup = new IndexLookup(node.Routing.Self, quorum, hitsToFinish, maxInFlight);
 
         // A table with less than one full bucket usually lists the whole network. Otherwise, the peers near this one show how dense the network is.
@@ -78,7 +79,9 @@ internal sealed class GetOperation : IndexOperation
     public GetOperation(IndexNode node, IndexQuery query, DateTimeOffset now)
         : base(node, RpcMethods.IndexGet, query.Keys, IndexLimits.Quorum, HitsPerRead, MaxReadsInFlight)
     {
-        (_node, _query, _known) = (node, query, [.. query.KnownIds.Select(IndexEntry.ShortenId)]);
+        _node = node;
+        _query = query;
+        _known = [.. query.KnownIds.Select(IndexEntry.ShortenId)];
         _entries = node.Read([.. query.Keys.Distinct()], _known, query.MaxBytes, now);
     }
 

@@ -33,11 +33,15 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
 
     public IndexService(IEnumerable<IndexKind> kinds, DhtIndexRouting routing, IRpc rpc, ISwitch network, TimeProvider time, ILogger<IndexService> logger)
     {
-        (_routing, _network, _time, _logger) = (routing, network, time, logger);
+        _routing = routing;
+        _network = network;
+        _time = time;
+        _logger = logger;
         _kinds = kinds.ToFrozenDictionary(kind => kind.EnvelopeType, StringComparer.Ordinal);
         _node = new IndexNode(routing, IndexNode.CreateVerifier(_kinds), (ulong)Random.Shared.NextInt64(1, long.MaxValue));
         _node.Stored += entry => _subscriptions.FindAll(s => s.Type == entry.Envelope.Type).ForEach(s => s.Handler(entry.Envelope));
-        (_publications, _sync) = (new Publications(_node), new ShardSync(_node));
+        _publications = new Publications(_node);
+        _sync = new ShardSync(_node);
         _client = new IndexClient(rpc, network, routing.Forget, time);
         foreach (var method in new[] { RpcMethods.IndexFind, RpcMethods.IndexGet, RpcMethods.IndexSearch, RpcMethods.IndexPut, RpcMethods.IndexSync })
         {
@@ -176,7 +180,8 @@ internal sealed partial class IndexService : BackgroundService, IIndex, ISwitchO
 
     private ReadOnlyMemory<byte> Serve(RpcCall call)
     {
-        var (source, isMetered) = (_routing.GetSource(call.Caller), _routing.IsPublicStranger(call.Caller));
+        var source = _routing.GetSource(call.Caller);
+        var isMetered = _routing.IsPublicStranger(call.Caller);
         if (!Locked(now => _requests.TryTake(source, now) && (!isMetered || _allowances.Admits(source, now))))
         {
             throw new RpcException(

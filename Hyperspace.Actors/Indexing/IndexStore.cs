@@ -46,7 +46,8 @@ internal sealed class IndexStore
         }
 
         var stored = new Stored(entry, source, ++_arrivals);
-        (_byId[entry.Id], _byIdentity[entry.Identity]) = (stored, stored);
+        _byId[entry.Id] = stored;
+        _byIdentity[entry.Identity] = stored;
         _bytes[entry.Kind] = _bytes.GetValueOrDefault(entry.Kind) + entry.Envelope.Bytes.Length;
         var list = entry.IsTermList ? _termLists : _byKey.GetValueOrDefault(entry.Placement.Key) ?? (_byKey[entry.Placement.Key] = []);
         list.Add(stored);
@@ -75,7 +76,8 @@ internal sealed class IndexStore
     /// <summary>Returns the postings under a prefix. Postings are taken from the terms round-robin, so a common term cannot crowd out a rare one.</summary>
     public IEnumerable<TermPosting> Search(IndexKey prefix, DateTimeOffset now)
     {
-        var (postings, counts) = (new List<(int Turn, TermPosting TermPosting)>(), new Dictionary<IndexKey, int>());
+        var postings = new List<(int Turn, TermPosting TermPosting)>();
+        var counts = new Dictionary<IndexKey, int>();
         foreach (var stored in GetTermLists(prefix))
         {
             foreach (var term in stored.Entry.ExpiresAt > now ? stored.Entry.GetTerms(prefix) : [])
@@ -137,7 +139,8 @@ internal sealed class IndexStore
 
     private void EnforceKeyLimit(Stored added, List<Stored> list, Func<IndexKey, bool> isInShard)
     {
-        var (entry, limit) = (added.Entry, added.Entry.Kind.MaxRecordsPerKey);
+        var entry = added.Entry;
+        var limit = added.Entry.Kind.MaxRecordsPerKey;
         if (!entry.IsTermList)
         {
             EvictOver(limit, [.. list.Where(other => other.IsKind(entry))], _ => true);

@@ -50,8 +50,14 @@ internal sealed class Publications(IndexNode node)
         _records.Where(record => record.Value.Entry.ExpiresAt <= now).ToList().ForEach(expired => _records.Remove(expired.Key));
         var wanted = Math.Min(node.GetClosest(default, IndexLimits.MinServers).Count, IndexLimits.MinServers);
         var due = _records.Values.Where(r => r.Entry.IsTermList == termLists && (now >= r.RepublishAt || (r.Replicas < wanted && now >= r.RetryAt)));
-        var (batch, bytes) = (new List<IndexEntry>(), 0);
-        foreach (var record in wanted == 0 ? [] : due.OrderBy(record => record.RepublishAt).Take(termLists ? 1 : IndexLimits.MaxPutRecords))
+        if (wanted == 0)
+        {
+            return null;
+        }
+
+        var batch = new List<IndexEntry>();
+        var bytes = 0;
+        foreach (var record in due.OrderBy(record => record.RepublishAt).Take(termLists ? 1 : IndexLimits.MaxPutRecords))
         {
             if ((bytes += record.Entry.Envelope.Bytes.Length) > IndexLimits.MaxPutBytes && batch.Count > 0)
             {

@@ -43,7 +43,9 @@ internal sealed class ShardSync(IndexNode node)
         {
             _current = _progress[peer] =
                 _progress.GetValueOrDefault(peer) is { } known && (now - known.CreatedAt).Duration() < CursorLifetime ? known : new Progress(peer, now);
-            (_current.SyncedAt, _requests, _hasMore) = (now, 0, true);
+            _current.SyncedAt = now;
+            _requests = 0;
+            _hasMore = true;
             _wanted.Clear();
         }
 
@@ -67,7 +69,8 @@ internal sealed class ShardSync(IndexNode node)
         var progress = _current ?? throw new InvalidOperationException("No sync is running.");
         if (_wanted.Count == 0)
         {
-            (progress.Listed, _hasMore) = ((reply.Epoch, reply.Cursor), reply.Ids.Count >= IndexLimits.MaxSyncIds);
+            progress.Listed = (reply.Epoch, reply.Cursor);
+            _hasMore = reply.Ids.Count >= IndexLimits.MaxSyncIds;
             reply.Ids.Take(IndexLimits.MaxSyncIds).Where(id => node.Store.Find(id) is null).ToList().ForEach(_wanted.Enqueue);
         }
         else

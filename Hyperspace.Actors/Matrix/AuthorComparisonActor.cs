@@ -24,7 +24,9 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
 
     public AuthorComparisonActor(IActorRef matrix, IReadOnlyActorRegistry registry, MatrixServices services)
     {
-        (_matrix, _registry, _services) = (matrix, registry, services);
+        _matrix = matrix;
+        _registry = registry;
+        _services = services;
         Receive<OutcomesChanged>(_ => ScheduleComparison());
         Receive<CompareDue>(_ => RequestAgreement());
         Receive<Agreement>(OnAgreement);
@@ -77,10 +79,8 @@ internal sealed class AuthorComparisonActor : HandlerActor, IWithTimers
 
         // Run outside the actor, because with many authors the comparison takes longer than the debounce delay.
         _comparing = true;
-        var (random, witnessWeightOf) = (
-            new Random(_services.Random.Next()),
-            _services.Trust is { } trust ? trust.GetWitnessWeight : (Func<string, double>?)null
-        );
+        var random = new Random(_services.Random.Next());
+        var witnessWeightOf = _services.Trust is { } trust ? trust.GetWitnessWeight : (Func<string, double>?)null;
         Task.Run(() => AuthorConsensus.Compute(opinions, random, witnessWeightOf)).PipeTo(Self, success: replays => new Compared(replays));
     }
 

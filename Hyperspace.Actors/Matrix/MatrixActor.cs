@@ -175,16 +175,21 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             return;
         }
 
-        var (replyTo, self, sharing) = (Sender, Self, _state.Restrict(vote.Id, vote.Sharing));
-        var (records, recorded) = (Share(vote.Id, sharing), new MatrixVoteRecorded(outcomes) { Sharing = sharing, Redacted = redactor.Report });
+        var replyTo = Sender;
+        var self = Self;
+        var sharing = _state.Restrict(vote.Id, vote.Sharing);
+        var records = Share(vote.Id, sharing);
+        var recorded = new MatrixVoteRecorded(outcomes) { Sharing = sharing, Redacted = redactor.Report };
         _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => recorded), replyTo);
         NotifyOutcomesChanged();
     }
 
     private void OnObserve(MatrixCommands.Observe run)
     {
-        var (occasion, audience) = (run.Outcomes[0].Occasion!, run.Outcomes[0].Audience);
-        var (query, sharing) = (Redactor.Apply(run.Outcomes[0].Situation, audience), new OutcomeSharing(audience, run.PublishesCounts));
+        var occasion = run.Outcomes[0].Occasion!;
+        var audience = run.Outcomes[0].Audience;
+        var query = Redactor.Apply(run.Outcomes[0].Situation, audience);
+        var sharing = new OutcomeSharing(audience, run.PublishesCounts);
         var outcomes = run.Outcomes.Where(outcome => MatrixValidation.CanLearn(outcome.Subject, query)).ToList();
         List<SignedEnvelope> records = [];
         if (outcomes.Count > 0 && _state.Store.PutRun(occasion))
@@ -194,7 +199,8 @@ internal sealed partial class MatrixActor : HandlerActor, IWithTimers
             NotifyOutcomesChanged();
         }
 
-        var (replyTo, self) = (Sender, Self);
+        var replyTo = Sender;
+        var self = Self;
         _commits.Schedule(() => PublishAsync(records).PipeTo(replyTo, self, () => new RunObserved(occasion)), ActorRefs.Nobody);
     }
 

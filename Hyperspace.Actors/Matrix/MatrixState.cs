@@ -41,7 +41,10 @@ internal sealed class MatrixState : IDisposable
     public MatrixState(MatrixStore store, string self, ITrust? trust, long maxSize = MatrixEviction.MaxSize, IPeerDirectory? directory = null)
     {
         trust = directory is null ? trust : new SourceTrust(trust, directory);
-        (Store, _localPeerId, _trust, _weightOf) = (store, self, trust, trust is null ? _ => 1 : trust.GetWeight);
+        Store = store;
+        _localPeerId = self;
+        _trust = trust;
+        _weightOf = trust is null ? _ => 1 : trust.GetWeight;
         _model = new MatrixModel(self);
 
         // Only part of the strangers' sums fits their disk quota. The rest stays in memory, and is fetched again when a search needs it after a restart.
@@ -315,7 +318,8 @@ internal sealed class MatrixState : IDisposable
     {
         if (_trust is { Version: var version } && (version != _trustVersion || _model.Authors.Count != _weightedAuthorCount))
         {
-            (_trustVersion, _weightedAuthorCount) = (version, _model.Authors.Count);
+            _trustVersion = version;
+            _weightedAuthorCount = _model.Authors.Count;
             _weightOf = ProvisionalTrust.CreateWeightFunction(_model.OtherAuthors, _trust.GetWeight, _trust.GetEarnedWeight);
             _outcomes.UpdateWeights(WeightOf);
         }

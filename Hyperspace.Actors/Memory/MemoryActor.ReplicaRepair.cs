@@ -85,7 +85,9 @@ internal sealed partial class MemoryActor
         Receive<RepairCompleted>(completed =>
         {
             _repairs.End(completed.IsComplete, _services.Time.GetUtcNow());
-            (_placement, _repairedRing, _hasUnpublishedChanges) = (completed.Placement, completed.Placement.Ring, true);
+            _placement = completed.Placement;
+            _repairedRing = completed.Placement.Ring;
+            _hasUnpublishedChanges = true;
         });
         Receive<MaintenanceFailed>(failed => _log.Warning(failed.Cause, "Failed to maintain the replicas of this peer's notes; retrying later"));
         Receive<RepairFailed>(failed =>
@@ -114,7 +116,8 @@ internal sealed partial class MemoryActor
 
         if (_notes.HasPlacedRecords && _repairs.TryBegin(now))
         {
-            var (records, token) = (_notes.GetPlacedRecords(now), _stopping.Token);
+            var records = _notes.GetPlacedRecords(now);
+            var token = _stopping.Token;
             Task.Run(() => RepairAsync(records, token), token).PipeTo(_self, failure: e => new RepairFailed(e));
         }
     }
@@ -123,7 +126,8 @@ internal sealed partial class MemoryActor
     {
         // Repeated failures must not repeat the lookup, but each periodic check needs a new one.
         await _services.Ring.LookUpAsync(_services.Options.CheckInterval / 2, cancellationToken).ConfigureAwait(false);
-        var (placement, isComplete) = (_services.Ring.Placement, true);
+        var placement = _services.Ring.Placement;
+        var isComplete = true;
 
         // Before any note is sent, so that a note that was forgotten after a backup does not reach new replicas.
         await CatchUpAsync(GetPossibleReplicas(placement)).ConfigureAwait(false);
@@ -165,7 +169,8 @@ internal sealed partial class MemoryActor
             return;
         }
 
-        (_hasUnpublishedChanges, _nextPublication) = (false, now + interval);
+        _hasUnpublishedChanges = false;
+        _nextPublication = now + interval;
         var ids = _notes
             .GetNewest(NoteFilter.All, now)
             .Where(note => note.Route == RecordRoute.Ring)

@@ -39,8 +39,12 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     /// <param name="replicaHost">The actor that hosts this peer's vnode replicas.</param>
     public MemoryActor(MemoryServices services, IActorRef replicaHost)
     {
-        (_services, _replicaHost, _self) = (services, replicaHost, Self);
-        (_replicator, _network, _repair) = (new RecordReplicator(services), new NetworkRecall(services), new ReplicaRepair(services));
+        _services = services;
+        _replicaHost = replicaHost;
+        _self = Self;
+        _replicator = new RecordReplicator(services);
+        _network = new NetworkRecall(services);
+        _repair = new ReplicaRepair(services);
         _publisher = new RingPublisher(services.Identity, services.Clock, services.Exchange);
         _notes = new NoteView(services.LocalPeerId.ToString(), services.Encryption, services.Directory, services.Vectors);
         _writer = new NoteWriter(services.Identity.Keys, services.Clock, services.Encryption, _notes);
@@ -237,7 +241,9 @@ internal sealed partial class MemoryActor : HandlerActor, IWithTimers, IWithUnbo
     /// </summary>
     private bool BelongsInLocalReplica(int vnode, RecordRoute route)
     {
-        var (self, ring, held) = (_services.LocalPeerId, _services.Ring.Placement.Ring, GetLocalFingerprints(vnode));
+        var self = _services.LocalPeerId;
+        var ring = _services.Ring.Placement.Ring;
+        var held = GetLocalFingerprints(vnode);
         return _services.HostsReplicas
             && (
                 route == RecordRoute.Ring

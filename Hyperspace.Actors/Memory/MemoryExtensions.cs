@@ -37,11 +37,15 @@ public static class MemoryExtensions
         builder.WithActors(
             (system, registry, resolver) =>
             {
-                var (options, identity) = (resolver.GetService<PeerOptions>(), resolver.GetService<PeerIdentity>());
-                var (rpc, network) = (resolver.GetService<IRpc>(), resolver.GetService<ISwitch>());
+                var options = resolver.GetService<PeerOptions>();
+                var identity = resolver.GetService<PeerIdentity>();
+                var rpc = resolver.GetService<IRpc>();
+                var network = resolver.GetService<ISwitch>();
                 var secret = NoteEncryption.LoadOrCreate(options.DataDirectory);
                 var store = new NoteStore(options.DataDirectory, NoteStore.Shared.GetWriterFactory(options, Logging.GetLogger(system, typeof(NoteStore))));
-                var (time, index, directory) = (resolver.GetService<TimeProvider>(), resolver.GetService<IIndex>(), resolver.GetService<IPeerDirectory>());
+                var time = resolver.GetService<TimeProvider>();
+                var index = resolver.GetService<IIndex>();
+                var directory = resolver.GetService<IPeerDirectory>();
                 var hostsReplicas = options.Memory.IsReplicaPeer && options.Profile == PeerProfile.Full;
                 var services = new MemoryServices(
                     identity,
@@ -141,7 +145,8 @@ public static class MemoryExtensions
             where TRequest : IMessage<TRequest>
             where TReply : IMessage
         {
-            var (trusted, strangers) = (Create(), Create());
+            var trusted = Create();
+            var strangers = Create();
             rpc.Handle(method, (call, token) => (services.IsTrusted(call.Caller) ? trusted : strangers).Serve(call, token));
 
             SyncService<TRequest, TReply> Create() => new(parser, isValid, handler, maxConcurrent: 64);
@@ -161,7 +166,8 @@ public static class MemoryExtensions
         var reply = new MemoryOwnReply { Envelopes = { page.Select(held => UnsafeByteOperations.UnsafeWrap(held.Record.Bytes)) } };
         if (page is [.., var last])
         {
-            (reply.Vnode, reply.Id) = ((uint)last.Vnode, ByteString.CopyFrom(Convert.FromHexString(last.Record.Id)));
+            reply.Vnode = (uint)last.Vnode;
+            reply.Id = ByteString.CopyFrom(Convert.FromHexString(last.Record.Id));
         }
 
         yield return reply.ToByteArray();

@@ -267,7 +267,8 @@ internal sealed class NetworkRecall(MemoryServices services)
                 Sources.Clear();
             }
 
-            (verified[id], Sources[id]) = (item, source.Peer);
+            verified[id] = item;
+            Sources[id] = source.Peer;
             return null;
         }
     }
@@ -282,10 +283,20 @@ internal sealed class NetworkRecall(MemoryServices services)
     /// <summary>
     /// Parses a record from a peer's search results. Records from this peer's own replica were verified when they were stored, and are not verified again.
     /// </summary>
-    private MemoryRecord? Open(PeerResult source, string id) =>
-        source.Peer != services.LocalPeerId ? MemoryRecord.Open(source.Records[id], out _)
-        : SignedEnvelope.OpenStored(source.Records[id], id) is { } stored ? MemoryRecord.Read(stored, out _)
-        : null;
+    private MemoryRecord? Open(PeerResult source, string id)
+    {
+        if (source.Peer != services.LocalPeerId)
+        {
+            return MemoryRecord.Open(source.Records[id], out _);
+        }
+
+        if (SignedEnvelope.OpenStored(source.Records[id], id) is { } stored)
+        {
+            return MemoryRecord.Read(stored, out _);
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Repeats a query and asks the replica to include the full note for every hit. This is needed when the first reply did not include all of the notes that
@@ -314,10 +325,8 @@ internal sealed class NetworkRecall(MemoryServices services)
             return null;
         }
 
-        var (candidates, records) = (
-            new Dictionary<string, Candidate>(StringComparer.Ordinal),
-            new Dictionary<string, ReadOnlyMemory<byte>>(StringComparer.Ordinal)
-        );
+        var candidates = new Dictionary<string, Candidate>(StringComparer.Ordinal);
+        var records = new Dictionary<string, ReadOnlyMemory<byte>>(StringComparer.Ordinal);
         foreach (var received in reply.Candidates.Take(MemoryLimits.MaxResults * 2))
         {
             if (received.Envelope.IsEmpty && request.Enclosed == 0)
@@ -334,11 +343,20 @@ internal sealed class NetworkRecall(MemoryServices services)
         return new PeerResult(peer, request, new RecallResult(items, scopes, [.. candidates.Values]), records);
     }
 
-    private Task<MemoryRecallReply?> SendAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
-        peer == services.LocalPeerId
-            ? Task.Run<MemoryRecallReply?>(() => services.LocalReplicas.Search(request, isTrusted: true, cancellationToken), cancellationToken)
-        : services.Directory.In(Scope).IsTrusted(peer.ToString()) ? services.Replicas.RecallAsync(peer, request, cancellationToken)
-        : QueryStrangerAsync(peer, request, cancellationToken);
+    private Task<MemoryRecallReply?> SendAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken)
+    {
+        if (peer == services.LocalPeerId)
+        {
+            return Task.Run<MemoryRecallReply?>(() => services.LocalReplicas.Search(request, isTrusted: true, cancellationToken), cancellationToken);
+        }
+
+        if (services.Directory.In(Scope).IsTrusted(peer.ToString()))
+        {
+            return services.Replicas.RecallAsync(peer, request, cancellationToken);
+        }
+
+        return QueryStrangerAsync(peer, request, cancellationToken);
+    }
 
     private async Task<MemoryRecallReply?> QueryStrangerAsync(PeerId peer, MemoryRecallRequest request, CancellationToken cancellationToken) =>
         await services.Replicas.RecallAsync(peer, PrefixSearch.CreateRequest(request), cancellationToken).ConfigureAwait(false) is { } reply

@@ -53,10 +53,20 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
     public NoteInfo? Find(string? id) => _notes.GetValueOrDefault(id ?? "") is { } note && !IsForgotten(note) ? note : null;
 
     /// <summary>Returns a note's position in the list, even if it was removed since the previous page. Returns null if the ID is unknown.</summary>
-    public (ulong, ulong, string)? FindCursor(string? id) =>
-        _notes.TryGetValue(id ?? "", out var note) ? GetOrder(note)
-        : _cursors.Values.SelectMany(all => all.Cursors).FirstOrDefault(c => c.Id == id) is { } removed ? (removed.WallMs, removed.Seq, removed.Id)
-        : null;
+    public (ulong, ulong, string)? FindCursor(string? id)
+    {
+        if (_notes.TryGetValue(id ?? "", out var note))
+        {
+            return GetOrder(note);
+        }
+
+        if (_cursors.Values.SelectMany(all => all.Cursors).FirstOrDefault(c => c.Id == id) is { } removed)
+        {
+            return (removed.WallMs, removed.Seq, removed.Id);
+        }
+
+        return null;
+    }
 
     /// <summary>Returns the positions of the user's notes that have some IDs.</summary>
     public IEnumerable<MemoryCursors.Types.Cursor> GetCursors(IEnumerable<string> ids) =>
@@ -131,10 +141,20 @@ internal sealed class NoteView(string self, NoteEncryption encryption, IPeerDire
 
     private static (ulong, ulong, string) GetOrder(NoteInfo note) => (note.WallMs, note.Seq, note.Id);
 
-    private static IEnumerable<string> GetTargets(MemoryRecord amendment) =>
-        amendment is not ForgetRecord forget ? [((ReplacementRecord)amendment).ReplacedId]
-        : forget.ThroughSeq > 0 ? forget.Ids.Union([forget.Scope.Key])
-        : forget.Ids.Distinct();
+    private static IEnumerable<string> GetTargets(MemoryRecord amendment)
+    {
+        if (amendment is not ForgetRecord forget)
+        {
+            return [((ReplacementRecord)amendment).ReplacedId];
+        }
+
+        if (forget.ThroughSeq > 0)
+        {
+            return forget.Ids.Union([forget.Scope.Key]);
+        }
+
+        return forget.Ids.Distinct();
+    }
 
     private bool IsAuthor(string peer, NoteInfo note) =>
         peer == note.Scope.Author || directory.GetPerson(peer, note.Audience) == directory.GetPerson(note.Scope.Author, note.Audience);

@@ -51,7 +51,8 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
         };
         if (audience.IsPrivate)
         {
-            (item.Open, item.Sealed) = (null, ByteString.CopyFrom(encryption.Encrypt(scope, new MemoryContent(content) { Owner = audience.Owner })));
+            item.Open = null;
+            item.Sealed = ByteString.CopyFrom(encryption.Encrypt(scope, new MemoryContent(content) { Owner = audience.Owner }));
         }
 
         TimeSpan? lifetime = audience.CircleId is not null && expiresMs > time.WallMs ? TimeSpan.FromMilliseconds((long)(expiresMs - time.WallMs)) : null;
@@ -95,14 +96,14 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             Text = command.Content,
             Tags = { command.Tags ?? [] },
             Project = command.Project ?? "",
-            Origin =
-                command.Scope.Origin == TextOrigin.Agent && FindMine(command.Replaces, command.Scope) is { IsUnapproved: true } edited
-                    ? (edited.Audience.IsPrivate ? TextOrigin.Stranger : TextOrigin.Web)
-                    : command.Scope.Origin,
+            Origin = GetOrigin(command),
         };
         if (command.Scope.Limit(audience, content.Origin) is var limited && limited != audience)
         {
-            (content.HeldFor, content.Replaces, audience, command) = (audience.Value, command.Replaces ?? "", limited, command with { Replaces = null });
+            content.HeldFor = audience.Value;
+            content.Replaces = command.Replaces ?? "";
+            audience = limited;
+            command = command with { Replaces = null };
         }
 
         // Use the time as a lower bound. After a disk loss the sequence would otherwise restart, and other peers would treat new notes as forgotten.
@@ -122,6 +123,17 @@ internal sealed class NoteWriter(KeyPair keys, HybridClock clock, NoteEncryption
             Published = old.Route == RecordRoute.Ring,
         };
         return new MemoryDecision([note, Amend(old, EnvelopeTypes.MemoryReplace, mark)], Redacted: redactor.Report);
+    }
+
+    // An agent's edit of an unapproved note stays unapproved.
+    private TextOrigin GetOrigin(MemoryCommands.Store command)
+    {
+        if (command.Scope.Origin == TextOrigin.Agent && FindMine(command.Replaces, command.Scope) is { IsUnapproved: true } edited)
+        {
+            return edited.Audience.IsPrivate ? TextOrigin.Stranger : TextOrigin.Web;
+        }
+
+        return command.Scope.Origin;
     }
 
     /// <summary>Validates a command to delete notes, and returns the records to write.</summary>

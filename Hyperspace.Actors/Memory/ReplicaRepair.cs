@@ -53,7 +53,8 @@ internal sealed class ReplicaRepair(MemoryServices services)
             )
             .ConfigureAwait(false);
         var digests = replies.Where(reply => reply.Digests is not null).ToDictionary(reply => reply.Peer, reply => reply.Digests!);
-        var (failed, isComplete) = (new ConcurrentDictionary<PeerId, bool>(), true);
+        var failed = new ConcurrentDictionary<PeerId, bool>();
+        var isComplete = true;
         var options = new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentVnodes, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(records, options, (vnode, _) => RepairVnodeAsync(vnode.Key, vnode.Value)).ConfigureAwait(false);
         return isComplete;
@@ -64,7 +65,8 @@ internal sealed class ReplicaRepair(MemoryServices services)
             {
                 var isPublished = route.Key == RecordRoute.Ring;
                 var expected = RecordInfo.GetFingerprint(all.Where(record => (record.Route == RecordRoute.Ring) == isPublished));
-                var (targets, copies) = (getTargets(vnode, route.Key), 0);
+                var targets = getTargets(vnode, route.Key);
+                var copies = 0;
                 foreach (var peer in targets.PreferenceList.Where(digests.ContainsKey).Union(digests.Keys))
                 {
                     var theirs = GetFingerprint(digests[peer].GetValueOrDefault(vnode), isPublished);

@@ -19,7 +19,11 @@ internal sealed class ReplicaRepairScheduler(MemoryOptions options)
 
     /// <summary>Requests a check.</summary>
     /// <param name="resetBackoff">Whether to reset the backoff, so that the check runs as soon as possible.</param>
-    public void Request(bool resetBackoff = false) => (_isRequested, _checks) = (true, resetBackoff ? 0 : _checks);
+    public void Request(bool resetBackoff = false)
+    {
+        _isRequested = true;
+        _checks = resetBackoff ? 0 : _checks;
+    }
 
     /// <summary>Returns whether a check is due. If so, the caller must run it and then call <see cref="End"/>.</summary>
     public bool TryBegin(DateTimeOffset now)
@@ -32,11 +36,19 @@ internal sealed class ReplicaRepairScheduler(MemoryOptions options)
         }
 
         _checks = isPeriodic && !_hasFailed ? 0 : _checks;
-        (_isRunning, _isRequested, _nextPeriodic) = (true, false, now + options.CheckInterval);
+        _isRunning = true;
+        _isRequested = false;
+        _nextPeriodic = now + options.CheckInterval;
         return true;
     }
 
     /// <summary>Records the result of a check.</summary>
-    public void End(bool isComplete, DateTimeOffset now) =>
-        (_isRunning, _isRequested, _hasFailed, _checks, _lastEnd) = (false, _isRequested || !isComplete, !isComplete, _checks + 1, now);
+    public void End(bool isComplete, DateTimeOffset now)
+    {
+        _isRunning = false;
+        _isRequested = _isRequested || !isComplete;
+        _hasFailed = !isComplete;
+        _checks = _checks + 1;
+        _lastEnd = now;
+    }
 }

@@ -97,10 +97,11 @@ public sealed record DataFile(string Name, DataFileUses Uses = DataFileUses.None
     internal long Measure(string dataDirectory)
     {
         var path = Path.Combine(dataDirectory, Name);
-        var files =
-            Kind != DataFileKind.Folder ? [path, path + "-wal", path + "-shm", path + RotatedSuffix]
-            : Directory.Exists(path) ? Directory.GetFiles(path)
-            : [];
+        var files = Kind switch
+        {
+            DataFileKind.Folder => Directory.Exists(path) ? Directory.GetFiles(path) : [],
+            _ => [path, path + "-wal", path + "-shm", path + RotatedSuffix],
+        };
         return files.Sum(file => new FileInfo(file) is { Exists: true } info ? info.Length : 0);
     }
 

@@ -120,10 +120,16 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
         // SQLite would take such a file for a new database.
         if (!file.Exists || file.Length < (isExpected ? MinPageBytes : 1))
         {
-            return isExpected ? (file.Exists ? "empty" : "missing") : null;
+            if (!isExpected)
+            {
+                return null;
+            }
+
+            return file.Exists ? "empty" : "missing";
         }
 
-        var (isLarge, mark) = (file.Length > MaxStartupCheckBytes, file.FullName + SuspectSuffix);
+        var isLarge = file.Length > MaxStartupCheckBytes;
+        var mark = file.FullName + SuspectSuffix;
         if (!SqliteFile.IsDamaged(file.FullName, isFull || !isLarge || File.Exists(mark), cancellationToken))
         {
             return null;
@@ -137,18 +143,29 @@ public sealed class DataIntegrity(string directory, StoreManifest stores)
         return "damaged";
     }
 
-    private string GetRemedy(DataFile file) =>
-        file.Kind == DataFileKind.Journal
-            ? "A journal cannot be rebuilt. Run 'hyperspace restore BACKUP' on this directory, which replaces only the unusable journals. To start without "
+    private string GetRemedy(DataFile file)
+    {
+        if (file.Kind == DataFileKind.Journal)
+        {
+            return "A journal cannot be rebuilt. Run 'hyperspace restore BACKUP' on this directory, which replaces only the unusable journals. "
+                + "To start without "
                 + (file.Name == SqliteJournals.PaymentsFile ? "the record of payments, debts and deposits" : "circles, tools, tokens and sessions")
-                + $", move {file.Name} out of the directory and delete its line in {DataState.FileName}."
-        : IsMirror(file) || !file.Uses.HasFlag(DataFileUses.Backup) ? "Check the disk. The next start of the peer rebuilds the file without losing data."
-        : "Check the disk. The next start of the peer moves the file aside and reports what it could recover.";
+                + $", move {file.Name} out of the directory and delete its line in {DataState.FileName}.";
+        }
+
+        if (IsMirror(file) || !file.Uses.HasFlag(DataFileUses.Backup))
+        {
+            return "Check the disk. The next start of the peer rebuilds the file without losing data.";
+        }
+
+        return "Check the disk. The next start of the peer moves the file aside and reports what it could recover.";
+    }
 
     // The notice and the salvaged file are complete before the damaged file moves, so the next start can finish after a crash.
     private void Replace(DataFile file, string condition)
     {
-        var (path, salvaged) = (PathOf(file), PathOf(file) + ".salvaged");
+        var path = PathOf(file);
+        var salvaged = PathOf(file) + ".salvaged";
         var recovered = "";
         if (file.Salvage is { } salvage && (File.Exists(path) || File.Exists(path + "-wal")))
         {

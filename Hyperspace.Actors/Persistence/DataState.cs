@@ -17,9 +17,17 @@ public sealed record DataState(int Version, IReadOnlyList<string> Databases)
     public static DataState? Read(string directory)
     {
         var path = Path.Combine(directory, FileName);
-        return !File.Exists(path) ? null
-            : File.ReadAllLines(path) is [var first, .. var names] && int.TryParse(first, CultureInfo.InvariantCulture, out var version) ? new(version, names)
-            : throw new InvalidDataException($"{path} is damaged. Delete the file, and start the version of Hyperspace that last used this directory.");
+        if (!File.Exists(path))
+        {
+            return null;
+        }
+
+        if (File.ReadAllLines(path) is [var first, .. var names] && int.TryParse(first, CultureInfo.InvariantCulture, out var version))
+        {
+            return new(version, names);
+        }
+
+        throw new InvalidDataException($"{path} is damaged. Delete the file, and start the version of Hyperspace that last used this directory.");
     }
 
     /// <summary>Replaces the file atomically.</summary>

@@ -30,10 +30,20 @@ public sealed class SmallFiles(string dataDirectory, DatabaseOptions? database =
 
     /// <summary>Returns the names of the files in a folder.</summary>
     /// <exception cref="DatabaseException">The database is unavailable.</exception>
-    public IReadOnlyList<string> List(string folder) =>
-        database is not null ? Query<string[]>("SELECT array_agg(name) FROM hyperspace.files WHERE starts_with(name, $1)", folder + "/") ?? []
-        : Directory.Exists(GetPath(folder)) ? Array.ConvertAll(Directory.GetFiles(GetPath(folder)), path => $"{folder}/{Path.GetFileName(path)}")
-        : [];
+    public IReadOnlyList<string> List(string folder)
+    {
+        if (database is not null)
+        {
+            return Query<string[]>("SELECT array_agg(name) FROM hyperspace.files WHERE starts_with(name, $1)", folder + "/") ?? [];
+        }
+
+        if (Directory.Exists(GetPath(folder)))
+        {
+            return Array.ConvertAll(Directory.GetFiles(GetPath(folder)), path => $"{folder}/{Path.GetFileName(path)}");
+        }
+
+        return [];
+    }
 
     /// <summary>Creates or replaces a file atomically.</summary>
     /// <exception cref="IOException">The disk or the database cannot be written, or this process is no longer the leader.</exception>

@@ -62,13 +62,25 @@ internal sealed class IdSet
         }
 
         var bytes = new byte[_ids.Length + other._ids.Length];
-        var (mine, theirs, count) = (0, 0, 0);
+        var mine = 0;
+        var theirs = 0;
+        var count = 0;
         while (mine < Count || theirs < other.Count)
         {
-            var order =
-                mine == Count ? 1
-                : theirs == other.Count ? -1
-                : IdAt(mine).SequenceCompareTo(other.IdAt(theirs));
+            int order;
+            if (mine == Count)
+            {
+                order = 1;
+            }
+            else if (theirs == other.Count)
+            {
+                order = -1;
+            }
+            else
+            {
+                order = IdAt(mine).SequenceCompareTo(other.IdAt(theirs));
+            }
+
             (order <= 0 ? IdAt(mine) : other.IdAt(theirs)).CopyTo(bytes.AsSpan(count++ * IdBytes));
             mine += order <= 0 ? 1 : 0;
             theirs += order >= 0 ? 1 : 0;
@@ -142,7 +154,8 @@ internal sealed class IdSet
     /// <summary>Returns the index of the first id that is greater than or equal to the bound.</summary>
     private int LowerBound(ReadOnlySpan<byte> bound)
     {
-        var (low, high) = (0, Count);
+        var low = 0;
+        var high = Count;
         while (low < high)
         {
             var middle = (low + high) / 2;

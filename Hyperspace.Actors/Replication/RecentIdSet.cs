@@ -10,7 +10,12 @@ internal sealed class RecentIdSet
     private readonly IdSet _newer;
     private readonly IdSet _older;
 
-    private RecentIdSet(int minCount, IdSet newer, IdSet older) => (_minCount, _newer, _older) = (minCount, newer, older);
+    private RecentIdSet(int minCount, IdSet newer, IdSet older)
+    {
+        _minCount = minCount;
+        _newer = newer;
+        _older = older;
+    }
 
     /// <summary>All retained ids.</summary>
     public IdSet All => field ??= _older.Union(_newer);

@@ -35,7 +35,9 @@ internal sealed class RetentionActor : JournaledActor
     public RetentionActor(PeerStorage storage, IReadOnlyActorRegistry registry, TimeProvider time)
         : base("retention", Journals.Default)
     {
-        (_storage, _time, _sweep) = (storage, time, new RetentionSweep(storage, Context.System, registry, time));
+        _storage = storage;
+        _time = time;
+        _sweep = new RetentionSweep(storage, Context.System, registry, time);
         Recover<RetentionState>(state => _state = state);
         Command<Tick>(_ =>
         {
@@ -92,7 +94,8 @@ internal sealed class RetentionActor : JournaledActor
 
     private void OnMeasured(Measured measured)
     {
-        var (options, now) = (_storage.Options.Retention, _time.GetTimestamp());
+        var options = _storage.Options.Retention;
+        var now = _time.GetTimestamp();
         var next = measured.State.Advance(_time.GetElapsedTime(_sweptAt ?? now, now), _time.GetUtcNow(), measured.Positions, measured.UsedBytes, options);
         _sweptAt = now;
 
@@ -114,7 +117,8 @@ internal sealed class RetentionActor : JournaledActor
 
         void Run(RetentionState state)
         {
-            (_state, var stopping) = (state, _stopping.Token);
+            _state = state;
+            var stopping = _stopping.Token;
             Task.Run(() => _sweep.RunAsync(state.GetCutoffs(options), stopping), stopping)
                 .PipeTo(Self, success: error => new Swept(error), failure: e => new Swept(e.Message));
         }
@@ -128,7 +132,8 @@ internal sealed class RetentionActor : JournaledActor
         }
 
         _sweepCaller!.Tell(swept);
-        (_sweepCaller, _error) = (null, swept.Error);
+        _sweepCaller = null;
+        _error = swept.Error;
         if (_waitingCallers.TryDequeue(out var next))
         {
             Begin(next);

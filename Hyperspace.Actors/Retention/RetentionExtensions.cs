@@ -25,7 +25,8 @@ public static class RetentionExtensions
                 "retention",
                 (_, registry, resolver) =>
                 {
-                    var (storage, time) = (resolver.GetService<PeerStorage>(), resolver.GetService<TimeProvider>());
+                    var storage = resolver.GetService<PeerStorage>();
+                    var time = resolver.GetService<TimeProvider>();
                     return _ => ActorProps.Create(() => new RetentionActor(storage, registry, time));
                 },
                 _ => RetentionActor.EntityId
@@ -33,7 +34,8 @@ public static class RetentionExtensions
             .WithActors(
                 (system, registry, resolver) =>
                 {
-                    var (interval, storage) = (RetentionActor.TickInterval, resolver.GetService<PeerStorage>());
+                    var interval = RetentionActor.TickInterval;
+                    var storage = resolver.GetService<PeerStorage>();
                     system.Scheduler.ScheduleTellRepeatedly(
                         interval / 2,
                         interval,

@@ -163,7 +163,8 @@ internal sealed class RetentionSweep(PeerStorage storage, ActorSystem system, IR
         }
 
         var (included, snapshot) = await tables.LoadSnapshotAsync(old.PersistenceId).ConfigureAwait(false);
-        var (read, recentItems) = (trim is null ? included : Math.Min(included, old.LastOld), 0);
+        var read = trim is null ? included : Math.Min(included, old.LastOld);
+        var recentItems = 0;
         while (read < Math.Max(old.Last, included) && await tables.ReadEventsAsync(old.PersistenceId, read).ConfigureAwait(false) is [_, ..] page)
         {
             cancellationToken.ThrowIfCancellationRequested();

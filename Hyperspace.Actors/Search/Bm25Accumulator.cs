@@ -35,7 +35,8 @@ internal sealed class Bm25Accumulator
         Clear();
         if (_sums.Length < documents)
         {
-            (_sums, _termDocuments) = (new (float, float)[2 * documents], new int[2 * documents]);
+            _sums = new (float, float)[2 * documents];
+            _termDocuments = new int[2 * documents];
         }
     }
 
@@ -53,7 +54,8 @@ internal sealed class Bm25Accumulator
         }
 
         _found.Clear();
-        (DocumentFrequency, MaxScore) = (0, float.Epsilon);
+        DocumentFrequency = 0;
+        MaxScore = float.Epsilon;
     }
 
     /// <summary>Prefetches a document's running totals into the CPU cache.</summary>
@@ -83,7 +85,10 @@ internal sealed class Bm25Accumulator
     /// <param name="lengths">The number of words in each document.</param>
     public void EndTerm(DocumentCounts counts, int term, ReadOnlySpan<int> lengths)
     {
-        var (rarity, norm, sums, best) = (counts.GetIdf(term), counts.Norm, _sums, MaxScore);
+        var rarity = counts.GetIdf(term);
+        var norm = counts.Norm;
+        var sums = _sums;
+        var best = MaxScore;
         ReadOnlySpan<int> documents = _termDocuments.AsSpan(0, DocumentFrequency);
         for (var i = 0; i < documents.Length; i++)
         {
@@ -104,6 +109,7 @@ internal sealed class Bm25Accumulator
             best = Math.Max(best, sum.Score);
         }
 
-        (DocumentFrequency, MaxScore) = (0, best);
+        DocumentFrequency = 0;
+        MaxScore = best;
     }
 }

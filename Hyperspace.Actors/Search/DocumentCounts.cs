@@ -14,10 +14,13 @@ internal sealed record DocumentCounts(long Count, long Length, long[] DocumentFr
     /// <summary>Adds up the counts of several corpora.</summary>
     public static DocumentCounts Sum(IEnumerable<DocumentCounts> allCounts, int terms)
     {
-        var (count, length, documentFrequencies) = (0L, 0L, new long[terms]);
+        var count = 0L;
+        var length = 0L;
+        var documentFrequencies = new long[terms];
         foreach (var counts in allCounts)
         {
-            (count, length) = (count + counts.Count, length + counts.Length);
+            count = count + counts.Count;
+            length = length + counts.Length;
             for (var i = 0; i < terms; i++)
             {
                 documentFrequencies[i] += counts.DocumentFrequencies[i];
@@ -39,7 +42,8 @@ internal sealed record DocumentCounts(long Count, long Length, long[] DocumentFr
     /// <param name="length">The number of words in the document.</param>
     public double Score(ReadOnlySpan<float> frequencies, int length)
     {
-        var (score, norm) = (0.0, Norm);
+        var score = 0.0;
+        var norm = Norm;
         for (var i = 0; i < frequencies.Length && i < DocumentFrequencies.Length; i++)
         {
             score += frequencies[i] > 0 ? GetIdf(i) * norm.Saturate(frequencies[i], length) : 0;

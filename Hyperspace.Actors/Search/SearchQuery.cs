@@ -61,7 +61,8 @@ internal sealed class SearchQuery(string text)
     /// <summary>Scores a list of texts that are not in an index. Each text is given by its distinct terms.</summary>
     public TextMatch[] Match(IEnumerable<IReadOnlyList<uint>> texts)
     {
-        var (index, wanted) = (new TextIndex<int>(), Terms.ToHashSet());
+        var index = new TextIndex<int>();
+        var wanted = Terms.ToHashSet();
         foreach (var (number, terms) in texts.Index())
         {
             index.Put(number, new WordCounts(terms.Where(wanted.Contains).ToDictionary(term => term, _ => 1), terms.Count, IsQuestion: false));

@@ -79,7 +79,8 @@ internal static partial class SearchTokenizer
     /// <summary>Counts the terms of a text.</summary>
     public static WordCounts CountWords(string text)
     {
-        var (terms, length) = (new Dictionary<uint, int>(), 0);
+        var terms = new Dictionary<uint, int>();
+        var length = 0;
         foreach (var token in Tokenize(text))
         {
             terms[token.Term] = terms.GetValueOrDefault(token.Term) + 1;
@@ -107,10 +108,12 @@ internal static partial class SearchTokenizer
     public static List<SearchToken> Tokenize(string text)
     {
         text = UnicodeFolding.Fold(text);
-        var (tokens, isAllCaps) = (new List<SearchToken>(), !text.Any(char.IsLower) && text.Count(char.IsUpper) > MaxAcronymLetters);
+        var tokens = new List<SearchToken>();
+        var isAllCaps = !text.Any(char.IsLower) && text.Count(char.IsUpper) > MaxAcronymLetters;
         for (var end = 0; end < text.Length; )
         {
-            var (start, script) = (end, GetScript(text[end++]));
+            var start = end;
+            var script = GetScript(text[end++]);
             while (script != Script.None && end < text.Length && (GetScript(text[end]) == script || IsMark(text[end])))
             {
                 end++;
@@ -157,7 +160,8 @@ internal static partial class SearchTokenizer
 
     private static void AddCamelCaseParts(List<SearchToken> tokens, ReadOnlySpan<char> name)
     {
-        var (parent, start) = (tokens[^1].Term, 0);
+        var parent = tokens[^1].Term;
+        var start = 0;
         for (var i = 1; i <= name.Length; i++)
         {
             if (i == name.Length ? start > 0 : StartsPart(name, i))
@@ -232,7 +236,8 @@ internal static partial class SearchTokenizer
     private static void AddPairs(List<SearchToken> tokens, string text, int start, int end)
     {
         List<int> offsets = [.. Enumerable.Range(start, end - start).Where(i => !IsMark(text[i])), end];
-        var (count, parent) = (offsets.Count - 1, 0u);
+        var count = offsets.Count - 1;
+        var parent = 0u;
         for (var i = 0; i < count; i++)
         {
             if (i == 0 || i < count - 1)

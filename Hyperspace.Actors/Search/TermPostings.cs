@@ -87,7 +87,8 @@ internal sealed class TermPostings
     /// <summary>Returns the index entries (postings) of a term as non-empty segments, ordered by item number.</summary>
     public List<ArraySegment<ulong>> GetPostings(uint term)
     {
-        var (found, first) = (new List<ArraySegment<ulong>>(_segments.Count + 1), (ulong)term << 32);
+        var found = new List<ArraySegment<ulong>>(_segments.Count + 1);
+        var first = (ulong)term << 32;
         foreach (var segment in _segments)
         {
             // The search key has a frequency of 0, so it never equals a real posting.
@@ -139,7 +140,9 @@ internal sealed class TermPostings
 
     private static ulong[] Merge(ulong[] first, ulong[] second)
     {
-        var (merged, a, b) = (new ulong[first.Length + second.Length], 0, 0);
+        var merged = new ulong[first.Length + second.Length];
+        var a = 0;
+        var b = 0;
         for (var i = 0; i < merged.Length; i++)
         {
             merged[i] = b == second.Length || (a < first.Length && first[a] < second[b]) ? first[a++] : second[b++];

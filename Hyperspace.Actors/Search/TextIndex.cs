@@ -58,7 +58,8 @@ internal sealed class TextIndex<TKey>
     {
         _sums = _sums.Length < _texts.Count ? new (float, int)[2 * _texts.Count] : _sums;
         Array.Clear(_sums);
-        var (norm, queryWeight) = (new LengthNorm((double)Count / Math.Max(1, _totalLength)), 0.0);
+        var norm = new LengthNorm((double)Count / Math.Max(1, _totalLength));
+        var queryWeight = 0.0;
         foreach (var (index, term) in query.Terms.Union(query.Guesses).Index())
         {
             var weight = GetWeight(term) * (index < query.Terms.Count ? 1 : 0.5);
@@ -72,7 +73,8 @@ internal sealed class TextIndex<TKey>
         }
 
         var scale = 1 / Math.Sqrt((queryWeight + 2) * Math.Max(1, queryWeight / LongQueryWeight));
-        var (best, minScore) = (new PriorityQueue<(TKey, TextMatch), (double Score, int Number)>(), 0.0);
+        var best = new PriorityQueue<(TKey, TextMatch), (double Score, int Number)>();
+        var minScore = 0.0;
         for (var number = _texts.Count - 1; number >= 0; number--)
         {
             var (key, length) = _texts[number];

@@ -60,7 +60,10 @@ public sealed class VectorStore : IDisposable
     internal VectorStore(TextEmbedder model, string dataDirectory, TimeProvider time, ILogger log)
     {
         var path = Path.Combine(dataDirectory, FileName);
-        (Model, _time, _log, _database) = (model, time, log, new SqliteDatabase(path, Schema));
+        Model = model;
+        _time = time;
+        _log = log;
+        _database = new SqliteDatabase(path, Schema);
         _sweep = File.Exists(path) ? time.CreateTimer(_ => Write(Sweep), null, SweepDelay, Timeout.InfiniteTimeSpan) : null;
     }
 
@@ -136,7 +139,8 @@ public sealed class VectorStore : IDisposable
                 vectors = Task.Run(() => EmbedAsync([Redact(query)], Audience.Public, scope));
             }
 
-            (_queries[query], _activeUntil) = (vectors, _time.GetUtcNow() + Models.Embedding.OnnxEmbedder.IdleTimeout);
+            _queries[query] = vectors;
+            _activeUntil = _time.GetUtcNow() + Models.Embedding.OnnxEmbedder.IdleTimeout;
             if (_queries.Count > MaxCachedQueries)
             {
                 _queries.RemoveAt(0);
@@ -197,7 +201,8 @@ public sealed class VectorStore : IDisposable
     private async Task WorkAsync()
     {
         using var work = BeginWork?.Invoke("Embedding texts for search");
-        for (var (done, hasFailed) = (0, false); ; done++)
+        var hasFailed = false;
+        for (var done = 0; ; done++)
         {
             Item item;
             lock (_gate)
@@ -236,7 +241,8 @@ public sealed class VectorStore : IDisposable
                 return;
             }
 
-            (item.Vectors, item.Texts) = (vectors, []);
+            item.Vectors = vectors;
+            item.Texts = [];
             if (isNew && item.Key is not null && vectors.Length > 0)
             {
                 var data = MemoryMarshal.AsBytes<float>([.. vectors.SelectMany(vector => vector)]).ToArray();

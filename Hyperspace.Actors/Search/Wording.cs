@@ -49,7 +49,8 @@ public sealed class Wording(string text)
     /// <summary>Returns the share of the two texts' terms that they have in common, from 0 to 1. Contradicting texts overlap too.</summary>
     public double Overlap(Wording other)
     {
-        var (own, others) = (SearchTokenizer.GetTermSet(Text), SearchTokenizer.GetTermSet(other.Text));
+        var own = SearchTokenizer.GetTermSet(Text);
+        var others = SearchTokenizer.GetTermSet(other.Text);
         return 2.0 * own.Intersect(others).Count() / Math.Max(1, own.Length + others.Length);
     }
 

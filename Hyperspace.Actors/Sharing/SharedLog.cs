@@ -26,7 +26,11 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
 
     internal SharedLog(SharedLogStore store, PeerId self, IPeerDirectory directory, TimeProvider time, ILogger logger)
     {
-        (_store, _self, _directory, _time, _logger) = (store, self, directory, time, logger);
+        _store = store;
+        _self = self;
+        _directory = directory;
+        _time = time;
+        _logger = logger;
         _timer = time.CreateTimer(_ => Flush(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -108,7 +112,8 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             var batch = _pending;
             if (batch.Counters.Count >= SharingLimits.MaxPendingCounters && !batch.Counters.ContainsKey(route))
             {
-                (route, maxListed) = (new Route(route.Medium, "", route.To with { Name = "various" }), 0);
+                route = new Route(route.Medium, "", route.To with { Name = "various" });
+                maxListed = 0;
             }
 
             ref var counter = ref CollectionsMarshal.GetValueRefOrAddDefault(batch.Counters, route, out _);
@@ -120,14 +125,21 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             }
             else
             {
-                (counter.FirstAt, counter.At) = (counter.Unlisted++ == 0 ? now : counter.FirstAt, now);
+                counter.FirstAt = counter.Unlisted++ == 0 ? now : counter.FirstAt;
+                counter.At = now;
             }
 
             var isUrgent = maxListed > 0 || batch.Counters.Count > SharingLimits.MaxPendingCounters / 2;
-            var delay =
-                isUrgent ? SharingLimits.ContentWriteDelay
-                : counter.Unlisted == 1 && !RouteSummaries.IsRoutine(route) ? SharingLimits.CounterWriteDelay
-                : SharingLimits.RoutineWriteDelay;
+            var delay = SharingLimits.RoutineWriteDelay;
+            if (isUrgent)
+            {
+                delay = SharingLimits.ContentWriteDelay;
+            }
+            else if (counter.Unlisted == 1 && !RouteSummaries.IsRoutine(route))
+            {
+                delay = SharingLimits.CounterWriteDelay;
+            }
+
             if (delay < batch.WriteDelay)
             {
                 batch.WriteDelay = delay;
@@ -164,7 +176,8 @@ public sealed partial class SharedLog : IHttpTrafficLog, ISharedListEraser, IDis
             Batch batch;
             lock (_pendingGate)
             {
-                (batch, _pending) = (_pending, new Batch());
+                batch = _pending;
+                _pending = new Batch();
             }
 
             if (batch.Counters.Count == 0)

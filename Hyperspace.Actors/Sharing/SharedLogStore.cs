@@ -88,7 +88,8 @@ internal sealed class SharedLogStore(string path, int maxEntriesPerKind = Sharin
 
     private static SharedEntry ToEntry(SqliteDataReader row)
     {
-        var (firstAt, at) = (DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(5)), DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(6)));
+        var firstAt = DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(5));
+        var at = DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(6));
         return new(row.GetString(0), new Recipient(row.GetString(1), row.GetString(2)), row.GetString(3), row.GetString(4), firstAt, at, row.GetInt64(7));
     }
 }

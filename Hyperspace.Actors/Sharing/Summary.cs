@@ -24,6 +24,13 @@ internal sealed record Summary(string Kind, string Text, string Id = "")
     public static Summary FromNames(string kind, string text, string id = "") =>
         new(kind, Shorten(UntrustedText.ToLine(text, int.MaxValue), SharingLimits.MaxSummaryLength), Shorten(UntrustedText.ToLine(id, int.MaxValue), 128));
 
-    private static string Shorten(string text, int maxLength) =>
-        text.Length <= maxLength ? text : text[..(maxLength - (char.IsHighSurrogate(text[maxLength - 2]) ? 2 : 1))] + "…";
+    private static string Shorten(string text, int maxLength)
+    {
+        if (text.Length <= maxLength)
+        {
+            return text;
+        }
+
+        return text[..(maxLength - (char.IsHighSurrogate(text[maxLength - 2]) ? 2 : 1))] + "…";
+    }
 }

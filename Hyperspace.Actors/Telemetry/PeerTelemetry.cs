@@ -99,10 +99,20 @@ public static class PeerTelemetry
     /// Returns the metric tag value for a tool name. Once <see cref="MaxToolNames"/> distinct names are in use, any new name is reported as
     /// <see cref="Other"/>.
     /// </summary>
-    internal static string GetToolNameTag(string name) =>
-        ToolNames.TryGetValue(name, out var known) ? known
-        : ToolNames.Count < MaxToolNames ? ToolNames.GetOrAdd(name, name)
-        : Other;
+    internal static string GetToolNameTag(string name)
+    {
+        if (ToolNames.TryGetValue(name, out var known))
+        {
+            return known;
+        }
+
+        if (ToolNames.Count < MaxToolNames)
+        {
+            return ToolNames.GetOrAdd(name, name);
+        }
+
+        return Other;
+    }
 
     /// <summary>
     /// Extracts the error code from the start of an error message, for use as a metric tag value. Unknown codes are reported as <see cref="Other"/>, because

@@ -71,7 +71,8 @@ public sealed class ScopedTokens(IReadOnlyActorRegistry registry, TimeProvider t
         Audience? audience = null
     )
     {
-        var (secret, now) = (Prefix + RandomNumberGenerator.GetHexString(48, lowercase: true), time.GetUtcNow());
+        var secret = Prefix + RandomNumberGenerator.GetHexString(48, lowercase: true);
+        var now = time.GetUtcNow();
         var token = new ScopedToken(name, limit ?? Amount.MicroUsdc(0), now)
         {
             SecretHash = ByteString.CopyFrom(Hash(secret)),

@@ -43,23 +43,35 @@ internal sealed record TokensState(ImmutableDictionary<string, ScopedToken> Toke
 
     private ScopedToken? FindByName(string name) => Tokens.Values.FirstOrDefault(token => token.Name == name);
 
-    private Reply<ScopedToken> Create(ScopedToken token) =>
-        token.Name.Length is 0 or > TokenLimits.MaxNameLength || !char.IsAsciiLetterOrDigit(token.Name[0]) || !token.Name.All(IsNameCharacter)
-            ? new Refusal(
+    private Reply<ScopedToken> Create(ScopedToken token)
+    {
+        if (token.Name.Length is 0 or > TokenLimits.MaxNameLength || !char.IsAsciiLetterOrDigit(token.Name[0]) || !token.Name.All(IsNameCharacter))
+        {
+            return new Refusal(
                 ErrorCodes.InvalidParams,
                 $"Invalid token name: expected 1 to {TokenLimits.MaxNameLength} ASCII letters, digits, '.', '_' or '-', starting with a letter or digit."
-            )
-        : FindByName(token.Name) is not null
-            ? new Refusal(ErrorCodes.Conflict, $"A token named '{token.Name}' already exists. Choose another name, or revoke that token first.")
-        : Tokens.Count >= TokenLimits.MaxTokens
-            ? new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {TokenLimits.MaxTokens} scoped tokens. Revoke a token first.")
-        : token;
+            );
+        }
+
+        if (FindByName(token.Name) is not null)
+        {
+            return new Refusal(ErrorCodes.Conflict, $"A token named '{token.Name}' already exists. Choose another name, or revoke that token first.");
+        }
+
+        if (Tokens.Count >= TokenLimits.MaxTokens)
+        {
+            return new Refusal(ErrorCodes.TooLarge, $"This peer has the maximum of {TokenLimits.MaxTokens} scoped tokens. Revoke a token first.");
+        }
+
+        return token;
+    }
 
     private static bool IsNameCharacter(char c) => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-';
 
     private static Reply<ScopedToken> Reserve(ScopedToken token, ScopedTokenCommand.Reserve reserve)
     {
-        var (reserved, total) = (token.Reservations.GetValueOrDefault(reserve.RequestId), reserve.Total.MicroUnits);
+        var reserved = token.Reservations.GetValueOrDefault(reserve.RequestId);
+        var total = reserve.Total.MicroUnits;
         if (total <= reserved)
         {
             return token;

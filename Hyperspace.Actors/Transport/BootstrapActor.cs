@@ -36,7 +36,9 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     public BootstrapActor(Libp2pSwitch network, PeerOptions options, IPeerDirectory directory, ILoggerFactory loggers)
     {
-        (_network, _options, _directory) = (network, options, directory);
+        _network = network;
+        _options = options;
+        _directory = directory;
         _file = new PeersFile(options, loggers);
         _logger = loggers.CreateLogger<BootstrapActor>();
         Receive<Check>(_ => DialMissing());
@@ -167,7 +169,8 @@ internal sealed partial class BootstrapActor : HandlerActor, IWithTimers
 
     private void DialMissing()
     {
-        var (self, connected) = (Self, _network.ConnectedPeers);
+        var self = Self;
+        var connected = _network.ConnectedPeers;
         var missing = _options.Bootstrap.Where(a => a.PeerId is not { } peer || !connected.Contains(peer)).Distinct().ToList();
         var neighbors = GetNeighbors().Select(peer => peer.Peer).ToHashSet();
         var saved = _knownPeers
@@ -274,8 +277,18 @@ internal sealed record BootstrapBackoff(TimeSpan Delay, int Failures)
 
     public static BootstrapBackoff Initial { get; } = new(TimeSpan.Zero, 0);
 
-    public BootstrapBackoff Next(bool allConnected) =>
-        allConnected ? new BootstrapBackoff(SteadyInterval, 0)
-        : Failures >= MaxFrequentRounds ? new BootstrapBackoff(OutageInterval, Failures)
-        : new BootstrapBackoff(TimeSpan.FromSeconds(Math.Min(MaxDelaySeconds, Math.Pow(2, Math.Min(Failures, 10)))), Failures + 1);
+    public BootstrapBackoff Next(bool allConnected)
+    {
+        if (allConnected)
+        {
+            return new BootstrapBackoff(SteadyInterval, 0);
+        }
+
+        if (Failures >= MaxFrequentRounds)
+        {
+            return new BootstrapBackoff(OutageInterval, Failures);
+        }
+
+        return new BootstrapBackoff(TimeSpan.FromSeconds(Math.Min(MaxDelaySeconds, Math.Pow(2, Math.Min(Failures, 10)))), Failures + 1);
+    }
 }

@@ -15,10 +15,23 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
     /// The failed step that prevents this peer from finding other peers, or null. A DNS failure is ignored if the DHT was reached through another address.
     /// A rendezvous failure is ignored if the relay reservation failed, because there was no address to publish.
     /// </summary>
-    public ConnectivityResult? JoinFailure =>
-        !HasSucceeded(ConnectivityStep.Bootstrap) ? FindFailure(ConnectivityStep.Dns, ConnectivityStep.Bootstrap)
-        : FindFailure(ConnectivityStep.Reservation) is null ? FindFailure(ConnectivityStep.Rendezvous)
-        : null;
+    public ConnectivityResult? JoinFailure
+    {
+        get
+        {
+            if (!HasSucceeded(ConnectivityStep.Bootstrap))
+            {
+                return FindFailure(ConnectivityStep.Dns, ConnectivityStep.Bootstrap);
+            }
+
+            if (FindFailure(ConnectivityStep.Reservation) is null)
+            {
+                return FindFailure(ConnectivityStep.Rendezvous);
+            }
+
+            return null;
+        }
+    }
 
     /// <summary>
     /// The first failed step that hole punching depends on, or null. A missing external address counts as a failure here, although the step results never
@@ -113,13 +126,28 @@ public sealed class ConnectivityAdvice(IReadOnlyList<ConnectivityResult> steps, 
         }
 
         const string AskOwner = "Ask its owner to check that it is running and to run 'hyperspace doctor'.";
-        var cause =
-            JoinFailure is { } join && (join.Step != ConnectivityStep.Rendezvous || known.Count == 0) ? Describe(join)
-            : known.Count == 0 ? $"Failing step: rendezvous. No address of that peer is known. {AskOwner}"
-            : known.Any(address => address.IsRelayed) ? $"Failing step: reservation. That peer is offline, or its relays no longer reach it. {AskOwner}"
-            : known.All(IsPrivate) ? $"Failing step: reservation. That peer is offline, or it is behind a NAT and has no relay. {AskOwner}"
-            : $"Failing step: external address. That peer is offline, or a firewall blocks its public address. {AskOwner}";
-        return $"Cannot connect to {peer}. {cause}";
+        var failure = $"Cannot connect to {peer}.";
+        if (JoinFailure is { } join && (join.Step != ConnectivityStep.Rendezvous || known.Count == 0))
+        {
+            return $"{failure} {Describe(join)}";
+        }
+
+        if (known.Count == 0)
+        {
+            return $"{failure} Failing step: rendezvous. No address of that peer is known. {AskOwner}";
+        }
+
+        if (known.Any(address => address.IsRelayed))
+        {
+            return $"{failure} Failing step: reservation. That peer is offline, or its relays no longer reach it. {AskOwner}";
+        }
+
+        if (known.All(IsPrivate))
+        {
+            return $"{failure} Failing step: reservation. That peer is offline, or it is behind a NAT and has no relay. {AskOwner}";
+        }
+
+        return $"{failure} Failing step: external address. That peer is offline, or a firewall blocks its public address. {AskOwner}";
     }
 
     private static bool IsPrivate(Multiaddr address) => IpGroup.GetIpAddress(address) is { } ip && !PublicAddress.IsPublic(ip);

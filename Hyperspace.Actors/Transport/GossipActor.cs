@@ -26,7 +26,8 @@ internal sealed partial class GossipActor : HandlerActor
 
     private GossipActor(IPubSub pubSub, Dictionary<string, Subscription> topics, ILoggerFactory loggers)
     {
-        (_pubSub, _topics) = (pubSub, topics);
+        _pubSub = pubSub;
+        _topics = topics;
         _logger = loggers.CreateLogger<GossipActor>();
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<GossipCommands.Publish>(m => IfValid(m.Topic, () => Publish(m)));
@@ -85,7 +86,8 @@ internal sealed partial class GossipActor : HandlerActor
     {
         if (!_topics.TryGetValue(command.Topic, out var subscription))
         {
-            var (self, created) = (Self, new Subscription());
+            var self = Self;
+            var created = new Subscription();
             subscription = created;
             subscription.Handle = _pubSub.Subscribe(command.Topic, message => Deliver(message, created.Subscribers, self));
             _topics.Add(command.Topic, subscription);

@@ -19,7 +19,9 @@ internal sealed class NeighborObservation : ISwitchObserver, IDisposable
 
     public NeighborObservation(ISwitch network, IPeerDirectory? members, ISwitchObserver observer, Func<PeerRecord, bool> isNeighbor)
     {
-        (_members, _observer, _isNeighbor) = (members, observer, isNeighbor);
+        _members = members;
+        _observer = observer;
+        _isNeighbor = isNeighbor;
         _members?.Changed += OnMembersChanged;
         _registration = network.Observe(this);
     }

@@ -32,7 +32,8 @@ internal sealed class NeighborSwitch(Libp2pSwitch network, IPeerDirectory? membe
     {
         get
         {
-            var (connected, version) = (network.ConnectedPeers, members?.Version ?? 0);
+            var connected = network.ConnectedPeers;
+            var version = members?.Version ?? 0;
             if (_snapshot is { } cached && ReferenceEquals(cached.Connected, connected) && cached.Version == version)
             {
                 return cached.Neighbors;

@@ -26,14 +26,23 @@ internal readonly record struct NetworkRole(bool ServesDht, bool HasClientLimits
         // Many peers have no IPv6, so a peer that is closed over IPv4 would be a server that they cannot dial.
         var isPublic = !isLight && (ipv4 == Reachability.Public || (ipv6 == Reachability.Public && ipv4 == Reachability.Unknown));
         var isServer = isPublic || options.Profile == PeerProfile.Relay;
+        return new NetworkRole(
+            !isLight && options.Network == NetworkMode.Public && (isPublic || isCutOff),
+            !isServer,
+            GetTrafficCap(options, isServer, isCutOff)
+        );
+    }
+
+    private static long? GetTrafficCap(PeerOptions options, bool isServer, bool isCutOff)
+    {
+        if (isCutOff && options.MaxTraffic is null)
+        {
+            return null;
+        }
 
         // A relayed byte is received and sent.
         var cap = options.MaxTraffic
             ?? (isServer ? TransportLimits.ServerTraffic + (2 * (options.RelayBudget ?? RelayServiceLimits.DailyBudget)) : TransportLimits.ClientTraffic);
-        return new NetworkRole(
-            !isLight && options.Network == NetworkMode.Public && (isPublic || isCutOff),
-            !isServer,
-            cap == long.MaxValue || (isCutOff && options.MaxTraffic is null) ? null : cap
-        );
+        return cap == long.MaxValue ? null : cap;
     }
 }

@@ -30,7 +30,10 @@ internal sealed class PeerReachability : IAsyncDisposable
     /// <summary>Registers the relay and AutoNAT protocols. No requests are sent before <see cref="Start"/> is called.</summary>
     public PeerReachability(Libp2pSwitch network, PeerOptions options, KeyPair keys, IPeerDirectory? directory, TimeProvider time, ILoggerFactory loggers)
     {
-        (_network, _options, _time, _loggers) = (network, options, time, loggers);
+        _network = network;
+        _options = options;
+        _time = time;
+        _loggers = loggers;
         _holePunch = options.IsLoopbackOnly ? null : new HolePunchService(network, time, loggers.CreateLogger<HolePunchService>());
         if (options.Profile != PeerProfile.Light)
         {

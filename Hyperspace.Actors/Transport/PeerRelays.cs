@@ -53,21 +53,36 @@ internal sealed class PeerRelays : IAsyncDisposable
     }
 
     /// <summary>Returns the options of the relay service, or null if this peer never relays.</summary>
-    public static RelayServiceOptions? GetServiceOptions(PeerOptions options, IPeerDirectory? directory) =>
-        options.Profile == PeerProfile.Relay || (options.Profile == PeerProfile.Full && options.JoinsNetwork)
-            ? options.RelayService with
+    public static RelayServiceOptions? GetServiceOptions(PeerOptions options, IPeerDirectory? directory)
+    {
+        if (options.Profile == PeerProfile.Relay || (options.Profile == PeerProfile.Full && options.JoinsNetwork))
+        {
+            return options.RelayService with
             {
                 DailyBudget = options.RelayBudget ?? (options.JoinsNetwork ? RelayServiceLimits.DailyBudget : 0),
                 IsMember = peer => IsMember(directory, peer),
                 MembersOnly = options.RelayService.MembersOnly || options.Network == NetworkMode.Circles,
-            }
-            : null;
+            };
+        }
+
+        return null;
+    }
 
     /// <summary>Ranks circle members first, then other Hyperspace peers, and then IPFS nodes.</summary>
-    public static RelayRank Rank(IPeerDirectory? directory, PeerRecord relay) =>
-        IsMember(directory, relay.Peer) ? RelayRank.Trusted
-        : relay.Protocols.Contains(RpcService.ProtocolId) ? RelayRank.Preferred
-        : RelayRank.Other;
+    public static RelayRank Rank(IPeerDirectory? directory, PeerRecord relay)
+    {
+        if (IsMember(directory, relay.Peer))
+        {
+            return RelayRank.Trusted;
+        }
+
+        if (relay.Protocols.Contains(RpcService.ProtocolId))
+        {
+            return RelayRank.Preferred;
+        }
+
+        return RelayRank.Other;
+    }
 
     public void Start()
     {

@@ -109,7 +109,8 @@ public static class TransportExtensions
             (system, registry, resolver) =>
             {
                 var loggers = resolver.GetService<ILoggerFactory>();
-                var (network, pubSub) = (resolver.GetService<ISwitch>(), resolver.GetService<IPubSub>());
+                var network = resolver.GetService<ISwitch>();
+                var pubSub = resolver.GetService<IPubSub>();
                 PeerTelemetry.Peers.Add(system, () => network.ConnectedPeers.Count + network.LimitedPeers.Count);
                 registry.Register<ActorKeys.Gossip>(system.ActorOf(GossipActor.CreateProps(pubSub, loggers), "gossip"));
                 if (PeerCluster.For(system) is { } cluster)
@@ -127,11 +128,9 @@ public static class TransportExtensions
         builder.WithActors(
             (system, _, resolver) =>
             {
-                var (network, options, loggers) = (
-                    resolver.GetService<Libp2pSwitch>(),
-                    resolver.GetService<PeerOptions>(),
-                    resolver.GetService<ILoggerFactory>()
-                );
+                var network = resolver.GetService<Libp2pSwitch>();
+                var options = resolver.GetService<PeerOptions>();
+                var loggers = resolver.GetService<ILoggerFactory>();
                 var directory = resolver.GetService<IPeerDirectory>();
                 resolver.GetService<NetworkProtocols>().HandlersRegistered.TrySetResult();
                 system.ActorOf(ActorProps.Create(() => new BootstrapActor(network, options, directory, loggers)), "bootstrap");

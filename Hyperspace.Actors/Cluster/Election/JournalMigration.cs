@@ -72,7 +72,8 @@ internal static class JournalMigration
             return;
         }
 
-        var (url, pending) = (database.Url, SqliteJournals.Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList());
+        var url = database.Url;
+        var pending = SqliteJournals.Files.Where(f => File.Exists(Path.Combine(dataDirectory, f.File))).ToList();
         await using var connection = await PostgresConnection
             .OpenAsync(PostgresConnection.BuildConnectionString(url, isPooled: false, term: database.Term), cancellationToken)
             .ConfigureAwait(false);
@@ -140,7 +141,8 @@ internal static class JournalMigration
             database.ImportStores?.Invoke(database, cancellationToken);
         }
 
-        var (local, rows) = (new SmallFiles(dataDirectory), new SmallFiles(dataDirectory, database));
+        var local = new SmallFiles(dataDirectory);
+        var rows = new SmallFiles(dataDirectory, database);
         foreach (var name in database.FailoverFiles.Concat(database.FailoverFolders.SelectMany(folder => local.List(folder).Union(rows.List(folder)))))
         {
             if (local.Read(name) is { } content)

@@ -40,8 +40,12 @@ public sealed class LeaderElectionLease : IAsyncDisposable
     private NpgsqlConnection? _connection;
     private Task _heartbeatLoop = Task.CompletedTask;
 
-    private LeaderElectionLease(DatabaseOptions database, TimeProvider time) =>
-        (_database, _time, _connectionString) = (database, time, PostgresConnection.BuildConnectionString(database.Url, isPooled: false));
+    private LeaderElectionLease(DatabaseOptions database, TimeProvider time)
+    {
+        _database = database;
+        _time = time;
+        _connectionString = PostgresConnection.BuildConnectionString(database.Url, isPooled: false);
+    }
 
     /// <summary>The number of the election term in which this process is the leader.</summary>
     public long Term { get; private set; }
@@ -147,7 +151,9 @@ public sealed class LeaderElectionLease : IAsyncDisposable
 
     private async Task WaitForLeadershipAsync(string dataDirectory, Action<ProcessInfo?> onFollower, CancellationToken cancellationToken)
     {
-        var (started, isFollower, lastOutageAt) = (RealTime.Clock.GetTimestamp(), false, (long?)null);
+        var started = RealTime.Clock.GetTimestamp();
+        var isFollower = false;
+        long? lastOutageAt = null;
         var lastHeartbeatAt = started;
         while (true)
         {

@@ -99,6 +99,11 @@ internal static class PeerFencingTable
     {
         await using var command = connection.Command("SELECT peer_id, cluster FROM hyperspace.peer");
         await using var row = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
-        return await row.ReadAsync(cancellationToken).ConfigureAwait(false) ? (row.GetString(0), row.IsDBNull(1) ? null : row.GetString(1)) : null;
+        if (await row.ReadAsync(cancellationToken).ConfigureAwait(false))
+        {
+            return (row.GetString(0), row.IsDBNull(1) ? null : row.GetString(1));
+        }
+
+        return null;
     }
 }

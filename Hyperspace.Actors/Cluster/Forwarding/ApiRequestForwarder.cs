@@ -36,7 +36,9 @@ public sealed class ApiRequestForwarder : IAsyncDisposable
     /// <param name="time">The time provider.</param>
     public ApiRequestForwarder(Socket socket, ProcessStatus status, string dataDirectory, TimeProvider time)
     {
-        (_socket, _status, _time) = (socket, status, time);
+        _socket = socket;
+        _status = status;
+        _time = time;
         _certificate = ClusterCertificate.LoadOrCreate(dataDirectory, time);
         socket.Listen();
         _accepting = AcceptAsync();

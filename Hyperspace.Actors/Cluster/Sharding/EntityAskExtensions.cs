@@ -72,7 +72,8 @@ public static class EntityAskExtensions
     )
         where T : class
     {
-        var (removal, replyTo) = (cluster.NextRemoval, (IActorRef?)null);
+        var removal = cluster.NextRemoval;
+        IActorRef? replyTo = null;
         var reply = region.AskAsync<object>(CaptureReplyTo, timeout, cancellationToken);
         while (await Task.WhenAny(reply, removal).ConfigureAwait(false) != reply)
         {

@@ -54,7 +54,8 @@ internal sealed class OutboundCalls
     /// <exception cref="RpcException">The call failed in the target process, or that process stopped.</exception>
     public async IAsyncEnumerable<object> CallAsync(IActorRef target, IInternalMessage request, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (id, events) = (Interlocked.Increment(ref _lastCallId), Channel.CreateUnbounded<ICallEvent>(new() { SingleReader = true }));
+        var id = Interlocked.Increment(ref _lastCallId);
+        var events = Channel.CreateUnbounded<ICallEvent>(new() { SingleReader = true });
         ICallEvent? last = null;
         _pending[id] = (target, events.Writer);
 

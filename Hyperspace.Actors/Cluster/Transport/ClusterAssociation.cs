@@ -66,7 +66,8 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
 
     private async Task ReadAsync(CancellationToken stop)
     {
-        var (akka, prefix) = (await ReadHandlerSource.Task.WaitAsync(stop).ConfigureAwait(false), new byte[sizeof(uint)]);
+        var akka = await ReadHandlerSource.Task.WaitAsync(stop).ConfigureAwait(false);
+        var prefix = new byte[sizeof(uint)];
         while (true)
         {
             await tls.ReadExactlyAsync(prefix, stop).ConfigureAwait(false);
@@ -83,7 +84,8 @@ internal sealed class ClusterAssociation(Address local, Address remote, SslStrea
 
     private async Task WriteAsync(CancellationToken stop)
     {
-        var (buffered, prefix) = (new BufferedStream(tls, BufferBytes), new byte[sizeof(uint)]);
+        var buffered = new BufferedStream(tls, BufferBytes);
+        var prefix = new byte[sizeof(uint)];
         try
         {
             while (await _sendQueue.Reader.WaitToReadAsync(stop).ConfigureAwait(false))

@@ -41,7 +41,11 @@ internal sealed class ClusterListener : IAsyncDisposable
         ILoggingAdapter log
     )
     {
-        (_socket, _tls, _serve, _time, _log) = (endpoint.Bind(), tls, serve, time, log);
+        _socket = endpoint.Bind();
+        _tls = tls;
+        _serve = serve;
+        _time = time;
+        _log = log;
         _socket.Listen(ClusterLimits.MaxPendingHandshakes);
         Port = ((IPEndPoint)_socket.LocalEndPoint!).Port;
         _accepting = Task.Run(AcceptAsync);

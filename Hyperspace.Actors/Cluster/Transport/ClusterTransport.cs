@@ -38,7 +38,10 @@ internal sealed class ClusterTransport : Akka.Remote.Transport.Transport
 
     public ClusterTransport(ActorSystem system, Config config)
     {
-        (System, Config, SchemeIdentifier, MaximumPayloadBytes) = (system, config, "ssl.tcp", ClusterLimits.MaxMessageBytes);
+        System = system;
+        Config = config;
+        SchemeIdentifier = "ssl.tcp";
+        MaximumPayloadBytes = ClusterLimits.MaxMessageBytes;
         _setup = system.Settings.Setup.Get<ClusterTransportSetup>().Value;
     }
 

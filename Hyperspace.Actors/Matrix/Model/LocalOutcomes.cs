@@ -103,7 +103,8 @@ internal sealed record LocalOutcomes
         {
             if (known.BinarySearch(term) is >= 0 and var at)
             {
-                var (good, bad) = (sums.GoodCounts[at], sums.BadCounts[at]);
+                var good = sums.GoodCounts[at];
+                var bad = sums.BadCounts[at];
                 balance += rarity(term) * ((double)good - bad) / (good + bad + 1);
             }
         }

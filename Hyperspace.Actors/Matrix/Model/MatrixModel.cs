@@ -128,10 +128,20 @@ internal sealed class MatrixModel(string self = "")
         capability.Length is > 0 and <= MaxCapabilityIdLength && !IsOfferedBy(author, capability);
 
     // Returns null if the author limit is reached. A new author is added to the model when its first sums are set.
-    private AuthorSums? GetOrCreateAuthor(string author) =>
-        _authors.TryGetValue(author, out var authorSums) ? authorSums
-        : IsFull && !IsSelf(author) ? null
-        : new AuthorSums();
+    private AuthorSums? GetOrCreateAuthor(string author)
+    {
+        if (_authors.TryGetValue(author, out var authorSums))
+        {
+            return authorSums;
+        }
+
+        if (IsFull && !IsSelf(author))
+        {
+            return null;
+        }
+
+        return new AuthorSums();
+    }
 
     private bool TrySet(string author, string capability, OutcomeSums sums)
     {

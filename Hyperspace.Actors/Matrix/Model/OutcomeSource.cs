@@ -14,10 +14,20 @@ internal static class OutcomeSource
     private const char Separator = '@';
 
     /// <summary>Returns the key of a peer's sums for an audience.</summary>
-    public static string Create(string peerId, Audience audience) =>
-        audience.IsPublic ? peerId
-        : audience.IsPrivate ? Private
-        : $"{peerId}{Separator}{audience.CircleId}";
+    public static string Create(string peerId, Audience audience)
+    {
+        if (audience.IsPublic)
+        {
+            return peerId;
+        }
+
+        if (audience.IsPrivate)
+        {
+            return Private;
+        }
+
+        return $"{peerId}{Separator}{audience.CircleId}";
+    }
 
     /// <summary>Returns the peer ID in a key.</summary>
     public static string GetPeer(string source) => source.IndexOf(Separator, StringComparison.Ordinal) is >= 0 and var end ? source[..end] : source;

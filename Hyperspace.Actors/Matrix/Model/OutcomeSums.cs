@@ -27,8 +27,14 @@ internal sealed class OutcomeSums
     private readonly uint[] _good;
     private readonly uint[] _bad;
 
-    private OutcomeSums(ulong outcomes, ulong good, uint[] terms, uint[] goodCounts, uint[] badCounts) =>
-        (Outcomes, Good, _terms, _good, _bad) = (outcomes, good, terms, goodCounts, badCounts);
+    private OutcomeSums(ulong outcomes, ulong good, uint[] terms, uint[] goodCounts, uint[] badCounts)
+    {
+        Outcomes = outcomes;
+        Good = good;
+        _terms = terms;
+        _good = goodCounts;
+        _bad = badCounts;
+    }
 
     /// <summary>The total number of outcomes.</summary>
     public ulong Outcomes { get; }
@@ -63,19 +69,38 @@ internal sealed class OutcomeSums
 
         var freeTermSlots = MaxTerms - _terms.Length;
         var merged = new List<uint>(_terms.Length + terms.Length);
-        var (goods, bads) = (new List<uint>(merged.Capacity), new List<uint>(merged.Capacity));
+        var goods = new List<uint>(merged.Capacity);
+        var bads = new List<uint>(merged.Capacity);
+        var counts = good ? goods : bads;
         for (int i = 0, j = 0; i < _terms.Length || j < terms.Length; )
         {
             var known = i < _terms.Length && (j == terms.Length || _terms[i] <= terms[j]);
             var hit = j < terms.Length && (i == _terms.Length || terms[j] <= _terms[i]);
-            if (known || freeTermSlots-- > 0)
+            if (known)
             {
-                merged.Add(known ? _terms[i] : terms[j]);
-                goods.Add((known ? _good[i] : 0) + (hit && good ? 1u : 0));
-                bads.Add((known ? _bad[i] : 0) + (hit && !good ? 1u : 0));
+                merged.Add(_terms[i]);
+                goods.Add(_good[i]);
+                bads.Add(_bad[i]);
+                i++;
+            }
+            else if (freeTermSlots > 0)
+            {
+                merged.Add(terms[j]);
+                goods.Add(0);
+                bads.Add(0);
+                freeTermSlots--;
+            }
+            else
+            {
+                j++;
+                continue;
             }
 
-            (i, j) = (known ? i + 1 : i, hit ? j + 1 : j);
+            if (hit)
+            {
+                counts[^1]++;
+                j++;
+            }
         }
 
         return new OutcomeSums(Outcomes + 1, Good + (good ? 1UL : 0), [.. merged], [.. goods], [.. bads]);
@@ -86,7 +111,9 @@ internal sealed class OutcomeSums
     /// </summary>
     public OutcomeSums Since(OutcomeSums before)
     {
-        var (terms, goods, bads) = (new List<uint>(), new List<uint>(), new List<uint>());
+        var terms = new List<uint>();
+        var goods = new List<uint>();
+        var bads = new List<uint>();
         for (var i = 0; i < _terms.Length; i++)
         {
             var at = Array.BinarySearch(before._terms, _terms[i]);
@@ -106,10 +133,20 @@ internal sealed class OutcomeSums
     /// Compares two versions of one author's success and failure counts for a capability. Returns a positive value if this version supersedes the other, or 0
     /// if both are identical. The version with more outcomes wins, and ties are broken by comparing bytes.
     /// </summary>
-    public int CompareTo(OutcomeSums other) =>
-        ReferenceEquals(this, other) ? 0
-        : Outcomes != other.Outcomes ? Outcomes.CompareTo(other.Outcomes)
-        : ToWire("").ToByteArray().AsSpan().SequenceCompareTo(other.ToWire("").ToByteArray());
+    public int CompareTo(OutcomeSums other)
+    {
+        if (ReferenceEquals(this, other))
+        {
+            return 0;
+        }
+
+        if (Outcomes != other.Outcomes)
+        {
+            return Outcomes.CompareTo(other.Outcomes);
+        }
+
+        return ToWire("").ToByteArray().AsSpan().SequenceCompareTo(other.ToWire("").ToByteArray());
+    }
 
     /// <summary>Converts the success and failure counts to the message that is published and stored.</summary>
     public MatrixSums ToWire(string capability) =>

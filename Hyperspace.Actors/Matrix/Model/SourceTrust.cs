@@ -26,8 +26,18 @@ internal sealed class SourceTrust(ITrust? trust, IPeerDirectory directory) : ITr
     /// <inheritdoc/>
     public double GetReputation(string peerId) => trust?.GetReputation(peerId) ?? MinReputationFilter.Unknown;
 
-    private double? GetCircleWeight(string source) =>
-        OutcomeSource.GetCircle(source) is not { } circle ? null
-        : directory.IsTrusted(OutcomeSource.GetPeer(source), circle) ? 1
-        : 0;
+    private double? GetCircleWeight(string source)
+    {
+        if (OutcomeSource.GetCircle(source) is not { } circle)
+        {
+            return null;
+        }
+
+        if (directory.IsTrusted(OutcomeSource.GetPeer(source), circle))
+        {
+            return 1;
+        }
+
+        return 0;
+    }
 }

@@ -29,7 +29,10 @@ internal sealed class StrangerSumsQuota
     /// <summary>Creates a quota that tracks a model.</summary>
     public StrangerSumsQuota(MatrixModel model, ITrust trust, IPeerDirectory directory, long maxBytes)
     {
-        (_model, _trust, _directory, _maxBytes) = (model, trust, directory, maxBytes);
+        _model = model;
+        _trust = trust;
+        _directory = directory;
+        _maxBytes = maxBytes;
         foreach (var author in model.PublicAuthors)
         {
             _rowBytes[author] = model.GetSums(author).Sum(sums => EstimateBytes(author, sums.Key, sums.Value));
@@ -46,7 +49,8 @@ internal sealed class StrangerSumsQuota
         while (total > _maxBytes)
         {
             var heaviest = strangers.MaxBy(author => GetBytes(author) / (_trust.GetWeight(author) + MinWeight))!;
-            var (others, target) = (total - GetBytes(heaviest), GetBytes(heaviest) * 7 / 8);
+            var others = total - GetBytes(heaviest);
+            var target = GetBytes(heaviest) * 7 / 8;
             do
             {
                 _model.EvictLast(heaviest);

@@ -59,7 +59,8 @@ internal static class RemoteHits
         var path = hit.Id.Split('/');
         var description = UntrustedText.ToLine(hit.Description, RemoteSearchLimits.MaxDescriptionLength);
         string[] tags = [.. hit.Tags.Take(RemoteSearchLimits.MaxTags).Select(tag => UntrustedText.ToLine(tag, MaxTagLength))];
-        var (relation, isFromApi) = (directory.GetRelation(path[0]), source == MatrixSource.Api);
+        var relation = directory.GetRelation(path[0]);
+        var isFromApi = source == MatrixSource.Api;
         var why = isFromApi ? "Found by the search API." : "Found by a circle member.";
         return new MatrixHit(new Capability(hit.Id, hit.Type, path[^1], description, tags, path[0]), hit.Score, why)
         {

@@ -51,7 +51,11 @@ internal sealed class CapabilityIndex
     /// <param name="directory">The user's trust decisions, or null if no provider is a stranger.</param>
     public CapabilityIndex(MatrixStore store, string self = "", int capacity = MaxCapabilities, IPeerDirectory? directory = null)
     {
-        (_store, _capacity, _shares, _directory, _vectors) = (store, capacity, new CapabilityIndexEviction(self), directory, store.Vectors);
+        _store = store;
+        _capacity = capacity;
+        _shares = new CapabilityIndexEviction(self);
+        _directory = directory;
+        _vectors = store.Vectors;
         using var reader = store.Read(Select);
         while (reader.Read())
         {
@@ -161,7 +165,8 @@ internal sealed class CapabilityIndex
     {
         if (_directory is not null && _directory.Version != _directoryVersion)
         {
-            (_directoryVersion, _strangerCount) = (_directory.Version, 0);
+            _directoryVersion = _directory.Version;
+            _strangerCount = 0;
             _strangerBytes.Clear();
             Ids.Where(IsFromStranger).ToList().ForEach(id => CountStranger(id, 1));
             TryFreeStrangerSpace("", 0);
@@ -226,7 +231,8 @@ internal sealed class CapabilityIndex
 
     private void Add(Capability capability, long expiresMs)
     {
-        var (id, text) = (capability.Id, GetText(capability));
+        var id = capability.Id;
+        var text = GetText(capability);
         _entries[id] = new Entry(ComputeDigest(capability), capability.Audience, EstimateBytes(capability), expiresMs, expiresMs);
         _shares.Add(id);
         _words.Put(id, SearchTokenizer.CountWords(text));

@@ -62,7 +62,9 @@ internal sealed class OutcomeRanker
     /// <param name="weightOf">Returns the weight of a remote author, from 0 to 1.</param>
     public OutcomeRanker(MatrixModel model, string self, Func<string, double> weightOf)
     {
-        (_model, _localPeerId, _weightOf) = (model, self, weightOf);
+        _model = model;
+        _localPeerId = self;
+        _weightOf = weightOf;
         _changedAuthors.UnionWith(model.Authors);
         model.Changed += change =>
         {
@@ -89,7 +91,8 @@ internal sealed class OutcomeRanker
     /// </summary>
     public IReadOnlyList<Scored> Rank(uint[] terms)
     {
-        var (rarities, scores) = (Array.ConvertAll(terms, Rarity), new List<Scored>());
+        var rarities = Array.ConvertAll(terms, Rarity);
+        var scores = new List<Scored>();
 
         // By the Cauchy–Schwarz inequality, the normalized score is at most 1.
         var length = Math.Sqrt(rarities.Sum() * rarities.DefaultIfEmpty().Max());
@@ -192,16 +195,20 @@ internal sealed class OutcomeRanker
             where weight > 0
             select (Author: author, Sums: sums, Weight: weight, Count: IsSelf(author) ? 0 : weight * sums.Outcomes)
         ).ToLookup(source => source.Sums.Terms.IsEmpty);
-        var (worded, wordless) = (sources[false], sources[true]);
+        var worded = sources[false];
+        var wordless = sources[true];
         var shareOfOthers = Math.Min(1, MaxFullWeightOutcomes / worded.Sum(source => source.Count));
-        var (counts, queries) = (new Dictionary<uint, (double Good, double Bad, long Queries)>(), 0L);
+        var counts = new Dictionary<uint, (double Good, double Bad, long Queries)>();
+        var queries = 0L;
         foreach (var (author, sums, weight, _) in worded)
         {
-            var (each, query) = (IsSelf(author) ? 1 : weight * shareOfOthers, (long)(weight * Unit) >> _weights[author].Shift);
+            var each = IsSelf(author) ? 1 : weight * shareOfOthers;
+            var query = (long)(weight * Unit) >> _weights[author].Shift;
             queries += query * (long)sums.Outcomes;
             for (var i = 0; i < sums.Terms.Length; i++)
             {
-                var (good, bad) = (sums.GoodCounts[i], sums.BadCounts[i]);
+                var good = sums.GoodCounts[i];
+                var bad = sums.BadCounts[i];
                 ref var count = ref CollectionsMarshal.GetValueRefOrAddDefault(counts, sums.Terms[i], out _);
                 count = (count.Good + (each * good), count.Bad + (each * bad), count.Queries + (query * (good + bad)));
             }
@@ -213,7 +220,8 @@ internal sealed class OutcomeRanker
 
         // The balance fades as members' counts with words arrive, because members also publish those outcomes without words. Public counts with words
         // have no effect. A stranger could otherwise erase the balance with invented words, which no trust check can contradict.
-        var (all, inCircles) = (wordless.Sum(source => source.Count), worded.Sum(source => OutcomeSource.IsPublic(source.Author) ? 0 : source.Count));
+        var all = wordless.Sum(source => source.Count);
+        var inCircles = worded.Sum(source => OutcomeSource.IsPublic(source.Author) ? 0 : source.Count);
         var successes = wordless.Sum(source => source.Count * source.Sums.Good / source.Sums.Outcomes);
         return new(authors, terms, queries, all <= inCircles ? 0 : ((2 * successes) - all) / (all + NeutralPseudoCount) * (1 - (inCircles / all)));
     }

@@ -125,15 +125,18 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     )
     {
         var ordered = Order(candidates);
-        var (maxScore, baseline) = (GetMaxScore(ordered), GetSimilarityBaseline(embedded));
-        var (words, leaders) = (new QueryRelevance(query), FindLeaders(candidates, query, baseline.Nearest, scope));
+        var maxScore = GetMaxScore(ordered);
+        var baseline = GetSimilarityBaseline(embedded);
+        var words = new QueryRelevance(query);
+        var leaders = FindLeaders(candidates, query, baseline.Nearest, scope);
         List<MatrixHit> first = [],
             others = [];
 
         // Strangers' votes can make a score negative, which must not hide a trusted capability.
         foreach (var scores in ordered.Concat(candidates.Where(c => c.Lexical > 0 && c.Total <= 0)).TakeWhile(_ => first.Count < limit))
         {
-            var (relation, score) = (index.GetRelation(scores.Capability, scope), scores.Total);
+            var relation = index.GetRelation(scores.Capability, scope);
+            var score = scores.Total;
             var isStranger = relation == PeerRelation.Stranger;
             if (
                 relation == PeerRelation.Blocked
@@ -145,22 +148,23 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
                 continue;
             }
 
-            var (evidence, matches) = (GetEvidence(scores, baseline), words.Match(capability.Name, capability.Tags, capability.Description).Sum());
-            var fits = evidence >= MinFitEvidence || (matches > 0 && matches >= Math.Min(MinFitSum, MinFitAverage * words.Count));
-            if (fits || (score > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0)))
+            var (fits, isRelated) = JudgeRelevance(scores, capability, words, GetEvidence(scores, baseline));
+            if (fits || isRelated)
             {
                 var hit = new MatrixHit(isStranger ? Clean(capability) : capability, NormalizeScore(score, maxScore), Explain(scores));
-                ((isStranger ? leaders.Contains(capability.Id) : fits || others.Count == 0) ? first : others).Add(
-                    hit with
-                    {
-                        Relation = relation,
-                        Fits = fits,
-                    }
-                );
+                var ranksFirst = isStranger ? leaders.Contains(capability.Id) : fits || others.Count == 0;
+                (ranksFirst ? first : others).Add(hit with { Relation = relation, Fits = fits });
             }
         }
 
         return [.. first.Concat(others).Take(limit)];
+    }
+
+    private static (bool Fits, bool IsRelated) JudgeRelevance(RankerScores scores, Capability capability, QueryRelevance words, double evidence)
+    {
+        var matches = words.Match(capability.Name, capability.Tags, capability.Description).Sum();
+        var fits = evidence >= MinFitEvidence || (matches > 0 && matches >= Math.Min(MinFitSum, MinFitAverage * words.Count));
+        return (fits, scores.Total > 0 && (scores.Lexical > 0 || evidence > 0 || matches > 0));
     }
 
     /// <summary>Returns the scores of all hits, by capability id.</summary>
@@ -168,7 +172,8 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     {
         var candidates = GetCandidates(query, embedded);
         var ordered = Order(candidates);
-        var (maxScore, baseline) = (GetMaxScore(ordered), GetSimilarityBaseline(embedded));
+        var maxScore = GetMaxScore(ordered);
+        var baseline = GetSimilarityBaseline(embedded);
         var leaders = FindLeaders(candidates, query, baseline.Nearest, null);
         return ordered.ToDictionary(
             scores => scores.Capability,
@@ -216,13 +221,18 @@ internal sealed class SearchResultRanker(CapabilityIndex index, OutcomeRanker le
     /// Returns two reference values for judging cosine similarity to a query. The first is the similarity of the nearest capability. The second is an estimate
     /// of the typical similarity of an unrelated text.
     /// </summary>
-    private static (double Nearest, double Usual) GetSimilarityBaseline(IReadOnlyList<Scored> embedded) =>
-        embedded.Count == 0
-            ? (0, 1)
-            : (
-                embedded[0].Score,
-                embedded.Count < CapabilityIndex.MaxHits ? embedded.Sum(s => s.Score) / (embedded.Count + UnrelatedPseudoCount) : embedded[^1].Score
-            );
+    private static (double Nearest, double Usual) GetSimilarityBaseline(IReadOnlyList<Scored> embedded)
+    {
+        if (embedded.Count == 0)
+        {
+            return (0, 1);
+        }
+
+        return (
+            embedded[0].Score,
+            embedded.Count < CapabilityIndex.MaxHits ? embedded.Sum(s => s.Score) / (embedded.Count + UnrelatedPseudoCount) : embedded[^1].Score
+        );
+    }
 
     // A perfect description match scores 1. If outcomes raise the best hit above 1, all scores are rescaled so that it scores 1.
     private static double GetMaxScore(IReadOnlyList<RankerScores> ordered) => ordered.Count == 0 ? 1 : Math.Max(1, ordered[0].Total);

@@ -116,10 +116,12 @@ internal sealed class LocalRing(
     {
         lock (_gate)
         {
-            var (now, known) = (time.GetUtcNow(), _retained.ToDictionary(candidate => candidate.Peer));
+            var now = time.GetUtcNow();
+            var known = _retained.ToDictionary(candidate => candidate.Peer);
             _directoryVersion = directory.Version;
             var closest = Closest.Where(peer => network.Find(peer) is not { Protocols.Count: > 0 } record || record.Protocols.Contains(StorageProtocol));
-            var (indexPeers, connected) = (closest.ToHashSet(), GetStorageNeighbors().ToHashSet());
+            var indexPeers = closest.ToHashSet();
+            var connected = GetStorageNeighbors().ToHashSet();
             var candidates = connected
                 .Union(indexPeers)
                 .Union(_retained.Where(candidate => now - candidate.LastSeen <= maxAbsence).Select(candidate => candidate.Peer))

@@ -91,7 +91,10 @@ internal sealed class ReplicaClient(IRpc rpc)
         CancellationToken cancellationToken
     )
     {
-        var (records, ids, request, bytes) = (new List<MemoryRecord>(), new HashSet<string>(StringComparer.Ordinal), new MemoryOwnRequest(), 0L);
+        var records = new List<MemoryRecord>();
+        var ids = new HashSet<string>(StringComparer.Ordinal);
+        var request = new MemoryOwnRequest();
+        var bytes = 0L;
         while (bytes < MaxAuthoredBytes && vnodes.FindIndex(vnode => vnode >= request.Vnode) is >= 0 and var next)
         {
             request = vnodes[next] == request.Vnode ? request : new MemoryOwnRequest { Vnode = (uint)vnodes[next] };
@@ -129,13 +132,15 @@ internal sealed class ReplicaClient(IRpc rpc)
     /// <summary>Splits records into batches that each fit in one call.</summary>
     private static IEnumerable<List<SignedEnvelope>> SplitIntoBatches(IReadOnlyList<SignedEnvelope> records)
     {
-        var (batch, bytes) = (new List<SignedEnvelope>(), 0);
+        var batch = new List<SignedEnvelope>();
+        var bytes = 0;
         foreach (var record in records)
         {
             if (batch.Count == MemoryLimits.MaxRecordsPerPut || (batch.Count > 0 && bytes + record.Bytes.Length > MaxCallBytes))
             {
                 yield return batch;
-                (batch, bytes) = ([], 0);
+                batch = [];
+                bytes = 0;
             }
 
             batch.Add(record);

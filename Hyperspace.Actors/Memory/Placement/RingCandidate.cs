@@ -17,7 +17,12 @@ internal sealed record RingCandidate(PeerId Peer, string? Range = null, bool IsI
     public static string? GetAddressRange(IPAddress address)
     {
         var plain = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-        return PublicAddresses.IsPublic(plain) ? Convert.ToHexStringLower(plain.GetAddressBytes(), 0, plain.GetAddressBytes().Length == 4 ? 3 : 6) : null;
+        if (!PublicAddresses.IsPublic(plain))
+        {
+            return null;
+        }
+
+        return Convert.ToHexStringLower(plain.GetAddressBytes(), 0, plain.GetAddressBytes().Length == 4 ? 3 : 6);
     }
 
     /// <summary>

@@ -48,14 +48,16 @@ internal sealed class RingPublisher(PeerIdentity identity, HybridClock clock, Pu
                 }
             }
 
-            (_ring, _terms) = (ring, terms);
+            _ring = ring;
+            _terms = terms;
         }
     }
 
     // Each published term costs a lookup in a large network, so a term keeps its position while any note contains it.
     private static List<uint> SelectTerms(IReadOnlyList<uint> published, IReadOnlyList<uint> ranked)
     {
-        var (inUse, unpublished) = (ranked.ToHashSet(), new Queue<uint>(ranked.Except(published)));
+        var inUse = ranked.ToHashSet();
+        var unpublished = new Queue<uint>(ranked.Except(published));
         var kept = new List<uint>();
         foreach (var term in published)
         {

@@ -84,19 +84,19 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         return record;
     }
 
-    private static ItemRecord? ReadItem(SignedEnvelope envelope, MemoryItem item) =>
-        item.Scope.Length == MemoryScope.KeyBytes
-        && item.ExpiresMs <= MaxMilliseconds
-        && item.Seq > 0
-        && (item.Open is null || IsValid(item.Open))
-        && (
-            GetRoute(envelope, item.Published, RecordRoute.Encrypted) == RecordRoute.Encrypted
-                ? item is { Open: null, Sealed.Length: > 0 }
-                : item.Open is not null
-        )
-        && envelope.Slot.Length == 0
-            ? new ItemRecord(envelope, GetScope(envelope, item.Scope), item) { Route = GetRoute(envelope, item.Published, RecordRoute.Encrypted) }
-            : null;
+    private static ItemRecord? ReadItem(SignedEnvelope envelope, MemoryItem item)
+    {
+        var route = GetRoute(envelope, item.Published, RecordRoute.Encrypted);
+        var hasExpectedContent = route == RecordRoute.Encrypted ? item is { Open: null, Sealed.Length: > 0 } : item.Open is not null;
+        var isValid =
+            item.Scope.Length == MemoryScope.KeyBytes
+            && item.ExpiresMs <= MaxMilliseconds
+            && item.Seq > 0
+            && (item.Open is null || IsValid(item.Open))
+            && hasExpectedContent
+            && envelope.Slot.Length == 0;
+        return isValid ? new ItemRecord(envelope, GetScope(envelope, item.Scope), item) { Route = route } : null;
+    }
 
     private static ForgetRecord? ReadForget(SignedEnvelope envelope, MemoryForget forget) =>
         forget.Scope.Length == MemoryScope.KeyBytes
@@ -125,10 +125,20 @@ internal abstract record MemoryRecord(SignedEnvelope Envelope, MemoryScope Scope
         && content.Tags.Count <= MemoryLimits.MaxTags
         && content.Tags.All(tag => tag.Length <= MemoryLimits.MaxNameLength);
 
-    private static RecordRoute GetRoute(SignedEnvelope envelope, bool isPublished, RecordRoute unpublished) =>
-        envelope.Audience.Owner.Length > 0 ? RecordRoute.Circle
-        : isPublished ? RecordRoute.Ring
-        : unpublished;
+    private static RecordRoute GetRoute(SignedEnvelope envelope, bool isPublished, RecordRoute unpublished)
+    {
+        if (envelope.Audience.Owner.Length > 0)
+        {
+            return RecordRoute.Circle;
+        }
+
+        if (isPublished)
+        {
+            return RecordRoute.Ring;
+        }
+
+        return unpublished;
+    }
 
     private static MemoryScope GetScope(SignedEnvelope envelope, ByteString key) => new(envelope.Author.ToString(), Hex(key));
 

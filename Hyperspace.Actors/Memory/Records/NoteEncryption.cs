@@ -28,7 +28,11 @@ internal sealed class NoteEncryption : IDisposable
 
     /// <param name="secret">The 32-byte key.</param>
     /// <param name="path">The path of the key file, or null if the key is not persisted.</param>
-    public NoteEncryption(ReadOnlySpan<byte> secret, string? path = null) => (_secret, _path) = (new Secret(secret), path);
+    public NoteEncryption(ReadOnlySpan<byte> secret, string? path = null)
+    {
+        _secret = new Secret(secret);
+        _path = path;
+    }
 
     /// <summary>The key, as 64 hex digits.</summary>
     public string ExportedKey => Convert.ToHexStringLower(_secret.Bytes);

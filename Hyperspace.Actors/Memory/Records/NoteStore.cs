@@ -133,7 +133,8 @@ internal sealed class NoteStore(string directory, Func<StoreOutboxWriter>? creat
         {
             const string Page = "SELECT id, bytes, vnode FROM records WHERE author = $0 AND (vnode, id) > ($1, $2) ORDER BY vnode, id";
             using var rows = file.Read(Page, author, vnode, Convert.FromHexString(after));
-            var (page, bytes) = (new List<(int, SignedEnvelope)>(), 0);
+            var page = new List<(int, SignedEnvelope)>();
+            var bytes = 0;
             while (bytes < MaxPageBytes && rows.Read())
             {
                 if (ToEnvelope(rows) is { } envelope)

@@ -69,7 +69,8 @@ internal sealed partial class MemoryIndex
             for (var term = 0; term < postings.Length; term++)
             {
                 (counted.Notes.DocumentFrequencies[term], counted.Scopes.DocumentFrequencies[term]) = AddTerm(postings[term], term, vnodes);
-                (notes.DocumentFrequencies[term], scopes.DocumentFrequencies[term]) = (_noteScores.DocumentFrequency, _scopeScores.DocumentFrequency);
+                notes.DocumentFrequencies[term] = _noteScores.DocumentFrequency;
+                scopes.DocumentFrequencies[term] = _scopeScores.DocumentFrequency;
                 _noteScores.EndTerm(notes, term, CollectionsMarshal.AsSpan(_contextLengths));
                 _scopeScores.EndTerm(scopes, term, CollectionsMarshal.AsSpan(_scopeLengths));
             }
@@ -132,7 +133,8 @@ internal sealed partial class MemoryIndex
     {
         var entries = CollectionsMarshal.AsSpan(_entries);
         var vnodeOf = CollectionsMarshal.AsSpan(_vnodes);
-        var (notes, scopes) = (0, 0);
+        var notes = 0;
+        var scopes = 0;
         Span<ulong> selected = stackalloc ulong[PrefetchBatchSize];
         foreach (var part in postings)
         {
@@ -156,7 +158,8 @@ internal sealed partial class MemoryIndex
                     var (newNotes, newScopes) = AddPosting(posting, term, entries);
                     if (vnodes.IsCounted(vnodeOf[TermPostings.GetItem(posting)]))
                     {
-                        (notes, scopes) = (notes + newNotes, scopes + newScopes);
+                        notes = notes + newNotes;
+                        scopes = scopes + newScopes;
                     }
                 }
             }
@@ -172,7 +175,8 @@ internal sealed partial class MemoryIndex
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private (int Notes, int Scopes) AddPosting(ulong posting, int term, Span<Entry> entries)
     {
-        var (number, count) = (TermPostings.GetItem(posting), TermPostings.GetFrequency(posting));
+        var number = TermPostings.GetItem(posting);
+        var count = TermPostings.GetFrequency(posting);
         ref readonly var entry = ref entries[number];
         var newNotes = _noteScores.Add(number, count);
         if (entry.Previous != None)
@@ -195,7 +199,10 @@ internal sealed partial class MemoryIndex
     private List<int> SelectTopNotes(Func<NoteInfo, bool> filter, int limit)
     {
         var best = new PriorityQueue<int, (float Score, NoteInfo Note)>(Math.Min(limit, 2 * MemoryLimits.MaxResults) + 1, RankComparer);
-        var (bestNote, bestScope, minScore, minNoteScore) = (_noteScores.MaxScore, _scopeScores.MaxScore, 0f, 0f);
+        var bestNote = _noteScores.MaxScore;
+        var bestScope = _scopeScores.MaxScore;
+        var minScore = 0f;
+        var minNoteScore = 0f;
         var entries = CollectionsMarshal.AsSpan(_entries);
         foreach (var number in _noteScores.Found)
         {
@@ -230,10 +237,12 @@ internal sealed partial class MemoryIndex
     /// </summary>
     private List<Candidate> CreateCandidates(IEnumerable<int> numbers, List<ArraySegment<ulong>>[] postings)
     {
-        var (candidates, frequenciesByScope) = (new List<Candidate>(), new Dictionary<int, float[]>());
+        var candidates = new List<Candidate>();
+        var frequenciesByScope = new Dictionary<int, float[]>();
         foreach (var number in numbers)
         {
-            var (entry, note) = (_entries[number], _notes[number]!);
+            var entry = _entries[number];
+            var note = _notes[number]!;
             if (!frequenciesByScope.TryGetValue(entry.Scope, out var scopeFrequencies))
             {
                 frequenciesByScope[entry.Scope] = scopeFrequencies = new float[postings.Length];

@@ -59,10 +59,12 @@ internal sealed partial class MemoryIndex
                 return;
             }
 
-            var (scope, number) = (GetOrAddScope(note.Scope), _entries.Count);
+            var scope = GetOrAddScope(note.Scope);
+            var number = _entries.Count;
             scope.Numbers.Add((note.Seq, note.Id), number);
             var at = scope.Numbers.IndexOfKey((note.Seq, note.Id));
-            var (previous, next) = (scope.At(at - 1), scope.At(at + 1));
+            var previous = scope.At(at - 1);
+            var next = scope.At(at + 1);
             _entries.Add(
                 new Entry
                 {
@@ -93,7 +95,8 @@ internal sealed partial class MemoryIndex
                 return;
             }
 
-            var (entry, scope) = (_entries[number], _scopesByNumber[_entries[number].Scope]);
+            var entry = _entries[number];
+            var scope = _scopesByNumber[_entries[number].Scope];
             scope.Numbers.Remove((_notes[number]!.Seq, id));
             UpdateTotals(scope, -1, -entry.Length);
             _totals[scope.Vnode].ContextLength -= _contextLengths[number];
@@ -187,7 +190,8 @@ internal sealed partial class MemoryIndex
     /// <summary>Renumbers the remaining notes to reclaim the space of removed notes.</summary>
     private void Compact()
     {
-        var (numbers, count) = (new int[_entries.Count], 0);
+        var numbers = new int[_entries.Count];
+        var count = 0;
         for (var old = 0; old < numbers.Length; old++)
         {
             numbers[old] = _notes[old] is null ? None : count++;
@@ -201,8 +205,11 @@ internal sealed partial class MemoryIndex
                 var entry = _entries[old];
                 entry.Previous = entry.Previous == None ? None : numbers[entry.Previous];
                 entry.Next = entry.Next == None ? None : numbers[entry.Next];
-                (_entries[numbers[old]], _notes[numbers[old]], _numbers[note.Id]) = (entry, note, numbers[old]);
-                (_contextLengths[numbers[old]], _vnodes[numbers[old]]) = (_contextLengths[old], _vnodes[old]);
+                _entries[numbers[old]] = entry;
+                _notes[numbers[old]] = note;
+                _numbers[note.Id] = numbers[old];
+                _contextLengths[numbers[old]] = _contextLengths[old];
+                _vnodes[numbers[old]] = _vnodes[old];
             }
         }
 

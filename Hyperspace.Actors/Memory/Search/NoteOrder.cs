@@ -16,7 +16,9 @@ internal static class NoteOrder
     /// <param name="read">Reads a replacement that is not in the list. Returns null if the replacement must not be returned.</param>
     public static List<MemoryNote> PutReplacementsFirst(IReadOnlyList<MemoryNote> ranked, Func<string, MemoryNote?> read)
     {
-        var (ordered, seen, chain) = (new List<MemoryNote>(), new HashSet<string>(StringComparer.Ordinal), new Stack<MemoryNote>());
+        var ordered = new List<MemoryNote>();
+        var seen = new HashSet<string>(StringComparer.Ordinal);
+        var chain = new Stack<MemoryNote>();
         foreach (var first in ranked)
         {
             for (
@@ -34,7 +36,14 @@ internal static class NoteOrder
 
         return ordered;
 
-        MemoryNote? FindReplacement(MemoryNote note) =>
-            note.ReplacedBy is { } id ? ranked.FirstOrDefault(other => other.Id == id) ?? (chain.Count < MaxChainLength ? read(id) : null) : null;
+        MemoryNote? FindReplacement(MemoryNote note)
+        {
+            if (note.ReplacedBy is not { } id)
+            {
+                return null;
+            }
+
+            return ranked.FirstOrDefault(other => other.Id == id) ?? (chain.Count < MaxChainLength ? read(id) : null);
+        }
     }
 }

@@ -58,7 +58,8 @@ internal static partial class NoteSimilarity
     /// <param name="similarities">The similarity of each note, or null if it is unknown. The mean is used for unknown values.</param>
     public static IReadOnlyList<MemoryNote> Rerank(IReadOnlyList<MemoryNote> notes, IReadOnlyList<double?> similarities)
     {
-        var (mean, nearest) = (Math.Max(0, similarities.Average() ?? 0), Math.Max(0, similarities.Max() ?? 0));
+        var mean = Math.Max(0, similarities.Average() ?? 0);
+        var nearest = Math.Max(0, similarities.Max() ?? 0);
         var found = notes
             .Zip(similarities, (note, one) => (Note: note, Near: Math.Max(0, one ?? mean) / Math.Max(nearest, double.Epsilon)))
             .Where(one => one.Note.Score > 0 || (nearest > 0 && one.Near >= (mean + nearest) / (2 * nearest)))

@@ -32,8 +32,11 @@ internal static class PrefixSearch
     /// <summary>Runs the real request on the notes that a stranger returned. The signatures of the notes are not verified yet.</summary>
     public static MemoryRecallReply Search(MemoryRecallRequest request, MemoryRecallReply received, DateTimeOffset now)
     {
-        var (filter, nowMs) = (new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs), (ulong)now.ToUnixTimeMilliseconds());
-        var (index, notes, bytes) = (new MemoryIndex(), new Dictionary<string, (SignedEnvelope Envelope, string ReplacedBy)>(StringComparer.Ordinal), 0);
+        var filter = new NoteFilter(request.Session, request.Tags, request.SinceMs, request.UntilMs);
+        var nowMs = (ulong)now.ToUnixTimeMilliseconds();
+        var index = new MemoryIndex();
+        var notes = new Dictionary<string, (SignedEnvelope Envelope, string ReplacedBy)>(StringComparer.Ordinal);
+        var bytes = 0;
         foreach (var candidate in received.Candidates.Take(MaxNotes).TakeWhile(candidate => (bytes += candidate.Envelope.Length) <= MaxReplyBytes))
         {
             if (

@@ -74,7 +74,8 @@ internal sealed record RecallResult(DocumentCounts Items, DocumentCounts Scopes,
                 )
             )
             .ToList();
-        var (bestItem, bestScope) = (Best(scored.Select(s => s.Item)), Best(scored.Select(s => s.Scope)));
+        var bestItem = Best(scored.Select(s => s.Item));
+        var bestScope = Best(scored.Select(s => s.Scope));
         var ranked = scored
             .Select(s => (s.Candidate, Score: CombineScores(s.Item / bestItem, s.Scope / bestScope, s.Candidate.IsQuestion)))
             .OrderByDescending(s => s.Score)

@@ -43,12 +43,16 @@ internal static class RecallWire
     /// <summary>
     /// Parses a search candidate received from another peer. Returns null if the candidate is malformed or does not have one frequency per query term.
     /// </summary>
-    public static Candidate? Read(MemoryCandidate candidate, int terms) =>
-        candidate.Id.Length == 32
-        && candidate.Frequencies.Count == terms
-        && candidate.ScopeFrequencies.Count == terms
-        && candidate.Frequencies.All(frequency => float.IsFinite(frequency) && frequency >= 0)
-            ? new Candidate(
+    public static Candidate? Read(MemoryCandidate candidate, int terms)
+    {
+        if (
+            candidate.Id.Length == 32
+            && candidate.Frequencies.Count == terms
+            && candidate.ScopeFrequencies.Count == terms
+            && candidate.Frequencies.All(frequency => float.IsFinite(frequency) && frequency >= 0)
+        )
+        {
+            return new Candidate(
                 Convert.ToHexStringLower(candidate.Id.Span),
                 [.. candidate.Frequencies],
                 (int)Math.Min(candidate.Length, int.MaxValue),
@@ -58,6 +62,9 @@ internal static class RecallWire
             )
             {
                 ReplacedBy = Records.NoteId.Parse(candidate.ReplacedBy) is null ? null : candidate.ReplacedBy,
-            }
-            : null;
+            };
+        }
+
+        return null;
+    }
 }

@@ -26,7 +26,10 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 
     public MemoryShardActor(int vnode, MemoryServices services, StorageQuota quota)
     {
-        (_vnode, _services, _quota, _writeFailures) = (vnode, services, quota, Self);
+        _vnode = vnode;
+        _services = services;
+        _quota = quota;
+        _writeFailures = Self;
 
         // Replicas never decrypt private notes, even this peer's own, which are searched in its local notes instead.
         services.LocalReplicas.Index.Clear(vnode);
@@ -49,7 +52,9 @@ internal sealed class MemoryShardActor : HandlerActor, IWithTimers
 
     private void OnPut(ShardMessages.Put put)
     {
-        var (added, removed, now) = (new List<SignedEnvelope>(), new List<string>(), _services.Time.GetUtcNow());
+        var added = new List<SignedEnvelope>();
+        var removed = new List<string>();
+        var now = _services.Time.GetUtcNow();
         var groups = put
             .Records.Where(record => !_records.Contains(record.Id) && (record is not ItemRecord item || !(item.IsExpired(now) || _records.HasForgotten(item))))
             .GroupBy(record => (record.Scope.Author, AreNotes: record is ItemRecord));

@@ -31,7 +31,8 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
 
     public ReplicaHostActor(MemoryServices services)
     {
-        (_services, _repair) = (services, new ReplicaRepair(services));
+        _services = services;
+        _repair = new ReplicaRepair(services);
         _quota = new StorageQuota(services.LocalPeerId.ToString(), services.Options, services.Directory);
         Receive<HealthProbe>(_ => Sender.Tell(new HealthProbeResult()));
         Receive<ShardStopped>(stopped => _shards.Remove(stopped.Vnode));
@@ -110,7 +111,8 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
 
     private void Check()
     {
-        var (now, self) = (_services.Time.GetUtcNow(), _services.LocalPeerId);
+        var now = _services.Time.GetUtcNow();
+        var self = _services.LocalPeerId;
         var authors = _services.LocalReplicas.GetVnodes().SelectMany(vnode => vnode.Records.GetPublishers()).Except([self.ToString()]).ToList();
         _subscribed.Clear();
         authors.ForEach(Subscribe);
@@ -132,7 +134,8 @@ internal sealed class ReplicaHostActor : HandlerActor, IWithTimers
     private async Task<Checked> RepairAsync(IReadOnlyList<PeerId> authors, CancellationToken cancellationToken)
     {
         await _services.Rings.RefreshAsync(authors.Select(RingRecords.GetKey), cancellationToken).ConfigureAwait(false);
-        var (self, handedOver) = (_services.LocalPeerId, new List<KeyValuePair<int, IReadOnlyList<RecordInfo>>>());
+        var self = _services.LocalPeerId;
+        var handedOver = new List<KeyValuePair<int, IReadOnlyList<RecordInfo>>>();
         foreach (var author in authors)
         {
             if (_services.Rings.Find(author) is not { } ring)

@@ -52,7 +52,8 @@ internal sealed class StorageQuota(string self, MemoryOptions options, IPeerDire
                 _strangers.Add(author);
             }
 
-            (_usageByAuthor[author], _total) = (usage + change, _total + change);
+            _usageByAuthor[author] = usage + change;
+            _total = _total + change;
             _strangerUsage += _strangers.Contains(author) ? change : default;
             if (usage + change == default)
             {

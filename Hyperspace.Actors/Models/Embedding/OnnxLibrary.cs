@@ -27,10 +27,7 @@ internal static partial class OnnxLibrary
 
     internal static OrtEnv Load(string? path)
     {
-        var (system, file) =
-            OperatingSystem.IsWindows() ? ("win", "onnxruntime.dll")
-            : OperatingSystem.IsMacOS() ? ("osx", "libonnxruntime.dylib")
-            : ("linux", "libonnxruntime.so");
+        var (system, file) = GetNativeLibrary();
         var platform = $"{system}-{RuntimeInformation.ProcessArchitecture}".ToLowerInvariant();
         path = string.IsNullOrEmpty(path) ? Path.Combine(AppContext.BaseDirectory, "runtimes", platform, "native", file) : path;
         try
@@ -55,6 +52,16 @@ internal static partial class OnnxLibrary
                     + $"{typeof(OrtEnv).Assembly.GetName().Version?.ToString(2)} or later, or start the peer with --embedder none"
             );
         }
+    }
+
+    private static (string System, string File) GetNativeLibrary()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return ("win", "onnxruntime.dll");
+        }
+
+        return OperatingSystem.IsMacOS() ? ("osx", "libonnxruntime.dylib") : ("linux", "libonnxruntime.so");
     }
 
     [LibraryImport("libc", EntryPoint = "setenv", StringMarshalling = StringMarshalling.Utf8)]

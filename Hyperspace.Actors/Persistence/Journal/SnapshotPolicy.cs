@@ -12,7 +12,11 @@ internal sealed class SnapshotPolicy(int minEvents)
     private long _bytes;
 
     /// <summary>Counts an event that was persisted or recovered.</summary>
-    public void RecordEvent(int bytes) => (_events, _bytes) = (_events + 1, _bytes + bytes);
+    public void RecordEvent(int bytes)
+    {
+        _events = _events + 1;
+        _bytes = _bytes + bytes;
+    }
 
     /// <summary>Returns whether a snapshot is due. If so, starts counting events toward the next one.</summary>
     /// <param name="bytes">The expected size of the snapshot, in bytes.</param>

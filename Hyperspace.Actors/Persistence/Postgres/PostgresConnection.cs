@@ -51,7 +51,10 @@ internal static class PostgresConnection
         if (isPooled)
         {
             // No statement leaves session state that affects the next one, so skip the reset.
-            (settings.MaxPoolSize, settings.NoResetOnClose, settings.MaxAutoPrepare, settings.AutoPrepareMinUsages) = (MaxPoolSize, true, 64, 2);
+            settings.MaxPoolSize = MaxPoolSize;
+            settings.NoResetOnClose = true;
+            settings.MaxAutoPrepare = 64;
+            settings.AutoPrepareMinUsages = 2;
         }
 
         if (url.SslMode is { } mode)

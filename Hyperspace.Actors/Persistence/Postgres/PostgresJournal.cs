@@ -36,7 +36,8 @@ internal sealed class PostgresJournal(Config config) : SqlWriteJournal(config)
     ) => RetryAsync(() => base.ReplayMessagesAsync(context, persistenceId, fromSequenceNr, toSequenceNr, max, replayed =>
             {
                 // A retry resumes after this event.
-                (fromSequenceNr, max) = (replayed.SequenceNr + 1, max - 1);
+                fromSequenceNr = replayed.SequenceNr + 1;
+                max = max - 1;
                 recoveryCallback(replayed);
             }));
 

@@ -63,8 +63,10 @@ internal static class PostgresJournals
             foreach (var id in (string[])[Journals.Default, Journals.Payments])
             {
                 // Any reply will do. This actor system cannot deserialize the rows that it reads, and it has no term to write in.
-                var (journal, snapshots) = (plugins.JournalFor(id), plugins.SnapshotStoreFor(Journals.GetSnapshotPluginId(id)));
-                var (replayed, loaded) = (await FindIdAsync(PostgresSchema.GetJournalTable(id)), await FindIdAsync(PostgresSchema.GetSnapshotTable(id)));
+                var journal = plugins.JournalFor(id);
+                var snapshots = plugins.SnapshotStoreFor(Journals.GetSnapshotPluginId(id));
+                var replayed = await FindIdAsync(PostgresSchema.GetJournalTable(id));
+                var loaded = await FindIdAsync(PostgresSchema.GetSnapshotTable(id));
                 IPersistentRepresentation e = new Persistent(Array.Empty<byte>(), 1, system.Name);
                 await AskAsync(snapshots, _ => new LoadSnapshot(loaded, SnapshotSelectionCriteria.Latest, long.MaxValue));
                 await AskAsync(journal, replyTo => new ReplayMessages(1, long.MaxValue, 1, replayed, replyTo));

@@ -20,7 +20,8 @@ internal sealed record SqliteTableSchema(string Name, IReadOnlyList<string> Key,
     {
         using var command = file.Command("SELECT name, pk FROM pragma_table_info($table) ORDER BY pk, cid", ("$table", table));
         using var column = command.ExecuteReader();
-        var (key, values) = (new List<string>(), new List<string>());
+        var key = new List<string>();
+        var values = new List<string>();
         while (column.Read())
         {
             (column.GetInt32(1) > 0 ? key : values).Add(column.GetString(0));

@@ -37,7 +37,8 @@ internal sealed class StoreMirror : IDisposable
     private StoreMirror(SqliteConnection file, SharedStore store)
     {
         file.Execute(Schema + Triggers);
-        (_connection, _file) = (file, new SqliteStatements(file));
+        _connection = file;
+        _file = new SqliteStatements(file);
         _tables = store.Tables.ToDictionary(table => table, table => SqliteTableSchema.Load(file, table), StringComparer.Ordinal);
         _columns = string.Join(' ', _tables.Values.Select(table => $"{table.Name}({string.Join(',', table.Columns)})"));
     }

@@ -17,8 +17,12 @@ public sealed class StoreMirrorSet
     private readonly Action<string> _log;
     private readonly Dictionary<string, StorePosition?> _positions = new(StringComparer.Ordinal);
 
-    internal StoreMirrorSet(IReadOnlyList<SharedStore> stores, string dataDirectory, Action<string> log) =>
-        (_stores, _dataDirectory, _log) = (stores, dataDirectory, log);
+    internal StoreMirrorSet(IReadOnlyList<SharedStore> stores, string dataDirectory, Action<string> log)
+    {
+        _stores = stores;
+        _dataDirectory = dataDirectory;
+        _log = log;
+    }
 
     /// <summary>
     /// Keeps the local SQLite copies synchronized with PostgreSQL. If this process later becomes the leader, it only needs to read the changes from the last
@@ -123,7 +127,8 @@ public sealed class StoreMirrorSet
     /// <summary>Creates a callback that counts one row per call and periodically logs the total.</summary>
     private Action CreateProgressCounter(string description, CancellationToken cancellationToken)
     {
-        var (rows, loggedAt) = (0L, RealTime.Clock.GetTimestamp());
+        var rows = 0L;
+        var loggedAt = RealTime.Clock.GetTimestamp();
         return () =>
         {
             cancellationToken.ThrowIfCancellationRequested();

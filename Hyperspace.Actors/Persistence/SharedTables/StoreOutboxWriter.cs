@@ -50,16 +50,16 @@ internal sealed class StoreOutboxWriter : IDatabaseMirror
     private long? _failingSince;
     private string? _lastWarning;
 
-    private StoreOutboxWriter(DatabaseOptions database, string name, StoreMirror mirror, Action<string> warn, int maxOutbox) =>
-        (_url, _name, _table, _mirror, _warn, _maxOutbox, _captureSql) = (
-            database.Url,
-            name,
-            new StoreRowTable(database, name),
-            mirror,
-            warn,
-            maxOutbox,
-            mirror.GetCaptureSql()
-        );
+    private StoreOutboxWriter(DatabaseOptions database, string name, StoreMirror mirror, Action<string> warn, int maxOutbox)
+    {
+        _url = database.Url;
+        _name = name;
+        _table = new StoreRowTable(database, name);
+        _mirror = mirror;
+        _warn = warn;
+        _maxOutbox = maxOutbox;
+        _captureSql = mirror.GetCaptureSql();
+    }
 
     /// <summary>
     /// Updates the store's local copy from PostgreSQL and starts the writer. If the store is not in PostgreSQL yet, the local copy is uploaded instead. This
@@ -152,7 +152,9 @@ internal sealed class StoreOutboxWriter : IDatabaseMirror
             TaskCompletionSource? waiting;
             lock (_gate)
             {
-                (waiting, _nextFlush, isLast) = (_nextFlush, null, _isStopping);
+                waiting = _nextFlush;
+                _nextFlush = null;
+                isLast = _isStopping;
             }
 
             try
@@ -194,10 +196,12 @@ internal sealed class StoreOutboxWriter : IDatabaseMirror
         {
             var last = _mirror.LastOutboxEntry;
             var written = _position is { } at ? _table.Write(at, _mirror.ReadChangesAfter(_sent)) : null;
-            (_position, _sent) = (written ?? _table.Replace(_mirror.ReadAllRows()), last);
+            _position = written ?? _table.Replace(_mirror.ReadAllRows());
+            _sent = last;
         }
 
-        (_failingSince, _lastWarning) = (null, null);
+        _failingSince = null;
+        _lastWarning = null;
     }
 
     /// <summary>
@@ -225,10 +229,19 @@ internal sealed class StoreOutboxWriter : IDatabaseMirror
         var isDue = (isLast || HasElapsed(_trimmedAt, TrimInterval)) && (_trimmed != _sent || _mirror.Position != _position);
         if (isDue && _mirror.TryCommitPosition(_position, _sent))
         {
-            (_trimmed, _trimmedAt) = (_sent, RealTime.Clock.GetTimestamp());
+            _trimmed = _sent;
+            _trimmedAt = RealTime.Clock.GetTimestamp();
         }
 
-        if (!isLast && _failingSince is null && _position is { } at && HasElapsed(_purgedAt, PurgeInterval))
+        if (!isLast)
+        {
+            PurgeTombstonesIfDue();
+        }
+    }
+
+    private void PurgeTombstonesIfDue()
+    {
+        if (_failingSince is null && _position is { } at && HasElapsed(_purgedAt, PurgeInterval))
         {
             var due = _purgedAt;
             _purgedAt = RealTime.Clock.GetTimestamp();

@@ -187,7 +187,8 @@ internal sealed class StoreRowTable(DatabaseOptions database, string store)
 
     private void Upsert(NpgsqlConnection connection, long change, IEnumerable<RowChange> changes)
     {
-        var (batch, bytes) = (new List<(byte[] Id, bool IsDeleted, byte[] Content)>(), 0);
+        var batch = new List<(byte[] Id, bool IsDeleted, byte[] Content)>();
+        var bytes = 0;
         foreach (var (row, isDeleted) in changes)
         {
             batch.Add((SqliteTableSchema.ComputeRowId(row), isDeleted, row.ToByteArray()));

@@ -79,7 +79,11 @@ internal sealed class SqliteEraser : IDisposable
                 isLast;
             lock (_gate)
             {
-                (isDue, needsRebuild, isLast, _isScheduled, _needsRebuild) = (_isScheduled, _needsRebuild, _isDisposed, false, false);
+                isDue = _isScheduled;
+                needsRebuild = _needsRebuild;
+                isLast = _isDisposed;
+                _isScheduled = false;
+                _needsRebuild = false;
             }
 
             if (!isDue || !File.Exists(_path))

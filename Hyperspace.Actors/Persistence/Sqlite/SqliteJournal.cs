@@ -91,10 +91,12 @@ internal sealed class SqliteJournal(Config config) : AsyncWriteJournal
 
     protected override async Task<IImmutableList<Exception>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken)
     {
-        var (events, rejections) = (new List<(IPersistentRepresentation Event, JournalPayload)>(), ImmutableArray.CreateBuilder<Exception>(1));
+        var events = new List<(IPersistentRepresentation Event, JournalPayload)>();
+        var rejections = ImmutableArray.CreateBuilder<Exception>(1);
         foreach (var message in messages)
         {
-            var (group, before) = ((IReadOnlyList<IPersistentRepresentation>)message.Payload, events.Count);
+            var group = (IReadOnlyList<IPersistentRepresentation>)message.Payload;
+            var before = events.Count;
             try
             {
                 for (var i = 0; i < group.Count; i++)

@@ -25,7 +25,8 @@ internal static class SqliteOutcomes
     /// <summary>Stores a call's outcome in the same transaction as its journal event.</summary>
     public static void Save(SqliteStatements file, PaidOutcome outcome, DateTimeOffset now)
     {
-        var (bytes, isLarge) = (outcome.Content.Length + OutcomeLimits.RowOverheadBytes, outcome.Content.Length > OutcomeLimits.LargeThresholdBytes);
+        var bytes = outcome.Content.Length + OutcomeLimits.RowOverheadBytes;
+        var isLarge = outcome.Content.Length > OutcomeLimits.LargeThresholdBytes;
         var ((insert, evict), total) = isLarge ? (Large, OutcomeLimits.MaxTotalLargeBytes) : (Small, OutcomeLimits.MaxTotalBytes);
         file.Execute(insert, now.ToUnixTimeMilliseconds(), bytes, outcome.Caller, outcome.RequestId, outcome.Content);
 

@@ -57,7 +57,8 @@ internal static class SqlitePageScanner
     // A cell holds the payload's size, the rowid, the start of the payload, and the number of the first overflow page.
     private static byte[]? ReadPayload(SafeFileHandle file, byte[] page, int at)
     {
-        var (size, _) = (ReadVarint(page, ref at), ReadVarint(page, ref at));
+        var size = ReadVarint(page, ref at);
+        var _ = ReadVarint(page, ref at);
         var fitted = size <= MaxLocalBytes ? size : MinLocalBytes + ((size - MinLocalBytes) % (PageBytes - 4));
         var local = fitted <= MaxLocalBytes ? (int)fitted : MinLocalBytes;
         if (size > MaxRowBytes || at + local + (local < size ? 4 : 0) > PageBytes)
@@ -67,7 +68,8 @@ internal static class SqlitePageScanner
 
         var payload = new byte[size];
         Array.Copy(page, at, payload, 0, local);
-        for (var (filled, link) = (local, at + local); filled < size; filled += PageBytes - 4, link = 0)
+        var link = at + local;
+        for (var filled = local; filled < size; filled += PageBytes - 4, link = 0)
         {
             page = ReadPage(file, BinaryPrimitives.ReadUInt32BigEndian(page.AsSpan(link)));
             Array.Copy(page, 4, payload, filled, Math.Min(PageBytes - 4, size - filled));
@@ -79,7 +81,8 @@ internal static class SqlitePageScanner
     // A payload holds the size of its header, the serial type of each column, and then the values.
     private static object?[]? Decode(byte[] payload)
     {
-        var (at, values) = (0, new List<object?>());
+        var at = 0;
+        var values = new List<object?>();
         var headerEnd = ReadVarint(payload, ref at);
         for (var start = headerEnd; at < headerEnd; )
         {
@@ -108,9 +111,11 @@ internal static class SqlitePageScanner
     private static long ReadVarint(byte[] bytes, ref int at)
     {
         var value = 0L;
-        for (var (end, hasMore) = (Math.Min(bytes.Length, at + 8), true); hasMore && at < end; at++)
+        var end = Math.Min(bytes.Length, at + 8);
+        for (var hasMore = true; hasMore && at < end; at++)
         {
-            (value, hasMore) = ((value << 7) + (bytes[at] & 0x7f), bytes[at] >= 0x80);
+            value = (value << 7) + (bytes[at] & 0x7f);
+            hasMore = bytes[at] >= 0x80;
         }
 
         return value;
