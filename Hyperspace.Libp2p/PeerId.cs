@@ -27,7 +27,11 @@ public sealed class PeerId : IEquatable<PeerId>, IComparable<PeerId>
     private StrongBox<DhtKey>? _point;
     private string? _text;
 
-    private PeerId(byte[] bytes, PublicKey? key = null) => (_bytes, _key) = (bytes, key);
+    private PeerId(byte[] bytes, PublicKey? key = null)
+    {
+        _bytes = bytes;
+        _key = key;
+    }
 
     /// <summary>The multihash bytes (38 for Ed25519, 34 for RSA).</summary>
     public ReadOnlyMemory<byte> Bytes => _bytes;

@@ -15,7 +15,11 @@ public sealed class TokenBucket(double capacity, TimeSpan refillTime)
     public bool Covers(double amount, DateTimeOffset now) => Refill(now) + amount <= capacity;
 
     /// <summary>Takes an amount, even if that overdraws the bucket. A negative amount is a refund.</summary>
-    public void Spend(double amount, DateTimeOffset now) => (_spent, _updatedAt) = (Math.Max(0, Refill(now) + amount), now);
+    public void Spend(double amount, DateTimeOffset now)
+    {
+        _spent = Math.Max(0, Refill(now) + amount);
+        _updatedAt = now;
+    }
 
     /// <summary>Takes an amount if the bucket holds it, and returns whether it did.</summary>
     public bool TryTake(DateTimeOffset now, double amount = 1)

@@ -36,7 +36,8 @@ public sealed class TraceRateLimiter(TimeProvider time)
         {
             var intervals = Intervals;
             var tokens = Math.Min(Burst, _tokens + ((intervals - _intervals) * PerInterval));
-            (_intervals, _tokens) = (intervals, Math.Max(0, tokens - 1));
+            _intervals = intervals;
+            _tokens = Math.Max(0, tokens - 1);
             return tokens > 0;
         }
     }

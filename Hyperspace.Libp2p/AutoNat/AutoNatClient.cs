@@ -61,7 +61,8 @@ public sealed class AutoNatClient : IAsyncDisposable
         _random = random ?? Random.Shared;
         _logger = logger ?? NullLogger<AutoNatClient>.Instance;
         _requests = new BackgroundTasks(_logger);
-        (_ipv4, _ipv6) = (new ReachabilityTracker(_options), new ReachabilityTracker(_options));
+        _ipv4 = new ReachabilityTracker(_options);
+        _ipv6 = new ReachabilityTracker(_options);
         peers.ConnectionIdentified += OnConnectionIdentified;
         peers.Connecting += OnConnecting;
         peers.Listeners.AddressesChanged += Wake;
@@ -271,7 +272,8 @@ public sealed class AutoNatClient : IAsyncDisposable
             Multiaddr[] confirmed;
             lock (_gate)
             {
-                (_published, confirmed) = ((IPv4, IPv6), [.. _ipv4.Confirmed, .. _ipv6.Confirmed]);
+                _published = (IPv4, IPv6);
+                confirmed = [.. _ipv4.Confirmed, .. _ipv6.Confirmed];
             }
 
             _switch.Listeners.AnnounceConfirmedAddresses(confirmed);

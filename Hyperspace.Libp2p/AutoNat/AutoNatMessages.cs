@@ -96,17 +96,17 @@ internal static class AutoNatMessages
         ];
     }
 
-    private static Multiaddr? WithIp(Multiaddr listening, IPAddress ip) =>
-        listening.Components[0].Protocol == (ip.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? "ip4" : "ip6")
-            ? Multiaddr.Parse(
-                string.Concat(
-                    listening
-                        .Components.Skip(1)
-                        .Select(c => c.Value is null ? $"/{c.Protocol}" : $"/{c.Protocol}/{c.Value}")
-                        .Prepend($"/{listening.Components[0].Protocol}/{ip}")
-                )
-            )
-            : null;
+    private static Multiaddr? WithIp(Multiaddr listening, IPAddress ip)
+    {
+        var protocol = ip.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? "ip4" : "ip6";
+        if (listening.Components[0].Protocol != protocol)
+        {
+            return null;
+        }
+
+        var rest = listening.Components.Skip(1).Select(c => c.Value is null ? $"/{c.Protocol}" : $"/{c.Protocol}/{c.Value}");
+        return Multiaddr.Parse($"/{protocol}/{ip}{string.Concat(rest)}");
+    }
 
     public static Multiaddr? ParseAddress(ByteString bytes)
     {

@@ -81,10 +81,16 @@ public sealed record ReachabilityState
         (string, bool, DateTimeOffset)[] votes = [(voter, reached, now), .. Votes.Where(v => v.Voter != voter && now - v.At < MaxAge).Take(MaxVotes - 1)];
         var yes = votes.Count(v => v.Item2);
         var no = votes.Length - yes;
-        var verdict =
-            (yes >= RequiredVotes || conclusive) && (yes > no || (yes == no && Verdict == Reachability.Public)) ? Reachability.Public
-            : no >= RequiredVotes && (no > yes || (no == yes && Verdict == Reachability.Private)) ? Reachability.Private
-            : Verdict;
+        var verdict = Verdict;
+        if (yes > no && (yes >= RequiredVotes || conclusive))
+        {
+            verdict = Reachability.Public;
+        }
+        else if (no > yes && no >= RequiredVotes)
+        {
+            verdict = Reachability.Private;
+        }
+
         return this with
         {
             Votes = votes,

@@ -10,7 +10,8 @@ internal sealed class RecentContacts<T>(int capacity)
     {
         if (_current.Add(item) && _current.Count >= capacity)
         {
-            (_previous, _current) = (_current, []);
+            _previous = _current;
+            _current = [];
         }
     }
 

@@ -30,17 +30,7 @@ internal static partial class GossipRpcCodec
         {
             if (subscriptions.WrittenCount + control.WrittenCount > limit)
             {
-                var body = new ArrayBufferWriter<byte>(subscriptions.WrittenCount + control.WrittenCount + 8);
-                body.Write(subscriptions.WrittenSpan);
-                if (control.WrittenCount > 0)
-                {
-                    WriteBytesField(body, 3, control.WrittenSpan);
-                }
-
-                var frame = new byte[Varint.SizeOf((ulong)body.WrittenCount) + body.WrittenCount];
-                var prefix = Varint.Write(frame, (ulong)body.WrittenCount);
-                body.WrittenSpan.CopyTo(frame.AsSpan(prefix));
-                frames.Add(frame);
+                frames.Add(CreateControlFrame(subscriptions, control));
                 subscriptions.ResetWrittenCount();
                 control.ResetWrittenCount();
             }
@@ -86,24 +76,7 @@ internal static partial class GossipRpcCodec
 
         foreach (var prune in rpc.Prune ?? [])
         {
-            WriteStringField(item, 1, prune.Topic);
-            foreach (var (peer, record) in prune.Peers ?? [])
-            {
-                WriteBytesField(info, 1, peer.Bytes.Span);
-                if (record is not null)
-                {
-                    WriteBytesField(info, 2, record);
-                }
-
-                WriteBytesField(item, 2, info.WrittenSpan);
-                info.ResetWrittenCount();
-            }
-
-            if (prune.BackoffSeconds is { } backoff)
-            {
-                WriteVarintField(item, 3, backoff);
-            }
-
+            WritePrune(item, info, prune);
             Add(control, 4);
         }
 
@@ -116,6 +89,42 @@ internal static partial class GossipRpcCodec
         AddIds(5, null, 1, rpc.IDontWant ?? []);
         FlushOver(0);
         return frames;
+    }
+
+    private static byte[] CreateControlFrame(ArrayBufferWriter<byte> subscriptions, ArrayBufferWriter<byte> control)
+    {
+        var body = new ArrayBufferWriter<byte>(subscriptions.WrittenCount + control.WrittenCount + 8);
+        body.Write(subscriptions.WrittenSpan);
+        if (control.WrittenCount > 0)
+        {
+            WriteBytesField(body, 3, control.WrittenSpan);
+        }
+
+        var frame = new byte[Varint.SizeOf((ulong)body.WrittenCount) + body.WrittenCount];
+        var prefix = Varint.Write(frame, (ulong)body.WrittenCount);
+        body.WrittenSpan.CopyTo(frame.AsSpan(prefix));
+        return frame;
+    }
+
+    private static void WritePrune(ArrayBufferWriter<byte> item, ArrayBufferWriter<byte> info, Prune prune)
+    {
+        WriteStringField(item, 1, prune.Topic);
+        foreach (var (peer, record) in prune.Peers ?? [])
+        {
+            WriteBytesField(info, 1, peer.Bytes.Span);
+            if (record is not null)
+            {
+                WriteBytesField(info, 2, record);
+            }
+
+            WriteBytesField(item, 2, info.WrittenSpan);
+            info.ResetWrittenCount();
+        }
+
+        if (prune.BackoffSeconds is { } backoff)
+        {
+            WriteVarintField(item, 3, backoff);
+        }
     }
 
     private static void WriteVarintField(ArrayBufferWriter<byte> to, int field, ulong value)

@@ -148,11 +148,14 @@ internal sealed partial class GossipSubRouter
     private void SendPrune(TopicState topic, PeerState peer, TimeSpan backoff, long now, bool doPx)
     {
         AddBackoff(topic, peer.Peer, backoff, now);
-        (GetPendingRpc(peer).Prune ??= []).Add(
-            peer.Version >= GossipSubVersion.V11
-                ? new Prune(topic.Name, (ulong)backoff.TotalSeconds, doPx && _parameters.DoPx ? SelectPxPeers(topic, peer) : null)
-                : new Prune(topic.Name, null)
-        );
+        var prunes = GetPendingRpc(peer).Prune ??= [];
+        if (peer.Version < GossipSubVersion.V11)
+        {
+            prunes.Add(new Prune(topic.Name, null));
+            return;
+        }
+
+        prunes.Add(new Prune(topic.Name, (ulong)backoff.TotalSeconds, doPx && _parameters.DoPx ? SelectPxPeers(topic, peer) : null));
     }
 
     /// <summary>

@@ -31,7 +31,8 @@ public sealed partial class GossipSubService
 
     private long CatchUp()
     {
-        var (now, interval) = (Now(), (long)_options.Parameters.HeartbeatInterval.TotalMilliseconds);
+        var now = Now();
+        var interval = (long)_options.Parameters.HeartbeatInterval.TotalMilliseconds;
         for (var skipped = Math.Min(IdleTicks, (now - _idleSince) / interval ?? 0); skipped > 0; skipped--)
         {
             _router.Age(now - ((skipped - 1) * interval));

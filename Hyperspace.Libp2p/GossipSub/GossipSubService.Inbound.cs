@@ -109,7 +109,8 @@ public sealed partial class GossipSubService
         var accepted = new List<PubSubMessage>(inbox.Count);
         foreach (var effect in inbox)
         {
-            var (from, message) = (effect.Peer, effect.Message!);
+            var from = effect.Peer;
+            var message = effect.Message!;
             var delivery = ToPubSubMessage(message, from);
             if (effect.Kind == GossipEffectKind.Deliver)
             {

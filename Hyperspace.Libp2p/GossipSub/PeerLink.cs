@@ -103,7 +103,8 @@ internal sealed class PeerLink(
     private async Task WriteUntilMovedAsync(IPeerStream stream)
     {
         stream.CountAs(null, TrafficKind.Served);
-        var (moveRequested, isMoved) = (stream.MoveRequested, false);
+        var moveRequested = stream.MoveRequested;
+        var isMoved = false;
         using var broken = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         var watch = WatchForResetAsync(stream, broken);
         using var wake = CancellationTokenSource.CreateLinkedTokenSource(broken.Token, moveRequested);

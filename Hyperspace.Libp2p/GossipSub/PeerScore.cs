@@ -49,7 +49,8 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         foreach (var counters in record.Topics?.Values ?? Enumerable.Empty<TopicCounters>())
         {
             LeaveMesh(counters);
-            (counters.FirstDeliveries, counters.MeshDeliveries) = (0, 0);
+            counters.FirstDeliveries = 0;
+            counters.MeshDeliveries = 0;
         }
 
         record.AppSpecific = 0;
@@ -67,8 +68,10 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
     public void OnGraft(PeerScoreRecord record, string topic, long now)
     {
         var counters = GetOrAddCounters(record, topic);
-        (counters.InMesh, counters.MeshActive) = (true, false);
-        (counters.GraftedAt, counters.TimeInMesh) = (now, 0);
+        counters.InMesh = true;
+        counters.MeshActive = false;
+        counters.GraftedAt = now;
+        counters.TimeInMesh = 0;
         record.Invalidate();
     }
 
@@ -193,7 +196,9 @@ internal sealed partial class PeerScore(PeerScoreParameters parameters)
         if (counters.InMesh)
         {
             counters.MeshFailure += counters.Deficit * counters.Deficit;
-            (counters.InMesh, counters.MeshActive, counters.TimeInMesh) = (false, false, 0);
+            counters.InMesh = false;
+            counters.MeshActive = false;
+            counters.TimeInMesh = 0;
         }
     }
 

@@ -106,7 +106,8 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
     {
         if (_start == _end)
         {
-            (_start, _end) = (0, 0);
+            _start = 0;
+            _end = 0;
         }
         else if (_end == _buffer.Length)
         {
@@ -119,6 +120,8 @@ internal sealed class RpcFrameReader(IPeerStream stream, int maxFrameSize) : IDi
         var next = ArrayPool<byte>.Shared.Rent(size);
         _buffer.AsSpan(_start, _end - _start).CopyTo(next);
         ArrayPool<byte>.Shared.Return(_buffer);
-        (_buffer, _start, _end) = (next, 0, _end - _start);
+        _buffer = next;
+        _end -= _start;
+        _start = 0;
     }
 }

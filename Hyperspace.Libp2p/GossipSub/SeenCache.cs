@@ -26,7 +26,9 @@ internal sealed class SeenCache(long ttlMilliseconds)
         while (now - _generationStart >= _generationLength)
         {
             _generationStart += _generationLength;
-            (_oldest, _previous, _current) = (_previous, _current, []);
+            _oldest = _previous;
+            _previous = _current;
+            _current = [];
             if (Count == 0)
             {
                 _generationStart = now;

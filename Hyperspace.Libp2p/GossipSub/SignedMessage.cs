@@ -184,7 +184,8 @@ internal sealed class SignedMessage
                     break;
                 case 2:
                     data = bytes;
-                    (hasData, dataStart) = (true, reader.ValueStart);
+                    hasData = true;
+                    dataStart = reader.ValueStart;
                     break;
                 case 3:
                     seqno = bytes;
@@ -209,20 +210,10 @@ internal sealed class SignedMessage
         }
 
         var name = topic.Length is 0 || topic.Length > maxTopicLength ? null : topics.Find(topic);
-        if (name is null || seqno.Length != 8 || signature.IsEmpty || from.IsEmpty)
+        var authenticity = name is null ? Authenticity.Invalid : CheckFields(from, seqno, signature, key);
+        if (authenticity != Authenticity.Unchecked)
         {
-            return new SignedMessage([], name ?? "", default, form, Authenticity.Invalid);
-        }
-
-        if (from.Length != AuthorLength || !from.StartsWith("\x00\x24\x08\x01\x12\x20"u8))
-        {
-            return new SignedMessage([], name, default, form, Authenticity.Unsupported);
-        }
-
-        var wellFormed = signature.Length == SignatureLength && (key.IsEmpty || key.SequenceEqual(from[2..]));
-        if (!wellFormed)
-        {
-            return new SignedMessage([], name, default, form, Authenticity.Invalid);
+            return new SignedMessage([], name ?? "", default, form, authenticity);
         }
 
         if (canonical && reader.IsMinimal)
@@ -233,7 +224,7 @@ internal sealed class SignedMessage
             var offset = SignPrefix.Length;
             return new SignedMessage(
                 buffer,
-                name,
+                name!,
                 new Layout(seqnoStart + offset, dataStart + offset, data.Length, signedLength + offset),
                 form,
                 Authenticity.Unchecked,
@@ -243,7 +234,24 @@ internal sealed class SignedMessage
 
         // Fields are out of order, repeated or unknown. The signature covers the canonical encoding, so only that encoding is forwarded.
         var rewritten = Encode(from, data, hasData, seqno, topic, signature, key, out var layout);
-        return new SignedMessage(rewritten, name, layout, form, Authenticity.Unchecked, idFunction);
+        return new SignedMessage(rewritten, name!, layout, form, Authenticity.Unchecked, idFunction);
+    }
+
+    /// <summary>Returns <see cref="Authenticity.Unchecked"/> if the fields are those of a message with an Ed25519 signature.</summary>
+    private static Authenticity CheckFields(ReadOnlySpan<byte> from, ReadOnlySpan<byte> seqno, ReadOnlySpan<byte> signature, ReadOnlySpan<byte> key)
+    {
+        if (seqno.Length != 8 || signature.IsEmpty || from.IsEmpty)
+        {
+            return Authenticity.Invalid;
+        }
+
+        if (from.Length != AuthorLength || !from.StartsWith("\x00\x24\x08\x01\x12\x20"u8))
+        {
+            return Authenticity.Unsupported;
+        }
+
+        var wellFormed = signature.Length == SignatureLength && (key.IsEmpty || key.SequenceEqual(from[2..]));
+        return wellFormed ? Authenticity.Unchecked : Authenticity.Invalid;
     }
 
     /// <summary>Verifies the signature on the first call and caches the result.</summary>

@@ -27,7 +27,9 @@ internal ref struct WireReader(ReadOnlySpan<byte> source)
     public bool TryReadField(out int field, out int type, out ulong value, out ReadOnlySpan<byte> bytes)
     {
         bytes = default;
-        (field, type, value) = (0, 0, 0);
+        field = 0;
+        type = 0;
+        value = 0;
         if (IsMalformed || _position == _source.Length)
         {
             return false;

@@ -28,7 +28,9 @@ public sealed partial class HolePunchService
     private async Task UpgradeAsync(PeerId peer)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stopped);
-        var (failures, changed, backoff) = (0, Task.CompletedTask, Task.CompletedTask);
+        var failures = 0;
+        var changed = Task.CompletedTask;
+        var backoff = Task.CompletedTask;
         while (FindCircuitOrStop(peer) is { } relayed)
         {
             using var closed = CancellationTokenSource.CreateLinkedTokenSource(relayed.ClosedToken, _stopped);
@@ -36,7 +38,8 @@ public sealed partial class HolePunchService
             {
                 using var either = CancellationTokenSource.CreateLinkedTokenSource(direct.ClosedToken, closed.Token);
                 await Task.Delay(Timeout.InfiniteTimeSpan, _time, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                (failures, backoff) = (0, Task.CompletedTask);
+                failures = 0;
+                backoff = Task.CompletedTask;
             }
             else if (!backoff.IsCompleted)
             {

@@ -15,7 +15,10 @@ internal sealed class PunchSession : IAsyncDisposable
 
     public PunchSession(PeerId peer, bool isInitiator, IReadOnlyList<PeerConnection> existing, TimeProvider time)
     {
-        (Peer, IsInitiator, Existing, Token) = (peer, isInitiator, existing, _dials.Token);
+        Peer = peer;
+        IsInitiator = isInitiator;
+        Existing = existing;
+        Token = _dials.Token;
         _expiry = time.CreateTimer(_ => End(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 

@@ -22,13 +22,22 @@ internal readonly record struct AddressBlock(uint Prefix, int Family)
         }
 
         var bytes = ip.GetAddressBytes();
-        return ip.AddressFamily == AddressFamily.InterNetwork
-            ? IsPrivate(bytes)
-                ? null
-                : new AddressBlock(BinaryPrimitives.ReadUInt16BigEndian(bytes), 4)
-            : ip.IsIPv6LinkLocal || ip.IsIPv6UniqueLocal
-                ? null
-                : new AddressBlock(BinaryPrimitives.ReadUInt32BigEndian(bytes), 6);
+        if (ip.AddressFamily == AddressFamily.InterNetwork)
+        {
+            if (IsPrivate(bytes))
+            {
+                return null;
+            }
+
+            return new AddressBlock(BinaryPrimitives.ReadUInt16BigEndian(bytes), 4);
+        }
+
+        if (ip.IsIPv6LinkLocal || ip.IsIPv6UniqueLocal)
+        {
+            return null;
+        }
+
+        return new AddressBlock(BinaryPrimitives.ReadUInt32BigEndian(bytes), 6);
     }
 
     // RFC 1918 and RFC 3927.

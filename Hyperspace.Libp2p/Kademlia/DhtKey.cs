@@ -37,10 +37,22 @@ internal readonly record struct DhtKey(ulong A, ulong B, ulong C, ulong D) : ICo
     public int CommonPrefixLength(DhtKey other)
     {
         var d = DistanceTo(other);
-        return d.A != 0 ? BitOperations.LeadingZeroCount(d.A)
-            : d.B != 0 ? 64 + BitOperations.LeadingZeroCount(d.B)
-            : d.C != 0 ? 128 + BitOperations.LeadingZeroCount(d.C)
-            : 192 + BitOperations.LeadingZeroCount(d.D);
+        if (d.A != 0)
+        {
+            return BitOperations.LeadingZeroCount(d.A);
+        }
+
+        if (d.B != 0)
+        {
+            return 64 + BitOperations.LeadingZeroCount(d.B);
+        }
+
+        if (d.C != 0)
+        {
+            return 128 + BitOperations.LeadingZeroCount(d.C);
+        }
+
+        return 192 + BitOperations.LeadingZeroCount(d.D);
     }
 
     /// <inheritdoc/>

@@ -109,9 +109,17 @@ internal static class KademliaMessages
         try
         {
             var address = Multiaddr.FromBytesIfSupported(bytes, out _);
-            return address?.PeerId is null ? address
-                : address.PeerId == owner ? address.WithoutPeer()
-                : null;
+            if (address?.PeerId is null)
+            {
+                return address;
+            }
+
+            if (address.PeerId == owner)
+            {
+                return address.WithoutPeer();
+            }
+
+            return null;
         }
         catch (FormatException)
         {

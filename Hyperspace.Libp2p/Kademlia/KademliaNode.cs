@@ -28,7 +28,10 @@ internal sealed class KademliaNode : IAsyncDisposable
 
     public KademliaNode(ISwitch @switch, KademliaOptions options, TimeProvider time, ILogger logger)
     {
-        (_switch, _options, _time, _logger) = (@switch, options, time, logger);
+        _switch = @switch;
+        _options = options;
+        _time = time;
+        _logger = logger;
         _messenger = new KademliaMessenger(@switch, options, time);
         _server = new KademliaServer(@switch.LocalPeer, options, GetAddresses, GetFilter);
         _queries = new SemaphoreSlim(options.MaxConcurrentQueries);

@@ -86,8 +86,13 @@ internal sealed class KademliaQuery
     private int _turn;
 
     /// <summary>Creates a query for <paramref name="target"/> whose timeout starts at <paramref name="now"/>. Call <see cref="Start"/> to run it.</summary>
-    public KademliaQuery(DhtKey target, PeerId self, QueryLimits limits, DateTimeOffset now) =>
-        (_target, _self, _limits, _deadline) = (target, self, limits, now + limits.QueryTimeout);
+    public KademliaQuery(DhtKey target, PeerId self, QueryLimits limits, DateTimeOffset now)
+    {
+        _target = target;
+        _self = self;
+        _limits = limits;
+        _deadline = now + limits.QueryTimeout;
+    }
 
     /// <summary>The k closest peers that responded, closest first. There may be fewer than k.</summary>
     public IReadOnlyList<PeerId> Closest => [.. GetClosestResponders().Select(c => c.Peer)];
@@ -222,7 +227,10 @@ internal sealed class KademliaQuery
 
     private void StartRequest(QueryPath path, QueryCandidate candidate, int hops, DateTimeOffset now, List<QueryEffect> effects)
     {
-        (candidate.State, candidate.Owner, candidate.Hops, candidate.QueriedAt) = (QueryCandidateState.Waiting, path, hops, now);
+        candidate.State = QueryCandidateState.Waiting;
+        candidate.Owner = path;
+        candidate.Hops = hops;
+        candidate.QueriedAt = now;
         _waiting.AddLast(candidate);
         path.Requests++;
         path.Waiting++;

@@ -29,9 +29,18 @@ internal sealed class RefreshSchedule(TimeSpan firstDelay, DateTimeOffset now)
     }
 
     /// <summary>Records a refresh.</summary>
-    public void OnRefreshed(DateTimeOffset now) =>
-        (_refreshedAt, _delay, IsFirst) = (now, _delay < KademliaLimits.SettledRefreshInterval ? 2 * _delay : _delay, false);
+    public void OnRefreshed(DateTimeOffset now)
+    {
+        _refreshedAt = now;
+        _delay = _delay < KademliaLimits.SettledRefreshInterval ? 2 * _delay : _delay;
+        IsFirst = false;
+    }
 
     /// <summary>Resets the refresh delay to its initial value. Called when this peer rejoins the DHT.</summary>
-    public void Restart(DateTimeOffset now) => (_refreshedAt, _delay, IsFirst) = (now, _firstDelay, true);
+    public void Restart(DateTimeOffset now)
+    {
+        _refreshedAt = now;
+        _delay = _firstDelay;
+        IsFirst = true;
+    }
 }

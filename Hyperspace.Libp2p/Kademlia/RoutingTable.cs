@@ -58,8 +58,13 @@ internal sealed class RoutingTable
     public RoutingTable(DhtKey self, RoutingTableLimits limits)
         : this(self, limits, [], 0) { }
 
-    private RoutingTable(DhtKey self, RoutingTableLimits limits, ImmutableArray<Bucket> buckets, int count) =>
-        (_self, _limits, _buckets, Count) = (self, limits, buckets, count);
+    private RoutingTable(DhtKey self, RoutingTableLimits limits, ImmutableArray<Bucket> buckets, int count)
+    {
+        _self = self;
+        _limits = limits;
+        _buckets = buckets;
+        Count = count;
+    }
 
     /// <summary>The number of peers in the table, excluding the replacement caches.</summary>
     public int Count { get; }

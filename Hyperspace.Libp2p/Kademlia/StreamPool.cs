@@ -20,7 +20,9 @@ internal sealed class StreamPool : IAsyncDisposable
     /// <param name="time">The time provider.</param>
     public StreamPool(int maxStreams, TimeSpan maxIdle, TimeProvider time)
     {
-        (_maxStreams, _maxIdle, _time) = (maxStreams, maxIdle, time);
+        _maxStreams = maxStreams;
+        _maxIdle = maxIdle;
+        _time = time;
         _sweep = time.CreateTimer(_ => _ = CloseAsync(RemoveExpired()), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 

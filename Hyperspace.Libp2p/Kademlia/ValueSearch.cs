@@ -25,7 +25,15 @@ internal sealed class ValueSearch
         KademliaMaintenance maintenance,
         KademliaOptions options,
         TimeProvider time
-    ) => (_key, _validator, _node, _maintenance, _options, _time) = (key, validator, node, maintenance, options, time);
+    )
+    {
+        _key = key;
+        _validator = validator;
+        _node = node;
+        _maintenance = maintenance;
+        _options = options;
+        _time = time;
+    }
 
     /// <summary>Creates a search without starting it. Returns null if the key is too long or has no validator.</summary>
     public static ValueSearch? Create(

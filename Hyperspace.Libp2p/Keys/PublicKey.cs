@@ -16,7 +16,11 @@ public sealed class PublicKey : IEquatable<PublicKey>
     private readonly byte[] _raw;
     private PeerId? _peerId;
 
-    private PublicKey(byte[] raw, NSec.Cryptography.PublicKey key) => (_raw, _key) = (raw, key);
+    private PublicKey(byte[] raw, NSec.Cryptography.PublicKey key)
+    {
+        _raw = raw;
+        _key = key;
+    }
 
     /// <summary>The raw 32-byte Ed25519 key.</summary>
     public ReadOnlyMemory<byte> Raw => _raw;

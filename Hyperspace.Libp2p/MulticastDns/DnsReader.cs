@@ -37,7 +37,10 @@ internal ref struct DnsReader
         var reader = new DnsReader(message);
         _ = reader.Read16();
         var isResponse = (reader.Read16() & 0x8000) != 0;
-        var (questions, answers, authorities, additionals) = (reader.Read16(), reader.Read16(), reader.Read16(), reader.Read16());
+        var questions = reader.Read16();
+        var answers = reader.Read16();
+        var authorities = reader.Read16();
+        var additionals = reader.Read16();
         if (questions + answers + authorities + additionals > MaxEntries)
         {
             throw new DnsException($"The DNS message exceeds the maximum of {MaxEntries} entries.");

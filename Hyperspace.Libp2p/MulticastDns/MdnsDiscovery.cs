@@ -37,7 +37,10 @@ public sealed class MdnsDiscovery : IAsyncDisposable
 
     private MdnsDiscovery(Libp2pSwitch peers, MdnsOptions options, TimeProvider time, ILogger logger)
     {
-        (_switch, _options, _time, _logger) = (peers, options, time, logger);
+        _switch = peers;
+        _options = options;
+        _time = time;
+        _logger = logger;
         _history = new MdnsDialHistory(options.MaxPeers);
         _dials = Channel.CreateBounded<(MdnsDiscoveredPeer, long)>(
             new BoundedChannelOptions(options.MaxPeers) { FullMode = BoundedChannelFullMode.DropOldest }

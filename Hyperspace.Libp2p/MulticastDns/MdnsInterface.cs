@@ -57,9 +57,19 @@ internal sealed record MdnsInterface(string Name, int Index, AddressFamily Famil
     /// </summary>
     /// <param name="ip">The advertised address.</param>
     /// <param name="source">The sender of the packet.</param>
-    public bool Accepts(IPAddress ip, IPAddress source) =>
-        IPAddress.IsLoopback(ip) ? IsLoopback || Owns(source)
+    public bool Accepts(IPAddress ip, IPAddress source)
+    {
+        if (IPAddress.IsLoopback(ip))
+        {
+            return IsLoopback || Owns(source);
+        }
+
         // A link-local IPv6 address cannot be dialed without a zone, and the unspecified address reaches loopback.
-        : ip.IsIPv6LinkLocal || ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any) ? false
-        : !PublicAddress.IsPublic(ip) || ip.Equals(source) || IsOnLink(ip);
+        if (ip.IsIPv6LinkLocal || ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any))
+        {
+            return false;
+        }
+
+        return !PublicAddress.IsPublic(ip) || ip.Equals(source) || IsOnLink(ip);
+    }
 }

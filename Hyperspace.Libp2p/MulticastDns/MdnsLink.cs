@@ -34,7 +34,11 @@ internal sealed class MdnsLink : IAsyncDisposable
         ILogger logger
     )
     {
-        (_responder, _listenAddresses, _discovered, _time, _logger) = (responder, listenAddresses, discovered, time, logger);
+        _responder = responder;
+        _listenAddresses = listenAddresses;
+        _discovered = discovered;
+        _time = time;
+        _logger = logger;
         _socket = new MulticastSocket(new IPEndPoint(Interface.Family == AddressFamily.InterNetwork ? Group4 : Group6, options.Port), Interface.Index);
         _queries = new MdnsQuerySchedule(options.QueryInterval);
         _rateLimiter = new KeyedRateLimiter<IPAddress>(MdnsLimits.PacketsPerMinutePerHost, MdnsLimits.MaxHosts);

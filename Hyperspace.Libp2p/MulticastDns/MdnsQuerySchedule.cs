@@ -36,7 +36,9 @@ internal sealed class MdnsQuerySchedule(TimeSpan maxInterval)
     {
         if (_sendRetries < MaxSendRetries)
         {
-            (_sendRetries, _interval, DueAt) = (_sendRetries + 1, TimeSpan.Zero, now + SendRetryDelay);
+            _sendRetries = _sendRetries + 1;
+            _interval = TimeSpan.Zero;
+            DueAt = now + SendRetryDelay;
         }
     }
 

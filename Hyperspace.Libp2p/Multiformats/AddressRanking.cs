@@ -22,18 +22,29 @@ public static class AddressRanking
             .SelectMany(route => route.Select((address, index) => (Address: address, Index: index)))
             .OrderBy(entry => !entry.Address.IsRelayed && PublicAddress.IsLoopback(entry.Address))
             .ThenBy(entry => entry.Index)
-            .ThenBy(entry =>
-                entry.Address.IsRelayed ? 2
-                : IsGlobal(entry.Address) ? 0
-                : 1
-            )
+            .ThenBy(entry => entry.Address.IsRelayed)
+            .ThenBy(entry => !entry.Address.IsRelayed && !IsGlobal(entry.Address))
             .Select(entry => entry.Address);
 
-    private static string GetRoute(Multiaddr address) =>
-        address.IsRelayed ? $"relay {address.GetValue("p2p")}"
-        : IsGlobal(address) ? $"{address.Components[0].Protocol} {IsWebSocket(address)}"
-        : PublicAddress.IsLoopback(address) ? "loopback"
-        : "private";
+    private static string GetRoute(Multiaddr address)
+    {
+        if (address.IsRelayed)
+        {
+            return $"relay {address.GetValue("p2p")}";
+        }
+
+        if (IsGlobal(address))
+        {
+            return $"{address.Components[0].Protocol} {IsWebSocket(address)}";
+        }
+
+        if (PublicAddress.IsLoopback(address))
+        {
+            return "loopback";
+        }
+
+        return "private";
+    }
 
     private static bool IsWebSocket(Multiaddr address) => address.Components.Any(c => c.Protocol is "ws" or "wss");
 }

@@ -30,9 +30,17 @@ public static class AddressScopes
         ip = ip.IsIPv4MappedToIPv6 || Nat64.Contains(ip) ? new IPAddress(ip.GetAddressBytes().AsSpan(12)) : ip;
 
         // A connection to the unspecified address arrives at this machine.
-        return IPAddress.IsLoopback(ip) || ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any) ? AddressScope.Loopback
-            : PublicAddress.IsPublic(ip) ? AddressScope.Public
-            : AddressScope.Private;
+        if (IPAddress.IsLoopback(ip) || ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any))
+        {
+            return AddressScope.Loopback;
+        }
+
+        if (PublicAddress.IsPublic(ip))
+        {
+            return AddressScope.Public;
+        }
+
+        return AddressScope.Private;
     }
 
     /// <summary>
@@ -44,9 +52,17 @@ public static class AddressScopes
         var host = address.Components[0].Value ?? "";
 
         // A DNS component can hold an IP address, too.
-        return IPAddress.TryParse(host, out var ip) ? ip.GetScope()
-            : $".{host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase) ? AddressScope.Loopback
-            : AddressScope.Public;
+        if (IPAddress.TryParse(host, out var ip))
+        {
+            return ip.GetScope();
+        }
+
+        if ($".{host.TrimEnd('.')}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase))
+        {
+            return AddressScope.Loopback;
+        }
+
+        return AddressScope.Public;
     }
 
     /// <summary>Returns the addresses whose scope is wide enough for a peer at the given distance.</summary>

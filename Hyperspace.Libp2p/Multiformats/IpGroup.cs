@@ -31,10 +31,18 @@ public static class IpGroup
     }
 
     /// <summary>Returns the IP address at the start of a multiaddr, or null if there is none. For a relay address, this is the relay's IP address.</summary>
-    public static IPAddress? GetIpAddress(Multiaddr address) =>
-        address.Components is [{ Protocol: "ip4" or "ip6", Value: { } text }, ..] && IPAddress.TryParse(text, out var ip)
-            ? ip.IsIPv4MappedToIPv6
-                ? ip.MapToIPv4()
-                : ip
-            : null;
+    public static IPAddress? GetIpAddress(Multiaddr address)
+    {
+        if (address.Components is [{ Protocol: "ip4" or "ip6", Value: { } text }, ..] && IPAddress.TryParse(text, out var ip))
+        {
+            if (ip.IsIPv4MappedToIPv6)
+            {
+                return ip.MapToIPv4();
+            }
+
+            return ip;
+        }
+
+        return null;
+    }
 }

@@ -37,7 +37,9 @@ internal static class PcpMessages
     public static byte[] CreatePcpRequest(IPEndPoint local, ReadOnlySpan<byte> nonce, int externalPort, TimeSpan lifetime)
     {
         var request = new byte[PcpMapLength];
-        (request[0], request[1], request[36]) = (PcpVersion, PcpMap, Tcp);
+        request[0] = PcpVersion;
+        request[1] = PcpMap;
+        request[36] = Tcp;
         BinaryPrimitives.WriteUInt32BigEndian(request.AsSpan(4), (uint)lifetime.TotalSeconds);
         local.Address.MapToIPv6().GetAddressBytes().CopyTo(request, 8);
         nonce.CopyTo(request.AsSpan(24, NonceLength));

@@ -31,7 +31,8 @@ internal sealed class PortMapper
     /// <param name="nonce">The random PCP nonce.</param>
     public PortMapper(IGatewayChannel gateway, int port, PeerId peer, byte[] nonce)
     {
-        (Route, Port) = (gateway.Route, port);
+        Route = gateway.Route;
+        Port = port;
         var local = new IPEndPoint(Route.Local, port);
         _protocols = [new PcpProtocol(gateway, local, nonce), new NatPmpProtocol(gateway, local), new UpnpProtocol(gateway, local)];
 

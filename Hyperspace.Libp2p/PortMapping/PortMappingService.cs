@@ -33,7 +33,10 @@ public sealed class PortMappingService : IAsyncDisposable
 
     internal PortMappingService(Libp2pSwitch peers, Func<IGatewayChannel?> findGateway, TimeProvider time, ILogger logger)
     {
-        (_switch, _findGateway, _time, _logger) = (peers, findGateway, time, logger);
+        _switch = peers;
+        _findGateway = findGateway;
+        _time = time;
+        _logger = logger;
         peers.NetworkChanged += OnNetworkChanged;
         _running = Task.Run(RunAsync);
     }

@@ -120,9 +120,12 @@ internal static class UpnpMessages
         }
 
         var text = elements.Find(e => e.Name == "NewExternalIPAddress").Text;
-        return elements.Exists(e => e.Name.EndsWith("Response", StringComparison.Ordinal))
-            ? new SoapResponse(null, IPAddress.TryParse(text, out var ip) && ip.AddressFamily == AddressFamily.InterNetwork ? ip : null)
-            : throw new PortMappingException(PortMappingFailure.Refused, "invalid SOAP response");
+        if (!elements.Exists(e => e.Name.EndsWith("Response", StringComparison.Ordinal)))
+        {
+            throw new PortMappingException(PortMappingFailure.Refused, "invalid SOAP response");
+        }
+
+        return new SoapResponse(null, IPAddress.TryParse(text, out var ip) && ip.AddressFamily == AddressFamily.InterNetwork ? ip : null);
     }
 
     private static bool IsOnRouter(Uri url, IPAddress router) => url is { Scheme: "http", UserInfo: "" } && url.Host == router.ToString();

@@ -18,7 +18,8 @@ internal sealed class UpnpProtocol(IGatewayChannel gateway, IPEndPoint local) : 
     {
         // The description is read for every renewal, because many routers choose a new HTTP port when they restart.
         var (service, external) = await FindServiceAsync(cancellationToken).ConfigureAwait(false);
-        var (port, lease) = (suggestedPort, PortMappingLimits.Lease);
+        var port = suggestedPort;
+        var lease = PortMappingLimits.Lease;
         for (var requests = 1; ; requests++)
         {
             var response = await CallAsync(service, UpnpMessages.CreateAdd(service, local, port, lease), cancellationToken).ConfigureAwait(false);

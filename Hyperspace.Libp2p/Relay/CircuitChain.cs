@@ -104,7 +104,9 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
             plaintext = _arrived.Remove(_received, out var data) ? data.Span : default;
             if (data is not null)
             {
-                (_received, _arrivedBytes, _bytesToAcknowledge) = (_received + 1, _arrivedBytes - SizeOf(data), _bytesToAcknowledge + SizeOf(data));
+                _received = _received + 1;
+                _arrivedBytes = _arrivedBytes - SizeOf(data);
+                _bytesToAcknowledge = _bytesToAcknowledge + SizeOf(data);
                 Notify();
             }
 
@@ -226,11 +228,15 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
         var frame = new ChainFrame { Received = _received, Kind = _isClosed && _unsent.Count == 0 ? ChainFrameKind.Close : ChainFrameKind.Data };
         if (_unsent.TryDequeue(out var segment, out _))
         {
-            (frame.Sequence, frame.Data, segment.Circuit, segment.SentAt) = (segment.Sequence, segment.Data, circuit, time.GetTimestamp());
+            frame.Sequence = segment.Sequence;
+            frame.Data = segment.Data;
+            segment.Circuit = circuit;
+            segment.SentAt = time.GetTimestamp();
             circuit.InFlight += segment.IsAcknowledged ? 0 : 1;
         }
 
-        (circuit.Sent, _bytesToAcknowledge) = (circuit.Sent + SizeOf(frame.Data), 0);
+        circuit.Sent = circuit.Sent + SizeOf(frame.Data);
+        _bytesToAcknowledge = 0;
         Notify();
         return frame;
     }
@@ -244,7 +250,9 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
             return;
         }
 
-        (_hasNewFrames, IsStalled, circuit.Received) = (true, false, circuit.Received + SizeOf(frame.Data));
+        _hasNewFrames = true;
+        IsStalled = false;
+        circuit.Received = circuit.Received + SizeOf(frame.Data);
         _arrivedBytes += !frame.Data.IsEmpty && frame.Sequence >= _received && _arrived.TryAdd(frame.Sequence, frame.Data) ? SizeOf(frame.Data) : 0;
         while (_unacknowledged.TryPeek(out var oldest) && oldest.Sequence < frame.Received)
         {
@@ -260,7 +268,8 @@ internal sealed class CircuitChain(long id, TimeProvider time) : IFrameChannel
     private void Acknowledge(Segment segment)
     {
         var size = SizeOf(segment.Data);
-        (segment.IsAcknowledged, _unacknowledgedBytes) = (true, _unacknowledgedBytes - size);
+        segment.IsAcknowledged = true;
+        _unacknowledgedBytes = _unacknowledgedBytes - size;
         segment.Circuit?.InFlight -= 1;
 
         // The window shrinks when data queues up at the relay, where a small call cannot overtake it. Only large segments are acknowledged immediately.

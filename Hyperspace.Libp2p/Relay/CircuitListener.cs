@@ -138,7 +138,8 @@ internal sealed class CircuitListener : ITransportListener
         Multiaddr[] addresses = [.. RelayAddresses.Select(_dialed, reported).Select(a => Multiaddr.Parse($"{a}/p2p-circuit"))];
         if (!addresses.SequenceEqual(Addresses) && (Addresses.Count == 0 || _time.GetElapsedTime(_addressesChangedAt) >= MinAddressLifetime))
         {
-            (Addresses, _addressesChangedAt) = (addresses, _time.GetTimestamp());
+            Addresses = addresses;
+            _addressesChangedAt = _time.GetTimestamp();
             _onAddressesChanged();
         }
     }

@@ -136,9 +136,12 @@ internal sealed class CircuitTransport : ITransport
             }
         }
 
-        return _switch.FindDirectConnection(circuit.Relay) is { IsSilent: false } responsive
-            ? responsive
-            : throw new IOException($"Relay {circuit.Relay} is unreachable{(failure is null ? "." : $": {failure.Message}")}", failure);
+        if (_switch.FindDirectConnection(circuit.Relay) is { IsSilent: false } responsive)
+        {
+            return responsive;
+        }
+
+        throw new IOException($"Relay {circuit.Relay} is unreachable{(failure is null ? "." : $": {failure.Message}")}", failure);
     }
 
     /// <summary>Handles a STOP request for an inbound circuit. The stream carries the circuit until the relayed connection closes.</summary>
@@ -190,9 +193,17 @@ internal sealed class CircuitTransport : ITransport
         try
         {
             var request = await RelayMessages.ReadAsync(stop, StopMessage.Parser, cancellationToken).ConfigureAwait(false);
-            return request is { HasType: true, Type: StopMessage.Types.Type.Status } ? (RelayStatus.UnexpectedMessage, null, default)
-                : request.HasType && RelayMessages.ParsePeerId(request.Peer) is { } source ? (RelayStatus.Ok, source, RelayLimit.FromWire(request.Limit))
-                : (RelayStatus.MalformedMessage, null, default);
+            if (request is { HasType: true, Type: StopMessage.Types.Type.Status })
+            {
+                return (RelayStatus.UnexpectedMessage, null, default);
+            }
+
+            if (request.HasType && RelayMessages.ParsePeerId(request.Peer) is { } source)
+            {
+                return (RelayStatus.Ok, source, RelayLimit.FromWire(request.Limit));
+            }
+
+            return (RelayStatus.MalformedMessage, null, default);
         }
         catch (RelayProtocolException)
         {

@@ -24,15 +24,19 @@ internal static class RelayAddresses
         var global = Array.FindAll(all, IsGlobal);
         var usable =
             global.Length > 0 || (configured is not null && IsGlobal(configured))
-                ? global
-                    .OrderBy(a => Has(a, "ws") && !Has(a, "tls"))
-                    .DistinctBy(a =>
-                        Has(a, "ws") || Has(a, "wss") ? 2
-                        : IsIPv6(a) ? 1
-                        : 0
-                    )
+                ? global.OrderBy(a => Has(a, "ws") && !Has(a, "tls")).DistinctBy(GetTransport)
                 : all.OrderBy(PublicAddress.IsLoopback);
         return (configured is null ? usable : usable.Prepend(configured)).Distinct().Take(MaxAnnounced);
+    }
+
+    private static string GetTransport(Multiaddr address)
+    {
+        if (Has(address, "ws") || Has(address, "wss"))
+        {
+            return "ws";
+        }
+
+        return IsIPv6(address) ? "ip6" : "ip4";
     }
 
     private static bool Has(Multiaddr address, string protocol) => address.Components.Any(c => c.Protocol == protocol);

@@ -65,7 +65,8 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
     public RelayStatus OpenCircuit(PeerId source, PeerId target, string ip, DateTimeOffset now, out Circuit? circuit)
     {
         circuit = null;
-        var (fromMember, toMember) = (options.IsMember(source), options.IsMember(target));
+        var fromMember = options.IsMember(source);
+        var toMember = options.IsMember(target);
         if (!fromMember && !_rateLimiter.TryTake(ip, now))
         {
             return RelayStatus.ResourceLimitExceeded;
@@ -81,29 +82,7 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
             return RelayStatus.NoReservation;
         }
 
-        // Strangers may use only half of the circuits that a member accepts, so that other members always get through.
-        var maxToTarget = toMember ? Math.Max(options.MaxCircuitsPerPeer, RelayServiceLimits.MaxCircuitsPerRelay / 2) : options.MaxCircuitsPerPeer;
-        if (
-            !fromMember
-            && (
-                (!toMember && CircuitCount >= options.MaxCircuits)
-                || _circuitsFrom.GetValueOrDefault(source) >= options.MaxCircuitsPerPeer
-                || _circuitsTo.GetValueOrDefault(target) >= maxToTarget
-            )
-        )
-        {
-            return RelayStatus.ResourceLimitExceeded;
-        }
-
-        // Circuits within the budget never expire, so one host with many peer ids must not hold all of them, or all of those to one peer.
-        if (
-            !fromMember
-            && options.DailyBudget > 0
-            && (
-                _circuitsFromIp.GetValueOrDefault(ip) * RelayServiceLimits.BudgetShares >= options.MaxCircuits
-                || _circuitsFromIpTo.GetValueOrDefault((ip, target)) * 2 >= maxToTarget
-            )
-        )
+        if (!fromMember && ExceedsStrangerLimits(source, target, ip, toMember))
         {
             return RelayStatus.ResourceLimitExceeded;
         }
@@ -115,6 +94,27 @@ internal sealed class RelayAdmission(RelayServiceOptions options)
         _circuitsTo[target] = _circuitsTo.GetValueOrDefault(target) + 1;
         circuit = new Circuit(source, target, ip);
         return RelayStatus.Ok;
+    }
+
+    private bool ExceedsStrangerLimits(PeerId source, PeerId target, string ip, bool toMember)
+    {
+        // Strangers may use only half of the circuits that a member accepts, so that other members always get through.
+        var maxToTarget = toMember ? Math.Max(options.MaxCircuitsPerPeer, RelayServiceLimits.MaxCircuitsPerRelay / 2) : options.MaxCircuitsPerPeer;
+        if (
+            (!toMember && CircuitCount >= options.MaxCircuits)
+            || _circuitsFrom.GetValueOrDefault(source) >= options.MaxCircuitsPerPeer
+            || _circuitsTo.GetValueOrDefault(target) >= maxToTarget
+        )
+        {
+            return true;
+        }
+
+        // Circuits within the budget never expire, so one host with many peer ids must not hold all of them, or all of those to one peer.
+        return options.DailyBudget > 0
+            && (
+                _circuitsFromIp.GetValueOrDefault(ip) * RelayServiceLimits.BudgetShares >= options.MaxCircuits
+                || _circuitsFromIpTo.GetValueOrDefault((ip, target)) * 2 >= maxToTarget
+            );
     }
 
     /// <summary>Releases a closed circuit. Call this exactly once per circuit.</summary>

@@ -41,7 +41,8 @@ internal sealed class RelayBudget(long bytesPerDay)
         _accounts[GetSite(source)] = account;
         account.Spent += bytes;
         _total.Spent += bytes;
-        var (own, shared) = (account.Pace(bytes, now), Pace(bytes, now));
+        var own = account.Pace(bytes, now);
+        var shared = Pace(bytes, now);
         return own > shared ? own : shared;
     }
 

@@ -24,9 +24,17 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
     {
         var remaining = expires - now;
         var wait = remaining - (remaining / 4 < MaxRefreshLead ? remaining / 4 : MaxRefreshLead);
-        return wait < MinRefreshDelay ? MinRefreshDelay
-            : wait > MaxRefreshDelay ? MaxRefreshDelay
-            : wait;
+        if (wait < MinRefreshDelay)
+        {
+            return MinRefreshDelay;
+        }
+
+        if (wait > MaxRefreshDelay)
+        {
+            return MaxRefreshDelay;
+        }
+
+        return wait;
     }
 
     /// <summary>Validates a relay's response to RESERVE and returns the reservation.</summary>
@@ -68,8 +76,18 @@ internal sealed record RelayReservation(PeerId Relay, DateTimeOffset Expires, IR
         );
     }
 
-    private static ReservationVoucher? ReadVoucher(Reservation reservation, PeerId relay, PeerId local) =>
-        !reservation.HasVoucher ? null
-        : ReservationVoucher.TryOpen(reservation.Voucher.Span, relay) is { } voucher && voucher.Peer == local ? voucher
-        : throw new RelayProtocolException($"Invalid reservation voucher from relay {relay}: expected a voucher signed by the relay for this peer.");
+    private static ReservationVoucher? ReadVoucher(Reservation reservation, PeerId relay, PeerId local)
+    {
+        if (!reservation.HasVoucher)
+        {
+            return null;
+        }
+
+        if (ReservationVoucher.TryOpen(reservation.Voucher.Span, relay) is { } voucher && voucher.Peer == local)
+        {
+            return voucher;
+        }
+
+        throw new RelayProtocolException($"Invalid reservation voucher from relay {relay}: expected a voucher signed by the relay for this peer.");
+    }
 }

@@ -72,12 +72,13 @@ public sealed class RelayReservationManager : IAsyncDisposable
     /// <summary>Sets this peer's reachability. A peer needs a relay unless it is public over IPv4. Being public only over IPv6 is not enough.</summary>
     public void SetPublic(bool ipv4, bool ipv6)
     {
-        Volatile.Write(
-            ref _wanted,
-            ipv4 ? 0
-                : ipv6 ? 1
-                : RelayReservationLimits.Reservations
-        );
+        var wanted = (ipv4, ipv6) switch
+        {
+            (true, _) => 0,
+            (false, true) => 1,
+            (false, false) => RelayReservationLimits.Reservations,
+        };
+        Volatile.Write(ref _wanted, wanted);
         Wake();
     }
 
@@ -154,7 +155,8 @@ public sealed class RelayReservationManager : IAsyncDisposable
         {
             foreach (var entry in _entries.Values)
             {
-                (entry.RetryAt, entry.Backoff) = (default, TimeSpan.Zero);
+                entry.RetryAt = default;
+                entry.Backoff = TimeSpan.Zero;
             }
         }
 
@@ -171,7 +173,8 @@ public sealed class RelayReservationManager : IAsyncDisposable
 
     private void Reconcile()
     {
-        var (now, wanted) = (_time.GetUtcNow(), Volatile.Read(ref _wanted));
+        var now = _time.GetUtcNow();
+        var wanted = Volatile.Read(ref _wanted);
 
         // Other peers know the addresses of the older reservations. Relays that this peer dialed come next, because anybody can connect to it.
         var candidates = _entries
@@ -209,8 +212,9 @@ public sealed class RelayReservationManager : IAsyncDisposable
     /// <summary>Returns a relay's current state, or null if the relay cannot be used now.</summary>
     private RelayCandidate? Describe(Entry entry, DateTimeOffset now, int wanted)
     {
-        var (connection, offer) = (_switch.FindDirectConnection(entry.Relay), FindOffer(entry.Relay));
-        if (entry.Attempt is null && now < entry.RetryAt && !(entry.WasUnreachable && connection is not null))
+        var connection = _switch.FindDirectConnection(entry.Relay);
+        var offer = FindOffer(entry.Relay);
+        if (IsBackingOff(entry, now, isConnected: connection is not null))
         {
             return null;
         }
@@ -227,20 +231,31 @@ public sealed class RelayReservationManager : IAsyncDisposable
             return null;
         }
 
-        entry.Rank =
-            entry.Configured.Length > 0 ? RelayRank.Configured
-            : offer is null ? entry.Rank
-            : _options.Rank!(offer);
-        var state = entry.Attempt switch
+        if (entry.Configured.Length > 0)
         {
-            _ when connection is null or { IsSilent: true, IsLoopback: false } => RelayState.Doubtful,
+            entry.Rank = RelayRank.Configured;
+        }
+        else if (offer is not null)
+        {
+            entry.Rank = _options.Rank!(offer);
+        }
+
+        var state = GetState(entry, now, isResponsive: connection is not (null or { IsSilent: true, IsLoopback: false }));
+        var host = connection is not null && PublicAddress.IsPublic(connection.RemoteAddress) ? IpGroup.From(connection.RemoteAddress) : null;
+        return new RelayCandidate(entry.Relay, entry.Rank, state, hasIPv4, host);
+    }
+
+    private static bool IsBackingOff(Entry entry, DateTimeOffset now, bool isConnected) =>
+        entry.Attempt is null && now < entry.RetryAt && !(entry.WasUnreachable && isConnected);
+
+    private static RelayState GetState(Entry entry, DateTimeOffset now, bool isResponsive) =>
+        entry.Attempt switch
+        {
+            _ when !isResponsive => RelayState.Doubtful,
             null => RelayState.Connected,
             { Listener: not null } => RelayState.Reserved,
             var attempt => now - attempt.StartedAt < RelayReservationLimits.ResponseTimeout ? RelayState.Requested : RelayState.Doubtful,
         };
-        var host = connection is not null && PublicAddress.IsPublic(connection.RemoteAddress) ? IpGroup.From(connection.RemoteAddress) : null;
-        return new RelayCandidate(entry.Relay, entry.Rank, state, hasIPv4, host);
-    }
 
     private static IEnumerable<Multiaddr> GetAddresses(PeerRecord? offer, PeerConnection? connection) =>
         (offer?.Addresses ?? []).Concat(connection is { Inbound: false } ? [connection.RemoteAddress] : []).Where(a => !a.IsRelayed);
@@ -252,10 +267,12 @@ public sealed class RelayReservationManager : IAsyncDisposable
         // Without an address, an existing connection is used, or all known addresses are dialed one after the other.
         var connection = _switch.FindDirectConnection(entry.Relay);
         entry.Dialed = connection is { Inbound: false } && RelayAddresses.IsGlobal(connection.RemoteAddress) ? connection.RemoteAddress : entry.Dialed;
-        var address =
-            entry.Configured.Length > 0 ? entry.Configured[entry.Failures % entry.Configured.Length]
-            : connection is null && entry.Dialed is not null && entry.Failures % 2 == 0 ? entry.Dialed.WithPeer(entry.Relay)
-            : Multiaddr.Parse($"/p2p/{entry.Relay}");
+        var address = entry switch
+        {
+            { Configured.Length: > 0 } => entry.Configured[entry.Failures % entry.Configured.Length],
+            { Dialed: { } dialed } when connection is null && entry.Failures % 2 == 0 => dialed.WithPeer(entry.Relay),
+            _ => Multiaddr.Parse($"/p2p/{entry.Relay}"),
+        };
         var attempt = entry.Attempt = new Attempt(now, CancellationTokenSource.CreateLinkedTokenSource(_stop.Token));
         _switch.Protect(entry.Relay, ProtectionTag, true);
         attempt.Result = Task.Run(() => HoldAsync(entry.Relay, Multiaddr.Parse($"{address}/p2p-circuit"), attempt));

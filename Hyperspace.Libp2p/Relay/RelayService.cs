@@ -266,7 +266,8 @@ public sealed class RelayService
             throw;
         }
 
-        var (account, kind) = (_switch.Traffic.GetAccount("relay"), InvolvesMember(circuit) ? TrafficKind.Exempt : TrafficKind.Served);
+        var account = _switch.Traffic.GetAccount("relay");
+        var kind = InvolvesMember(circuit) ? TrafficKind.Exempt : TrafficKind.Served;
         hop.CountAs(account, kind);
         stop.CountAs(account, kind);
         CircuitMeter meter = (bytes, token) => MeterAsync(circuit, ip, limit, bytes, token);
@@ -295,11 +296,22 @@ public sealed class RelayService
         TimeSpan? delay;
         lock (_gate)
         {
-            delay =
-                _options.MembersOnly || IsOverCap ? null
-                : limit != _options.CircuitLimit ? _budget.Charge(source, bytes, _time.GetUtcNow())
-                : limit.IsLimited && _options.DailyBudget > 0 ? _budget.Pace(bytes, _time.GetUtcNow())
-                : TimeSpan.Zero;
+            if (_options.MembersOnly || IsOverCap)
+            {
+                delay = null;
+            }
+            else if (limit != _options.CircuitLimit)
+            {
+                delay = _budget.Charge(source, bytes, _time.GetUtcNow());
+            }
+            else if (limit.IsLimited && _options.DailyBudget > 0)
+            {
+                delay = _budget.Pace(bytes, _time.GetUtcNow());
+            }
+            else
+            {
+                delay = TimeSpan.Zero;
+            }
         }
 
         await Task.Delay(delay ?? TimeSpan.Zero, _time, cancellationToken).ConfigureAwait(false);

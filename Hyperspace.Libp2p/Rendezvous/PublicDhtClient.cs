@@ -32,7 +32,10 @@ internal sealed class PublicDhtClient : IAsyncDisposable
 
     public PublicDhtClient(Libp2pSwitch peers, TimeProvider time, Random random, ILogger logger, CancellationToken stopping)
     {
-        (_switch, _time, _random, _stopping) = (peers, time, random, stopping);
+        _switch = peers;
+        _time = time;
+        _random = random;
+        _stopping = stopping;
         var options = new KademliaOptions
         {
             ProtocolId = RendezvousOptions.DhtProtocol,
@@ -204,7 +207,8 @@ internal sealed class PublicDhtClient : IAsyncDisposable
 
     private Walk GetOrStartWalk(byte[] key)
     {
-        var (target, now) = (DhtKey.From(key), _time.GetUtcNow());
+        var target = DhtKey.From(key);
+        var now = _time.GetUtcNow();
         lock (_gate)
         {
             foreach (var (old, _) in _walks.Where(entry => entry.Value.IsExpired(now)).ToList())

@@ -80,7 +80,8 @@ internal sealed class RendezvousPlanner(Func<double> random)
     public (IReadOnlyList<RendezvousJob> Jobs, TimeSpan Wait) Plan(RendezvousView view, DateTimeOffset now)
     {
         NoticeChanges(view, now);
-        var (jobs, wait) = (new List<RendezvousJob>(), MaxWait);
+        var jobs = new List<RendezvousJob>();
+        var wait = MaxWait;
         if ((view.Servers < RendezvousLimits.MinServers || _serversRespond == false) && TryStart(_bootstrap))
         {
             jobs.Add(new RendezvousJob.Bootstrap(UsesList: view.Servers == 0 || _serversRespond != true));
@@ -96,29 +97,7 @@ internal sealed class RendezvousPlanner(Func<double> random)
             jobs.Add(new RendezvousJob.Explore());
         }
 
-        foreach (var state in _topics.Values)
-        {
-            if (state.Topic.IsAnnounced && view.Addresses.Count > 0 && _running < RendezvousLimits.MaxConcurrentJobs && TryStart(state.Announce))
-            {
-                // Thins out a crowded key, so that the load on its servers does not grow with the network.
-                if (state.Topic.Peers is null && view.HasEnoughNeighbors && random() * state.Providers > RendezvousLimits.MaxSampledProviders)
-                {
-                    state.Announce.RepeatAfter(now, AnnounceInterval);
-                }
-                else
-                {
-                    _running++;
-                    jobs.Add(new RendezvousJob.Announce(state.Topic, view.Addresses, state.IsVisible));
-                }
-            }
-
-            if (NeedsPeers(state.Topic, view) && _running < RendezvousLimits.MaxConcurrentJobs && TryStart(state.Lookup))
-            {
-                _running++;
-                jobs.Add(new RendezvousJob.Lookup(state.Topic));
-            }
-        }
-
+        PlanTopics(view, now, jobs, TryStart);
         return (jobs, wait);
 
         bool TryStart(RetrySchedule schedule)
@@ -136,6 +115,32 @@ internal sealed class RendezvousPlanner(Func<double> random)
 
             schedule.Start();
             return true;
+        }
+    }
+
+    private void PlanTopics(RendezvousView view, DateTimeOffset now, List<RendezvousJob> jobs, Func<RetrySchedule, bool> tryStart)
+    {
+        foreach (var state in _topics.Values)
+        {
+            if (state.Topic.IsAnnounced && view.Addresses.Count > 0 && _running < RendezvousLimits.MaxConcurrentJobs && tryStart(state.Announce))
+            {
+                // Thins out a crowded key, so that the load on its servers does not grow with the network.
+                if (state.Topic.Peers is null && view.HasEnoughNeighbors && random() * state.Providers > RendezvousLimits.MaxSampledProviders)
+                {
+                    state.Announce.RepeatAfter(now, AnnounceInterval);
+                }
+                else
+                {
+                    _running++;
+                    jobs.Add(new RendezvousJob.Announce(state.Topic, view.Addresses, state.IsVisible));
+                }
+            }
+
+            if (NeedsPeers(state.Topic, view) && _running < RendezvousLimits.MaxConcurrentJobs && tryStart(state.Lookup))
+            {
+                _running++;
+                jobs.Add(new RendezvousJob.Lookup(state.Topic));
+            }
         }
     }
 
@@ -210,6 +215,11 @@ internal sealed class RendezvousPlanner(Func<double> random)
             _explore.Restart(now);
         }
 
+        RestartAffectedTopics(previous, view, now);
+    }
+
+    private void RestartAffectedTopics(RendezvousView previous, RendezvousView view, DateTimeOffset now)
+    {
         var lost = previous.Neighbors.Except(view.Neighbors).ToList();
         var needsStrangers = (lost.Count > 0 && view.Neighbors.Count == 0) || (previous.HasEnoughNeighbors && !view.HasEnoughNeighbors);
         foreach (var state in _topics.Values)
@@ -221,7 +231,8 @@ internal sealed class RendezvousPlanner(Func<double> random)
 
             if (!state.Announce.IsRunning && !state.Addresses.SetEquals(view.Addresses))
             {
-                (state.Addresses, state.IsVisible) = ([.. view.Addresses], false);
+                state.Addresses = [.. view.Addresses];
+                state.IsVisible = false;
                 if (view.Addresses.Count > 0)
                 {
                     state.Announce.Restart(now);

@@ -46,7 +46,11 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
     /// <param name="logger">The logger.</param>
     public RendezvousService(Libp2pSwitch peers, RendezvousOptions options, TimeProvider? time = null, Random? random = null, ILogger? logger = null)
     {
-        (_switch, _options, _time, _logger, _stopped) = (peers, options, time ?? peers.TimeProvider, logger ?? NullLogger.Instance, _stopping.Token);
+        _switch = peers;
+        _options = options;
+        _time = time ?? peers.TimeProvider;
+        _logger = logger ?? NullLogger.Instance;
+        _stopped = _stopping.Token;
         random ??= Random.Shared;
         _dht = new PublicDhtClient(peers, _time, random, _logger, _stopped);
         _planner = new RendezvousPlanner(random.NextDouble);
@@ -197,11 +201,16 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
 
     private (RendezvousView View, List<ConnectedServer> Servers) Inspect()
     {
-        var (neighbors, servers, dialedNeighbors, dialedServers) = (new HashSet<PeerId>(), new List<ConnectedServer>(), 0, 0);
+        var neighbors = new HashSet<PeerId>();
+        var servers = new List<ConnectedServer>();
+        var dialedNeighbors = 0;
+        var dialedServers = 0;
         foreach (var peer in _switch.Connections.Select(connection => connection.Peer).Distinct())
         {
-            var (protocols, connections) = (_switch.Find(peer)?.Protocols ?? [], _switch.GetConnections(peer));
-            var (isServer, isRelay) = (protocols.Contains(RendezvousOptions.DhtProtocol), protocols.Contains(RelayMessages.HopProtocol));
+            var protocols = _switch.Find(peer)?.Protocols ?? [];
+            var connections = _switch.GetConnections(peer);
+            var isServer = protocols.Contains(RendezvousOptions.DhtProtocol);
+            var isRelay = protocols.Contains(RelayMessages.HopProtocol);
             var dialed = connections.Any(connection => !connection.Inbound) ? 1 : 0;
             dialedServers += isServer ? dialed : 0;
             if (protocols.Contains(_options.NeighborProtocol))
@@ -292,10 +301,14 @@ public sealed partial class RendezvousService : IAsyncDisposable, ISwitchObserve
         {
             await _switch.ConnectAsync(new PeerAddresses(provider, []), timeout.Token).ConfigureAwait(false);
             await WaitUntilAsync(() => IsIdentified() || _switch.GetConnections(provider).Count == 0, timeout.Token).ConfigureAwait(false);
-            outcome =
-                IsNeighbor(provider) ? CandidateOutcome.Neighbor
-                : IsIdentified() && _switch.GetConnections(provider).Count > 0 ? CandidateOutcome.Impostor
-                : CandidateOutcome.Unreachable;
+            if (IsNeighbor(provider))
+            {
+                outcome = CandidateOutcome.Neighbor;
+            }
+            else
+            {
+                outcome = IsIdentified() && _switch.GetConnections(provider).Count > 0 ? CandidateOutcome.Impostor : CandidateOutcome.Unreachable;
+            }
         }
         catch (Exception e) when (e is IOException || (e is OperationCanceledException && timeout.TimedOut))
         {

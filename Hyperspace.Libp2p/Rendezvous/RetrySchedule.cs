@@ -42,7 +42,8 @@ internal sealed class RetrySchedule(TimeSpan maxDelay, int quickAttempts = 0)
     {
         if ((now - _windowStart).Duration() >= RestartWindow)
         {
-            (_windowStart, _restarts) = (now, 0);
+            _windowStart = now;
+            _restarts = 0;
         }
 
         (_attempts, _delay) = ++_restarts <= MaxRestartsPerWindow ? (0, Min(_delay, InitialDelay)) : (_attempts, Min(_delay, ThrottledDelay));
@@ -50,5 +51,10 @@ internal sealed class RetrySchedule(TimeSpan maxDelay, int quickAttempts = 0)
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
-    private void End(DateTimeOffset now, TimeSpan delay) => (IsRunning, _endedAt, _delay) = (false, now, delay);
+    private void End(DateTimeOffset now, TimeSpan delay)
+    {
+        IsRunning = false;
+        _endedAt = now;
+        _delay = delay;
+    }
 }

@@ -98,7 +98,8 @@ internal sealed class InboundCall(
         {
             var length = await stream.ReadLengthAsync(options.MaxRequestBytes + RpcFrames.Overhead, timer.Token).ConfigureAwait(false)
                 ?? throw new EndOfStreamException("The caller closed the stream without sending a request.");
-            var (head, read) = (new byte[Math.Min(length, RpcFrames.Overhead)], 0);
+            var head = new byte[Math.Min(length, RpcFrames.Overhead)];
+            var read = 0;
             string? method = null;
             while (method is null && read < head.Length)
             {
@@ -136,7 +137,8 @@ internal sealed class InboundCall(
     private async Task RunAsync(Request request, RpcHandler handler, CancellationToken stopping, CancellationToken cancellationToken)
     {
         var activity = StartActivity(request);
-        var (started, status) = (time.GetTimestamp(), nameof(RpcStatus.Unavailable));
+        var started = time.GetTimestamp();
+        var status = nameof(RpcStatus.Unavailable);
         try
         {
             await RunWithDeadlineAsync(request, handler, stopping, cancellationToken).ConfigureAwait(false);
@@ -193,9 +195,17 @@ internal sealed class InboundCall(
         }
         catch (OperationCanceledException) when (timer.Token.IsCancellationRequested)
         {
-            throw timer.TimedOut ? new RpcException(RpcStatus.DeadlineExceeded, $"Method '{call.Method}' timed out after {allowed.TotalMilliseconds:0} ms.")
-            : stopping.IsCancellationRequested ? new RpcException(RpcStatus.Unavailable, "The peer is shutting down.")
-            : new IOException("The caller canceled the call or disconnected.");
+            if (timer.TimedOut)
+            {
+                throw new RpcException(RpcStatus.DeadlineExceeded, $"Method '{call.Method}' timed out after {allowed.TotalMilliseconds:0} ms.");
+            }
+
+            if (stopping.IsCancellationRequested)
+            {
+                throw new RpcException(RpcStatus.Unavailable, "The peer is shutting down.");
+            }
+
+            throw new IOException("The caller canceled the call or disconnected.");
         }
         finally
         {
@@ -216,7 +226,8 @@ internal sealed class InboundCall(
     private async Task<byte[]> RunHandlerAsync(RpcHandler handler, RpcCall call, TimedCancellation timer)
     {
         var frames = StartHandler(call, () => handler(call, timer.Token).GetAsyncEnumerator(timer.Token));
-        var (next, last) = (Task.FromResult(false), Array.Empty<byte>());
+        var next = Task.FromResult(false);
+        var last = Array.Empty<byte>();
         try
         {
             while (true)

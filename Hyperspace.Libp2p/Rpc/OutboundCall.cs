@@ -48,7 +48,8 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
 
     private async Task SendAsync(ReadOnlyMemory<byte> payload, TimeSpan deadline, CancellationToken stopping, CancellationToken cancellationToken)
     {
-        (_stopping, _callerToken) = (stopping, cancellationToken);
+        _stopping = stopping;
+        _callerToken = cancellationToken;
         cancellationToken.ThrowIfCancellationRequested();
         if (method.Length == 0 || method.Length > RpcLimits.MaxMethodLength)
         {
@@ -77,19 +78,22 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
         _activity = Activity.Current is null ? null : Libp2pTelemetry.Activities.StartActivity(method, ActivityKind.Client);
         _activity?.SetTag("rpc.system.name", Libp2pTelemetry.RpcSystem).SetTag("rpc.method", method).SetTag("hyperspace.peer.id", peer.ToString());
         _timer = new TimedCancellation(idleTimeout < deadline ? idleTimeout : deadline, time, stopping, cancellationToken);
-        var (callId, isSent) = ((ulong)Random.Shared.NextInt64(1, long.MaxValue), false);
+        var callId = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+        var isSent = false;
         try
         {
             var stream = await OpenAsync().ConfigureAwait(false);
             Send(stream, RpcFrames.EncodeRequest(method, payload, deadline, TraceContext.Current, callId));
-            (isSent, var sentAt) = (true, time.GetTimestamp());
+            isSent = true;
+            var sentAt = time.GetTimestamp();
             if (await stream.WaitForAcceptanceAsync(_timer.Token).ConfigureAwait(false))
             {
                 return;
             }
 
             // The connection has failed without a response. The first copy stays open, because it may have arrived.
-            (_otherCopy, _stream) = ((stream, _sending), null);
+            _otherCopy = (stream, _sending);
+            _stream = null;
             stream = await OpenAsync().ConfigureAwait(false);
             var repeatedAfterMs = (uint)time.GetElapsedTime(sentAt).TotalMilliseconds + 1;
             Send(stream, RpcFrames.EncodeRequest(method, payload, Remaining, TraceContext.Current, callId, repeatedAfterMs));
@@ -169,13 +173,15 @@ internal sealed class OutboundCall(ISwitch @switch, RpcOptions options, TimeProv
                                 $"A response frame from the peer exceeds the maximum of {options.MaxFrameBytes} bytes."
                             );
                     case Response.FrameOneofCase.End:
-                        (_ended, _status) = (true, Ok);
+                        _ended = true;
+                        _status = Ok;
                         return null;
                     case Response.FrameOneofCase.Error:
                         _ended = true;
                         throw RpcFrames.ToException(response.Error);
                     case Response.FrameOneofCase.Duplicate when _otherCopy is { } first && !_hasSwitchedCopy:
-                        (_otherCopy, _hasSwitchedCopy) = ((_stream!, _sending), true);
+                        _otherCopy = (_stream!, _sending);
+                        _hasSwitchedCopy = true;
                         (_stream, _sending) = first;
                         break;
                     case Response.FrameOneofCase.Duplicate:

@@ -25,7 +25,8 @@ internal sealed class ConnectionManager(Libp2pSwitch host, SwitchOptions options
 
     private void Trim()
     {
-        var (connections, isClient) = (host.Table.All, host.HasClientLimits);
+        var connections = host.Table.All;
+        var isClient = host.HasClientLimits;
         if (connections.Count <= (isClient ? SwitchLimits.ClientLowWater : options.HighWater))
         {
             return;

@@ -14,8 +14,18 @@ internal static class DialOrder
     public static IEnumerable<Multiaddr> Sort(IEnumerable<Multiaddr> addresses, IWebProxy? proxy = null) =>
         addresses.OrderBy(address => address.IsRelayed).ThenBy(address => Rank(address, proxy));
 
-    private static int Rank(Multiaddr address, IWebProxy? proxy) =>
-        !address.Components.Any(c => c.Protocol is "ws" or "wss" or "tls") ? 1
-        : address.GetScope() == AddressScope.Public && WebSocketProxy.Find(proxy, address) is not null ? 0
-        : 2;
+    private static int Rank(Multiaddr address, IWebProxy? proxy)
+    {
+        if (!address.Components.Any(c => c.Protocol is "ws" or "wss" or "tls"))
+        {
+            return 1;
+        }
+
+        if (address.GetScope() == AddressScope.Public && WebSocketProxy.Find(proxy, address) is not null)
+        {
+            return 0;
+        }
+
+        return 2;
+    }
 }

@@ -160,9 +160,14 @@ internal sealed class Dialer(
         RawConnection raw;
         try
         {
-            raw = transport is TcpTransport tcp
-                ? await tcp.DialAsync(address, fromListenPort, timeout.Token).ConfigureAwait(false)
-                : await transport.DialAsync(expected is null ? address : address.WithPeer(expected), timeout.Token).ConfigureAwait(false);
+            if (transport is TcpTransport tcp)
+            {
+                raw = await tcp.DialAsync(address, fromListenPort, timeout.Token).ConfigureAwait(false);
+            }
+            else
+            {
+                raw = await transport.DialAsync(expected is null ? address : address.WithPeer(expected), timeout.Token).ConfigureAwait(false);
+            }
         }
         catch (OperationCanceledException) when (timeout.TimedOut && !cancellationToken.IsCancellationRequested)
         {

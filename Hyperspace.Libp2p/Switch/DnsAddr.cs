@@ -68,8 +68,16 @@ internal static class DnsAddr
             return null;
         }
 
-        return peer is null || record.PeerId == peer ? record
-            : record.PeerId is null && Is(record) && Multiaddr.TryParse($"{record}/p2p/{peer}", out var nested) ? nested
-            : null;
+        if (peer is null || record.PeerId == peer)
+        {
+            return record;
+        }
+
+        if (record.PeerId is null && Is(record) && Multiaddr.TryParse($"{record}/p2p/{peer}", out var nested))
+        {
+            return nested;
+        }
+
+        return null;
     }
 }

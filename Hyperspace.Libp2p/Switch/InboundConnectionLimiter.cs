@@ -62,7 +62,8 @@ internal sealed class InboundConnectionLimiter(InboundLimits total, InboundLimit
         InboundUpgrade? replaced = null;
         lock (_gate)
         {
-            var (group, isPreferred) = (upgrade.Group, upgrade.Source is { } source && _preferred.ContainsKey(IpGroup.From(source)));
+            var group = upgrade.Group;
+            var isPreferred = upgrade.Source is { } source && _preferred.ContainsKey(IpGroup.From(source));
             Bucket? groupBucket = null;
             if (group is not null && !_byIp.TryGetValue(group, out groupBucket))
             {

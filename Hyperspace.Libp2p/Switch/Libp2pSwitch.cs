@@ -478,11 +478,28 @@ public sealed class Libp2pSwitch : ISwitch, IAsyncDisposable
     internal bool IsProtected(PeerId peer) => Tags.Get(peer).Protected;
 
     /// <inheritdoc/>
-    public AddressScope NetworkScope =>
-        _options.JoinsPublicNetwork ? AddressScope.Public
-        : _networkScope != NoConnectionYet ? (AddressScope)_networkScope
-        : _options.ListenAddresses.All(PublicAddress.IsLoopback) ? AddressScope.Loopback
-        : AddressScope.Public;
+    public AddressScope NetworkScope
+    {
+        get
+        {
+            if (_options.JoinsPublicNetwork)
+            {
+                return AddressScope.Public;
+            }
+
+            if (_networkScope != NoConnectionYet)
+            {
+                return (AddressScope)_networkScope;
+            }
+
+            if (_options.ListenAddresses.All(PublicAddress.IsLoopback))
+            {
+                return AddressScope.Loopback;
+            }
+
+            return AddressScope.Public;
+        }
+    }
 
     /// <inheritdoc/>
     public AddressScope GetDistance(PeerId peer) => GetConnections(peer).Select(GetDistance).DefaultIfEmpty(AddressScope.Public).Min();

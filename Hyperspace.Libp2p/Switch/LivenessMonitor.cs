@@ -121,7 +121,8 @@ internal sealed class LivenessMonitor(Libp2pSwitch host, SwitchOptions options)
     /// <exception cref="IOException">The peer is lost: none of its connections responds.</exception>
     public async ValueTask<bool> WaitForResponseAsync(PeerConnection connection, Task response, bool runOnLimited)
     {
-        var (time, interval) = (options.TimeProvider, DeadConnectionDetector<PeerConnection>.CheckInterval);
+        var time = options.TimeProvider;
+        var interval = DeadConnectionDetector<PeerConnection>.CheckInterval;
         var startedAt = time.GetTimestamp();
         for (TimeSpan timeout = connection.ProbeDelay, waited = timeout; ; timeout = interval, waited += interval)
         {

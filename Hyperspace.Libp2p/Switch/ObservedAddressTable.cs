@@ -43,7 +43,8 @@ internal sealed class ObservedAddressTable
         }
 
         // The two newest reports decide instead of a majority, because after an address change most reports are out of date.
-        var (before, reported) = (Current?.Ip, report.Observed.Address);
+        var before = Current?.Ip;
+        var reported = report.Observed.Address;
         var isSeconded = _reports is [_, var second, ..] && second.Observed.Address.Equals(reported);
         var ip = before is not null && !isSeconded && ReportsOf(before).Length > 0 ? before : reported;
         var supporting = ReportsOf(ip);
@@ -95,9 +96,21 @@ internal sealed class ObservedAddressTable
         var outbound = reports.Where(r => !r.Inbound).ToArray();
         var kept = outbound.Count(r => r.Observed.Port == r.Local.Port);
         var changed = outbound.Where(r => r.Observed.Port != r.Local.Port).ToArray();
-        return kept > 0 && kept >= changed.Length ? NatType.PortPreserving
-            : changed.CountBy(r => (r.Local.Port, r.Observed.Port)).Any(mapping => mapping.Value > 1) ? NatType.EndpointIndependent
-            : changed.CountBy(r => r.Local.Port).Any(port => port.Value > 1) ? NatType.Symmetric
-            : NatType.Unknown;
+        if (kept > 0 && kept >= changed.Length)
+        {
+            return NatType.PortPreserving;
+        }
+
+        if (changed.CountBy(r => (r.Local.Port, r.Observed.Port)).Any(mapping => mapping.Value > 1))
+        {
+            return NatType.EndpointIndependent;
+        }
+
+        if (changed.CountBy(r => r.Local.Port).Any(port => port.Value > 1))
+        {
+            return NatType.Symmetric;
+        }
+
+        return NatType.Unknown;
     }
 }

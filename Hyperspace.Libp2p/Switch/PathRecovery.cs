@@ -111,7 +111,8 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
     {
         lock (_gate)
         {
-            (_isIdle, _checksLeft) = (false, Math.Max(0, _checksLeft - 1));
+            _isIdle = false;
+            _checksLeft = Math.Max(0, _checksLeft - 1);
         }
 
         if (_sleep!.HasSlept(_idleInterval) && _hasLeftMachine)
@@ -140,10 +141,9 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
     {
         HashSet<PeerId> sentinels = [.. host.ListenAddresses.Where(a => a.IsRelayed).Select(RelayedPaths.GetRelay).OfType<PeerId>()];
         _inCallAt = connections.Any(c => c.IsInCall) ? options.TimeProvider.GetTimestamp() : _inCallAt;
-        var maxSilence =
-            _inCallAt is { } at && options.TimeProvider.GetElapsedTime(at) < SwitchLimits.FastKeepAliveFor ? KeepAliveIdleTime
-            : sentinels.Count > 0 ? SwitchLimits.RelayKeepAliveInterval
-            : SwitchLimits.KeepAliveInterval;
+        var isInCall = _inCallAt is { } at && options.TimeProvider.GetElapsedTime(at) < SwitchLimits.FastKeepAliveFor;
+        var idleInterval = sentinels.Count > 0 ? SwitchLimits.RelayKeepAliveInterval : SwitchLimits.KeepAliveInterval;
+        var maxSilence = isInCall ? KeepAliveIdleTime : idleInterval;
         if (sentinels.Count == 0 && connections.Where(c => !c.Inbound && CrossesRouter(c)).MinBy(c => c.StartedAt) is { } oldest)
         {
             sentinels.Add(oldest.RemotePeer);
@@ -163,6 +163,12 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
             }
         }
 
+        OnSentinelsChecked(isSentinelSilent);
+        return maxSilence == KeepAliveIdleTime;
+    }
+
+    private void OnSentinelsChecked(bool isSentinelSilent)
+    {
         if (isSentinelSilent && !_wasSentinelSilent)
         {
             CheckAllConnections();
@@ -174,17 +180,21 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
         }
 
         _wasSentinelSilent = isSentinelSilent;
-        return maxSilence == KeepAliveIdleTime;
     }
 
     private static bool CrossesRouter(PeerConnection connection) =>
         !connection.IsRelayed && !connection.IsLoopback && (IpGroup.GetIpAddress(connection.RemoteAddress) is not { } ip || PublicAddress.IsPublic(ip));
 
     /// <summary>Returns the number of checks without any response after which the connections to a peer are closed.</summary>
-    public int GetChecksUntilTimeout(PeerId peer) =>
-        options.NeighborProtocol is null || host.GetConnections(peer).Any(c => c.IsLoopback)
-            ? int.MaxValue
-            : (int)((_sentinels.Contains(peer) ? SwitchLimits.RelaySilenceTimeout : SwitchLimits.SilenceTimeout) / DeadConnectionDetector<int>.CheckInterval);
+    public int GetChecksUntilTimeout(PeerId peer)
+    {
+        if (options.NeighborProtocol is null || host.GetConnections(peer).Any(c => c.IsLoopback))
+        {
+            return int.MaxValue;
+        }
+
+        return (int)((_sentinels.Contains(peer) ? SwitchLimits.RelaySilenceTimeout : SwitchLimits.SilenceTimeout) / DeadConnectionDetector<int>.CheckInterval);
+    }
 
     /// <summary>Handles a connection that ended without a GoAway from either side.</summary>
     public void OnConnectionLost(PeerConnection lost)
@@ -211,7 +221,11 @@ internal sealed class PathRecovery(Libp2pSwitch host, SwitchOptions options, Act
             }
         }
 
-        var peer = lost.RemotePeer;
+        RedialIfNeeded(lost.RemotePeer);
+    }
+
+    private void RedialIfNeeded(PeerId peer)
+    {
         if (!host.IsNeighbor(peer) || host.Table.SelectBest(peer, allowLimited: true) is { IsSilent: false })
         {
             return;

@@ -49,7 +49,8 @@ internal sealed partial class PeerConnection
     public async ValueTask WriteAsync(PeerStream stream, ReadOnlyMemory<byte> data, bool isLast, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var (size, maxPending) = (data.Length, data.Length < SliceBytes / 2 ? MaxPendingBytes : SliceBytes);
+        var size = data.Length;
+        var maxPending = data.Length < SliceBytes / 2 ? MaxPendingBytes : SliceBytes;
         for (var hasTurn = false; ; hasTurn = true)
         {
             Task? wait = null;
@@ -190,9 +191,12 @@ internal sealed partial class PeerConnection
                         return;
                     }
 
-                    (batch, _pending, _spare) = (_pending, _spare, _pending);
+                    batch = _pending;
+                    _pending = _spare;
+                    _spare = batch;
                     Meter.CountFrames(batch.Length, _sentDataBytes, isSent: true, IsRelayed);
-                    (_sentDataBytes, _deferredBytes) = (0, 0);
+                    _sentDataBytes = 0;
+                    _deferredBytes = 0;
                     for (var i = 0; i < WritersPerFlush; i++)
                     {
                         WakeNextWriter();

@@ -21,10 +21,23 @@ internal sealed partial class PeerConnection
     public bool IsIdentified { get; set; }
 
     /// <summary>The preference for new streams: 0 for a direct connection, 1 for an unlimited circuit and 2 for a limited circuit.</summary>
-    public int Rank =>
-        Limited ? 2
-        : IsRelayed ? 1
-        : 0;
+    public int Rank
+    {
+        get
+        {
+            if (Limited)
+            {
+                return 2;
+            }
+
+            if (IsRelayed)
+            {
+                return 1;
+            }
+
+            return 0;
+        }
+    }
 
     /// <inheritdoc cref="IPeerStream.MoveRequested"/>
     public CancellationToken MoveRequested => Volatile.Read(ref _moveRequested).Token;
@@ -33,10 +46,20 @@ internal sealed partial class PeerConnection
     /// Returns whether this connection makes another connection redundant. If both have the same rank, the same side must have dialed both. Otherwise, the
     /// two peers could disagree about which connection is older, and each would close a different one.
     /// </summary>
-    public bool Replaces(PeerConnection other) =>
-        Rank != other.Rank ? Rank < other.Rank
-        : Limited ? Inbound == other.Inbound && StartedAt > other.StartedAt
-        : !Inbound && !other.Inbound && StartedAt < other.StartedAt && RemoteAddress.Equals(other.RemoteAddress);
+    public bool Replaces(PeerConnection other)
+    {
+        if (Rank != other.Rank)
+        {
+            return Rank < other.Rank;
+        }
+
+        if (Limited)
+        {
+            return Inbound == other.Inbound && StartedAt > other.StartedAt;
+        }
+
+        return !Inbound && !other.Inbound && StartedAt < other.StartedAt && RemoteAddress.Equals(other.RemoteAddress);
+    }
 
     /// <summary>Asks the open streams to continue on another connection.</summary>
     public void RequestMove() => _ = Interlocked.Exchange(ref _moveRequested, new()).CancelAsync();

@@ -60,10 +60,13 @@ internal sealed partial class PeerConnection
     private void CountData(PeerStream stream, int sent, int received)
     {
         ref var traffic = ref stream.Traffic;
-        (sent, received) = (sent + traffic.Sent, received + traffic.Received);
+        sent = sent + traffic.Sent;
+        received = received + traffic.Received;
         if (!traffic.IsAssigned && Meter.Classify(stream.Protocol, stream.State.Inbound || Inbound) is var (account, kind))
         {
-            (traffic.IsAssigned, traffic.Account, traffic.Kind) = (true, account, kind);
+            traffic.IsAssigned = true;
+            traffic.Account = account;
+            traffic.Kind = kind;
         }
 
         (traffic.Sent, traffic.Received) = traffic.IsAssigned ? (0, 0) : (sent, received);
@@ -81,7 +84,8 @@ internal sealed partial class PeerConnection
         if (traffic.Sent + traffic.Received > 0)
         {
             Meter.CountUnknown(traffic.Sent, traffic.Received, stream.State.Inbound || Inbound);
-            (traffic.Sent, traffic.Received) = (0, 0);
+            traffic.Sent = 0;
+            traffic.Received = 0;
         }
     }
 

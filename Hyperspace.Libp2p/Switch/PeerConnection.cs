@@ -76,13 +76,17 @@ internal sealed partial class PeerConnection
         _session = new YamuxSession(!upgraded.Inbound, options.Yamux, this);
         _options = options;
         _time = options.TimeProvider;
-        (_host, _logger, RemoteAddress, Limited) = (host, host.Logger, upgraded.RemoteAddress, upgraded.Limit.IsLimited);
+        _host = host;
+        _logger = host.Logger;
+        RemoteAddress = upgraded.RemoteAddress;
+        Limited = upgraded.Limit.IsLimited;
         Chain = upgraded.IsChained ? new CircuitChain(upgraded.FirstFrame?.Id ?? Random.Shared.NextInt64(), _time) : null;
         _channel = Chain ?? (IFrameChannel)upgraded.Channel;
         _backlog = new SemaphoreSlim(options.Yamux.AckBacklog);
         _startedAt = LastUsedAt = _lastReceivedAt = _time.GetTimestamp();
         ClosedToken = _closed.Token;
-        (IsRelayed, IsLoopback) = (upgraded.RemoteAddress.IsRelayed, IsOnThisMachine(upgraded.RemoteAddress));
+        IsRelayed = upgraded.RemoteAddress.IsRelayed;
+        IsLoopback = IsOnThisMachine(upgraded.RemoteAddress);
     }
 
     /// <summary>The switch's traffic meter.</summary>
@@ -236,7 +240,8 @@ internal sealed partial class PeerConnection
         lock (_gate)
         {
             _exemptStreams += stream.IsExempt ? 0 : 1;
-            (stream.IsExempt, stream.State.AutoTuneLimit) = (true, uint.MaxValue);
+            stream.IsExempt = true;
+            stream.State.AutoTuneLimit = uint.MaxValue;
             stream.Lease?.End();
         }
     }
@@ -362,12 +367,8 @@ internal sealed partial class PeerConnection
 
             try
             {
-                var due = _session.Tick(
-                    Now,
-                    IsLoopback ? null
-                        : Inbound ? SwitchLimits.KeepAliveInterval + 3 * TickPeriod
-                        : SwitchLimits.KeepAliveInterval
-                );
+                var keepAlive = Inbound ? SwitchLimits.KeepAliveInterval + 3 * TickPeriod : SwitchLimits.KeepAliveInterval;
+                var due = _session.Tick(Now, IsLoopback ? null : keepAlive);
                 ScheduleTick(_awaitingResponseSince != 0 || _session.GoingAway || due - Now < TickPeriod ? TickPeriod : due - Now + TimeSpan.FromSeconds(1));
                 isUnresponsive = IsResponseOverdue();
                 _deferredBytes = 0;
@@ -378,7 +379,8 @@ internal sealed partial class PeerConnection
             }
             catch (YamuxException e)
             {
-                (end, WasUnresponsive) = (e, true);
+                end = e;
+                WasUnresponsive = true;
             }
         }
 

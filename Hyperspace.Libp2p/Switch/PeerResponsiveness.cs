@@ -96,7 +96,8 @@ internal sealed class PeerResponsiveness(int capacity, TimeProvider time)
         lock (_gate)
         {
             var entry = Touch(peer);
-            (entry.RoundTrip, entry.NextProbe) = (roundTrip, null);
+            entry.RoundTrip = roundTrip;
+            entry.NextProbe = null;
         }
     }
 

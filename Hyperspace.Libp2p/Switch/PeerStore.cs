@@ -166,7 +166,8 @@ internal sealed class PeerStore(int maxPeers, int maxAddresses, TimeSpan address
             entry.Addresses.RemoveAll(a => a.ExpiresAt <= now);
             if (!entry.Addresses.Exists(a => a.Source == AddressSource.Certified))
             {
-                (entry.Sequence, entry.SignedRecord) = (0, null);
+                entry.Sequence = 0;
+                entry.SignedRecord = null;
             }
         }
     }

@@ -67,7 +67,11 @@ internal sealed class PeerStream : IPeerStream, IByteChannel
     /// Records that the stream's protocol was proposed without waiting for the remote peer to accept it. The remote peer's response is then read before any
     /// data.
     /// </summary>
-    public void SetPendingProposal(string protocol, MultistreamDialer proposal) => (Protocol, _proposal) = (protocol, proposal);
+    public void SetPendingProposal(string protocol, MultistreamDialer proposal)
+    {
+        Protocol = protocol;
+        _proposal = proposal;
+    }
 
     public ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _proposal is null ? ReadNextAsync(buffer, cancellationToken) : ReadFirstAsync(buffer, cancellationToken);

@@ -83,7 +83,8 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
     /// <summary>Opens the next circuit whenever the last one fills up, grows old or fails. Only the side that dialed the connection does this.</summary>
     private async Task SupplyCircuitsAsync(PeerConnection connection, CircuitChain chain, RelayLimit limit)
     {
-        var (time, closed) = (options.TimeProvider, connection.ClosedToken);
+        var time = options.TimeProvider;
+        var closed = connection.ClosedToken;
         while (!closed.IsCancellationRequested)
         {
             using var age = new TimedCancellation(limit.Duration.TotalDays is > 0 and < 1 ? limit.Duration * 0.75 : Timeout.InfiniteTimeSpan, time, closed);
@@ -93,28 +94,32 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
                 connection.Retire();
             }
 
-            // A relay that ends every circuit immediately must not cause a flood of dials.
-            for (var failures = chain.WasRejected ? 1 : 0; !closed.IsCancellationRequested; failures++)
-            {
-                await Task.Delay(RetryDelay * Math.Min(failures, connection.CarriesRequests ? 2 : 20), time, closed)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                var isWanted = !closed.IsCancellationRequested && (connection.IsUsable || connection.StreamCount > 0);
-                if (
-                    isWanted
-                    && await TryDialAsync(connection, triesAllRelays: failures > 0 || chain.IsBroken || chain.IsStalled).ConfigureAwait(false) is { } next
-                )
-                {
-                    limit = next.Limit;
-                    Continue(connection, next, age.TimedOut || chain.IsStalled ? ChainFrameKind.Replace : ChainFrameKind.Extend);
-                    break;
-                }
+            limit = await OpenNextCircuitAsync(connection, chain, age, closed).ConfigureAwait(false) ?? limit;
+        }
+    }
 
-                if (chain.IsBroken && !connection.CarriesRequests)
-                {
-                    connection.AbortAsDead();
-                }
+    /// <summary>Dials until a circuit opens, and returns its limit. Returns null if the connection closes first.</summary>
+    private async Task<RelayLimit?> OpenNextCircuitAsync(PeerConnection connection, CircuitChain chain, TimedCancellation age, CancellationToken closed)
+    {
+        // A relay that ends every circuit immediately must not cause a flood of dials.
+        for (var failures = chain.WasRejected ? 1 : 0; !closed.IsCancellationRequested; failures++)
+        {
+            await Task.Delay(RetryDelay * Math.Min(failures, connection.CarriesRequests ? 2 : 20), options.TimeProvider, closed)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var isWanted = !closed.IsCancellationRequested && (connection.IsUsable || connection.StreamCount > 0);
+            if (isWanted && await TryDialAsync(connection, triesAllRelays: failures > 0 || chain.IsBroken || chain.IsStalled).ConfigureAwait(false) is { } next)
+            {
+                Continue(connection, next, age.TimedOut || chain.IsStalled ? ChainFrameKind.Replace : ChainFrameKind.Extend);
+                return next.Limit;
+            }
+
+            if (chain.IsBroken && !connection.CarriesRequests)
+            {
+                connection.AbortAsDead();
             }
         }
+
+        return null;
     }
 
     private async Task<UpgradedConnection?> TryDialAsync(PeerConnection connection, bool triesAllRelays)
@@ -144,8 +149,10 @@ internal sealed class RelayedPaths(Libp2pSwitch host, SwitchOptions options, Swi
 
     private void Continue(PeerConnection connection, UpgradedConnection circuit, ChainFrameKind kind)
     {
-        var (peer, hasOtherLimits) = (connection.RemotePeer, connection.Limited != circuit.Limit.IsLimited);
-        (connection.RemoteAddress, connection.Limited) = (circuit.RemoteAddress, circuit.Limit.IsLimited);
+        var peer = connection.RemotePeer;
+        var hasOtherLimits = connection.Limited != circuit.Limit.IsLimited;
+        connection.RemoteAddress = circuit.RemoteAddress;
+        connection.Limited = circuit.Limit.IsLimited;
         connection.Chain!.Add(circuit, kind);
         host.Traffic.CountHandshake(circuit.Inbound);
         RecordLimitedRelay(connection);

@@ -15,8 +15,10 @@ internal sealed class SleepDetector(TimeProvider time)
     /// <summary>Returns whether either clock advanced by <see cref="MinSleep"/> more than expected since the previous call.</summary>
     public bool HasSlept(TimeSpan expected = default)
     {
-        var (timestamp, wallTime) = (_timestamp, _wallTime);
-        (_timestamp, _wallTime) = (time.GetTimestamp(), time.GetUtcNow());
+        var timestamp = _timestamp;
+        var wallTime = _wallTime;
+        _timestamp = time.GetTimestamp();
+        _wallTime = time.GetUtcNow();
         return time.GetElapsedTime(timestamp, _timestamp) >= expected + MinSleep || _wallTime - wallTime >= expected + MinSleep;
     }
 }

@@ -60,7 +60,9 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
         {
             if (_shares.Remove(connection, out var share))
             {
-                (_streams, _bytes, share.IsRemoved) = (_streams - share.Streams, _bytes - share.Bytes, true);
+                _streams = _streams - share.Streams;
+                _bytes = _bytes - share.Bytes;
+                share.IsRemoved = true;
             }
         }
     }
@@ -107,7 +109,10 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
 
         if (!share.IsRemoved)
         {
-            (share.Streams, share.Bytes, _streams, _bytes) = (share.Streams + streams, share.Bytes + bytes, _streams + streams, _bytes + bytes);
+            share.Streams = share.Streams + streams;
+            share.Bytes = share.Bytes + bytes;
+            _streams = _streams + streams;
+            _bytes = _bytes + bytes;
         }
 
         return !share.Connection.IsEvicted;
@@ -120,7 +125,8 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
         {
             if ((byStreams ? share.Streams : share.Bytes) is var used && used > above && share != except && !IsNeeded(share.Connection))
             {
-                (largest, above) = (share, used);
+                largest = share;
+                above = used;
             }
         }
 
@@ -161,7 +167,8 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
                     return _isEnded;
                 }
 
-                (_streams, _bytes) = (_streams + streams, _bytes + bytes);
+                _streams = _streams + streams;
+                _bytes = _bytes + bytes;
                 return true;
             }
         }
@@ -180,7 +187,9 @@ internal sealed class StrangerPool(Func<PeerId, bool> isTrusted, PeerTags tags)
             {
                 var streams = keepsSlot ? 0 : _streams;
                 pool.TryTake(share, -streams, -_bytes, isAllocated: false);
-                (_streams, _bytes, _isEnded) = (_streams - streams, 0, true);
+                _streams = _streams - streams;
+                _bytes = 0;
+                _isEnded = true;
             }
         }
     }

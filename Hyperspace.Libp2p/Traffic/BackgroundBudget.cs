@@ -47,7 +47,9 @@ public sealed class BackgroundBudget(TimeProvider time)
             if (bytesPerDay != _bytesPerDay)
             {
                 Update();
-                (_bytesPerDay, _all, _own) = (bytesPerDay, new Bucket(_all.Charged, 0, false), new Bucket(_own.Charged, 0, false));
+                _bytesPerDay = bytesPerDay;
+                _all = new Bucket(_all.Charged, 0, false);
+                _own = new Bucket(_own.Charged, 0, false);
             }
         }
     }

@@ -23,7 +23,11 @@ public sealed class TrafficAccount
     private long _sent;
     private long _received;
 
-    internal TrafficAccount(string label, TrafficAccount? processTotal) => (Label, _processTotal) = (label, processTotal);
+    internal TrafficAccount(string label, TrafficAccount? processTotal)
+    {
+        Label = label;
+        _processTotal = processTotal;
+    }
 
     /// <summary>The protocol label, such as <c>dht</c> or <c>rpc/tool</c>.</summary>
     public string Label { get; }

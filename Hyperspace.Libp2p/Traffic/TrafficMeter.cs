@@ -34,17 +34,29 @@ public sealed class TrafficMeter
     internal static IEnumerable<TrafficAccount> ProcessTotals => Totals.Values;
 
     /// <summary>Returns the account of a label. Never pass a label that a remote peer can choose.</summary>
-    internal TrafficAccount GetAccount(string label) =>
-        _accounts.TryGetValue(label, out var account)
-            ? account
-            : _accounts.GetOrAdd(_accounts.Count < TrafficLimits.MaxLabels ? label : Other, static name => new TrafficAccount(
-                name,
-                Totals.GetOrAdd(name, static total => new TrafficAccount(total, null))
-            ));
+    internal TrafficAccount GetAccount(string label)
+    {
+        if (_accounts.TryGetValue(label, out var account))
+        {
+            return account;
+        }
+
+        return _accounts.GetOrAdd(_accounts.Count < TrafficLimits.MaxLabels ? label : Other, static name => new TrafficAccount(
+            name,
+            Totals.GetOrAdd(name, static total => new TrafficAccount(total, null))
+        ));
+    }
 
     /// <summary>Returns the account and kind of a stream's data, or null if the protocol assigns them itself.</summary>
-    internal (TrafficAccount Account, TrafficKind Kind)? Classify(string protocol, bool isInbound) =>
-        GetLabel(protocol) is { } label ? (GetAccount(label), label == Other ? TrafficKind.Exempt : GetBackgroundKind(isInbound)) : null;
+    internal (TrafficAccount Account, TrafficKind Kind)? Classify(string protocol, bool isInbound)
+    {
+        if (GetLabel(protocol) is not { } label)
+        {
+            return null;
+        }
+
+        return (GetAccount(label), label == Other ? TrafficKind.Exempt : GetBackgroundKind(isInbound));
+    }
 
     /// <summary>Returns the kind of background traffic on a stream or connection.</summary>
     internal static TrafficKind GetBackgroundKind(bool isInbound) => isInbound ? TrafficKind.Served : TrafficKind.Own;
@@ -78,7 +90,8 @@ public sealed class TrafficMeter
     {
         // TCP acknowledges about every second packet.
         var headers = isRelayed ? 0 : GetHeaderBytes(bytes);
-        var (forward, back) = (bytes - dataBytes + NoiseFrameBytes + headers, headers / 2);
+        var forward = bytes - dataBytes + NoiseFrameBytes + headers;
+        var back = headers / 2;
         _connection.Add(isSent ? forward : back, isSent ? back : forward);
     }
 

@@ -79,11 +79,15 @@ internal static class WebSocketProxy
             _ => failure.GetBaseException().Message,
         };
 
-    private static Uri? GetUrl(string scheme, Multiaddr address) =>
-        TcpSockets.IsHostAndPort(address)
-        && address.Components is [{ Value: var host }, { Value: var port }, ..]
-        && Uri.CheckHostName(host) is not UriHostNameType.Unknown and var kind
-        && Uri.TryCreate($"{scheme}://{(kind == UriHostNameType.IPv6 ? $"[{host}]" : host)}:{port}/", UriKind.Absolute, out var url)
-            ? url
-            : null;
+    private static Uri? GetUrl(string scheme, Multiaddr address)
+    {
+        if (!TcpSockets.IsHostAndPort(address) || address.Components is not [{ Value: var host }, { Value: var port }, ..])
+        {
+            return null;
+        }
+
+        var kind = Uri.CheckHostName(host);
+        var urlHost = kind == UriHostNameType.IPv6 ? $"[{host}]" : host;
+        return kind != UriHostNameType.Unknown && Uri.TryCreate($"{scheme}://{urlHost}:{port}/", UriKind.Absolute, out var url) ? url : null;
+    }
 }

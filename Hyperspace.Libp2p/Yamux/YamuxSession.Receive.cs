@@ -78,7 +78,8 @@ internal sealed partial class YamuxSession
                 HandlePing(header, now);
                 break;
             case YamuxType.GoAway:
-                (GoingAway, IsDraining) = (true, false);
+                GoingAway = true;
+                IsDraining = false;
                 host.RemoteGoingAway(header.Length);
                 break;
             default:
@@ -184,10 +185,12 @@ internal sealed partial class YamuxSession
     private void BeginData(YamuxHeader header, YamuxStream? stream)
     {
         // An unknown stream may have been reset locally while its data was in flight. Skip the data, up to the maximum window size.
-        var allowed =
-            stream is null ? options.MaxWindow
-            : stream.ReadClosed ? 0
-            : stream.ReceiveWindow;
+        var allowed = stream switch
+        {
+            null => options.MaxWindow,
+            { ReadClosed: true } => 0u,
+            _ => stream.ReceiveWindow,
+        };
         if (header.Length > allowed)
         {
             throw new YamuxException(

@@ -203,7 +203,8 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     /// <summary>Sends GoAway to the remote peer.</summary>
     public void GoAway(YamuxGoAway reason)
     {
-        (GoingAway, IsDraining) = (true, false);
+        GoingAway = true;
+        IsDraining = false;
         Send(YamuxType.GoAway, YamuxFlags.None, 0, (uint)reason);
     }
 
@@ -241,8 +242,11 @@ internal sealed partial class YamuxSession(bool dialer, YamuxOptions options, IY
     }
 
     // Queues and busy processes only ever add to a sample, so the average follows shorter samples faster than longer ones.
-    private void RecordRoundTrip(TimeSpan sample) =>
-        SmoothedRoundTrip = SmoothedRoundTrip is { } average ? average + ((sample - average) / (sample < average ? 2 : 8)) : sample;
+    private void RecordRoundTrip(TimeSpan sample)
+    {
+        var average = SmoothedRoundTrip ?? sample;
+        SmoothedRoundTrip = average + ((sample - average) / (sample < average ? 2 : 8));
+    }
 
     private void RemoveIfClosed(YamuxStream stream)
     {
