@@ -33,7 +33,8 @@ public sealed class FunctionOffer : IAsyncDisposable
 
     private FunctionOffer(IHyperspaceApi api, Delegate function)
     {
-        (_api, _function) = (api, function);
+        _api = api;
+        _function = function;
         _accepting = AcceptAsync();
     }
 
@@ -165,7 +166,9 @@ public sealed class FunctionOffer : IAsyncDisposable
 
         // Under load, HttpListener on Linux drops some reused connections, and the next call on such a connection fails.
         response.KeepAlive = false;
-        (response.StatusCode, response.ContentType, response.ContentLength64) = ((int)status, $"{mediaType}; charset=utf-8", bytes.Length);
+        response.StatusCode = (int)status;
+        response.ContentType = $"{mediaType}; charset=utf-8";
+        response.ContentLength64 = bytes.Length;
         await response.OutputStream.WriteAsync(bytes, withdrawn).ConfigureAwait(false);
     }
 
@@ -174,13 +177,19 @@ public sealed class FunctionOffer : IAsyncDisposable
         try
         {
             using var given = await JsonDocument.ParseAsync(request, cancellationToken: withdrawn).ConfigureAwait(false);
-            var arguments = _function
-                .Method.GetParameters()
-                .Select(p =>
-                    p.ParameterType == typeof(CancellationToken) ? withdrawn
-                    : given.RootElement.TryGetProperty(p.Name!, out var value) ? value.Deserialize(p.ParameterType, JsonOptions)
-                    : p.DefaultValue
-                );
+            object? Bind(ParameterInfo parameter)
+            {
+                if (parameter.ParameterType == typeof(CancellationToken))
+                {
+                    return withdrawn;
+                }
+
+                return given.RootElement.TryGetProperty(parameter.Name!, out var value)
+                    ? value.Deserialize(parameter.ParameterType, JsonOptions)
+                    : parameter.DefaultValue;
+            }
+
+            var arguments = _function.Method.GetParameters().Select(Bind);
             var result = _function.Method.Invoke(_function.Target, BindingFlags.DoNotWrapExceptions, null, [.. arguments], null);
             var type = _function.Method.ReturnType;
             if ((result as Task ?? type.GetMethod(nameof(ValueTask.AsTask))?.Invoke(result, null) as Task) is { } running)

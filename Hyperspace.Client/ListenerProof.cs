@@ -25,12 +25,14 @@ public static class ListenerProof
     /// <summary>Challenges the listener of a new connection, and throws <see cref="IOException"/> unless the proof is valid.</summary>
     internal static async Task VerifyAsync(NetworkStream stream, string token, CancellationToken cancellationToken)
     {
-        var (hash, nonce) = (SHA256.HashData(Encoding.UTF8.GetBytes(token)), RandomNumberGenerator.GetHexString(32));
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(token));
+        var nonce = RandomNumberGenerator.GetHexString(32);
         var (query, address) = stream.Socket.AddressFamily == AddressFamily.Unix ? ("", "") : ("&tcp", $"{stream.Socket.RemoteEndPoint}");
         var request = $"GET {Path}?id={Convert.ToHexStringLower(hash, 0, 8)}&nonce={nonce}{query} HTTP/1.1\r\nHost: localhost\r\n\r\n";
         await stream.WriteAsync(Encoding.ASCII.GetBytes(request), cancellationToken).ConfigureAwait(false);
 
-        var (buffer, head) = (new byte[MaxResponseBytes], "");
+        var buffer = new byte[MaxResponseBytes];
+        var head = "";
         for (var count = 1; count > 0 && head.Length < MaxResponseBytes && !head.Contains("\r\n\r\n", StringComparison.Ordinal); )
         {
             count = await stream.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);

@@ -30,7 +30,8 @@ public sealed record PeerLocation(Uri Url, string Token)
     /// <exception cref="UriFormatException">The URL file does not contain a valid URL.</exception>
     public static PeerLocation? Read(string dataDirectory)
     {
-        var (url, token) = (Path.Combine(dataDirectory, UrlFileName), Path.Combine(dataDirectory, TokenFileName));
+        var url = Path.Combine(dataDirectory, UrlFileName);
+        var token = Path.Combine(dataDirectory, TokenFileName);
         return File.Exists(url) && File.Exists(token) ? new PeerLocation(new Uri(File.ReadAllText(url).Trim()), File.ReadAllText(token).Trim()) : null;
     }
 }

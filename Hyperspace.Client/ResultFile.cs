@@ -41,7 +41,8 @@ public sealed record ResultFile(byte[]? Data, string? MimeType = null, string? N
     private static ResultFile? FromBlock(JsonElement block)
     {
         var file = block.TryGetProperty("resource", out var resource) && resource.ValueKind == JsonValueKind.Object ? resource : block;
-        var (type, uri) = (FindString(block, "type"), FindString(file, "uri"));
+        var type = FindString(block, "type");
+        var uri = FindString(file, "uri");
 
         // A URI with the scheme "ni" holds a hash instead of a name.
         var name = FindString(block, "name")

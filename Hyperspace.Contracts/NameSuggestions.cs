@@ -36,10 +36,12 @@ public static class NameSuggestions
     private static string FormatUnknownName(string name, IReadOnlyCollection<string> known, string kind, string path)
     {
         var displayName = name.Length <= MaxNameLength ? name : name[..MaxNameLength] + "…";
-        var hint =
-            FindClosest(name, known) is { } nearest ? $"Did you mean '{path}{nearest}'?"
-            : known.Count == 0 ? "None are accepted."
-            : $"Expected one of: {string.Join(", ", known)}.";
+        var hint = FindClosest(name, known) switch
+        {
+            { } nearest => $"Did you mean '{path}{nearest}'?",
+            null when known.Count == 0 => "None are accepted.",
+            null => $"Expected one of: {string.Join(", ", known)}.",
+        };
         return $"Unknown {kind} '{path}{displayName}'. {hint}";
     }
 

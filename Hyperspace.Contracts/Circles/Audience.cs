@@ -32,10 +32,28 @@ public sealed record Audience(string Value)
     public static Audience PrivateTo(string owner) => owner.Length == 0 ? Private : new(OwnerPrefix + owner);
 
     /// <summary>Parses the wire form. Returns null if the value is invalid.</summary>
-    public static Audience? FromWire(string value) =>
-        value.Length == 0 ? Public
-        : value == Private.Value ? Private
-        : value.StartsWith(OwnerPrefix, StringComparison.Ordinal) && value.Length <= OwnerPrefix.Length + CircleIdLength ? new Audience(value)
-        : value.Length == CircleIdLength && value.All(char.IsAsciiHexDigitLower) ? new Audience(value)
-        : null;
+    public static Audience? FromWire(string value)
+    {
+        if (value.Length == 0)
+        {
+            return Public;
+        }
+
+        if (value == Private.Value)
+        {
+            return Private;
+        }
+
+        if (value.StartsWith(OwnerPrefix, StringComparison.Ordinal) && value.Length <= OwnerPrefix.Length + CircleIdLength)
+        {
+            return new Audience(value);
+        }
+
+        if (value.Length == CircleIdLength && value.All(char.IsAsciiHexDigitLower))
+        {
+            return new Audience(value);
+        }
+
+        return null;
+    }
 }

@@ -86,19 +86,38 @@ public sealed record ProjectScope(Audience Audience, ScopeKind Kind = ScopeKind.
     }
 
     /// <summary>Returns the audience that a lesson or note gets now. After a stranger's text, it is private until a person approves it.</summary>
-    public Audience Limit(Audience wanted, TextOrigin origin) =>
-        origin < TextOrigin.Stranger ? wanted
-        : wanted.IsPublic ? Private
-        : Audience.PrivateTo(wanted.Owner);
+    public Audience Limit(Audience wanted, TextOrigin origin)
+    {
+        if (origin < TextOrigin.Stranger)
+        {
+            return wanted;
+        }
+
+        if (wanted.IsPublic)
+        {
+            return Private;
+        }
+
+        return Audience.PrivateTo(wanted.Owner);
+    }
 
     /// <summary>Returns a bonus from -0.1 to 0.2 for a location in the project: positive on the request's own path, and negative beside it.</summary>
     public double GetNearness(string location)
     {
-        var (own, other) = (Location.Split('/'), location.Split('/'));
+        var own = Location.Split('/');
+        var other = location.Split('/');
         var shared = own.AsSpan().CommonPrefixLength(other);
-        return Location.Length == 0 || location.Length == 0 ? 0
-            : shared == Math.Min(own.Length, other.Length) ? 0.2
-            : -0.1 / (shared + 1);
+        if (Location.Length == 0 || location.Length == 0)
+        {
+            return 0;
+        }
+
+        if (shared == Math.Min(own.Length, other.Length))
+        {
+            return 0.2;
+        }
+
+        return -0.1 / (shared + 1);
     }
 
     /// <summary>Returns whether the scope may delete or replace one of this peer's records.</summary>

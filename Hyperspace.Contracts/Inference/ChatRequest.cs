@@ -63,7 +63,8 @@ public sealed record ChatRequest
     /// <summary>Validates a chat completions request. <paramref name="json"/> is not modified.</summary>
     public static bool TryCreate(JsonObject json, [NotNullWhen(true)] out ChatRequest? request, [NotNullWhen(false)] out ModelError? error)
     {
-        (request, error) = (null, Validate(json));
+        request = null;
+        error = Validate(json);
         if (error is not null)
         {
             return false;
@@ -102,14 +103,30 @@ public sealed record ChatRequest
         return true;
     }
 
-    private static ModelError? Validate(JsonObject json) =>
-        GetString(json["model"]) is not { Length: > 0 and <= 200 } ? ModelError.Invalid("Invalid model: expected a name from GET /v1/models, or \"auto\".")
-        : json["messages"] is not JsonArray { Count: > 0 } messages || messages.Any(m => m is not JsonObject message || GetString(message["role"]) is null)
-            ? ModelError.Invalid("Invalid messages: expected a non-empty array of objects that each have a role.")
-        : (json["max_completion_tokens"] ?? json["max_tokens"]) is { } limit && GetInteger(limit) is not (> 0 and <= int.MaxValue)
-            ? ModelError.Invalid("Invalid max_tokens: expected a positive integer.")
-        : json["n"] is { } n && GetInteger(n) != 1 ? ModelError.Invalid("Invalid n: backends count only one choice correctly. Send one request per choice.")
-        : null;
+    private static ModelError? Validate(JsonObject json)
+    {
+        if (GetString(json["model"]) is not { Length: > 0 and <= 200 })
+        {
+            return ModelError.Invalid("Invalid model: expected a name from GET /v1/models, or \"auto\".");
+        }
+
+        if (json["messages"] is not JsonArray { Count: > 0 } messages || messages.Any(m => m is not JsonObject message || GetString(message["role"]) is null))
+        {
+            return ModelError.Invalid("Invalid messages: expected a non-empty array of objects that each have a role.");
+        }
+
+        if ((json["max_completion_tokens"] ?? json["max_tokens"]) is { } limit && GetInteger(limit) is not (> 0 and <= int.MaxValue))
+        {
+            return ModelError.Invalid("Invalid max_tokens: expected a positive integer.");
+        }
+
+        if (json["n"] is { } n && GetInteger(n) != 1)
+        {
+            return ModelError.Invalid("Invalid n: backends count only one choice correctly. Send one request per choice.");
+        }
+
+        return null;
+    }
 
     private static ReadOnlyMemory<byte> WriteBody(JsonObject json)
     {
@@ -139,7 +156,8 @@ public sealed record ChatRequest
     // Strict backends reject any message between a tool call and its result, such as a hook's context, so each result is moved up to its call.
     private static void WriteMessages(JsonArray messages, Utf8JsonWriter writer)
     {
-        var (calls, positions) = (new Dictionary<string, int>(), new int[messages.Count]);
+        var calls = new Dictionary<string, int>();
+        var positions = new int[messages.Count];
         foreach (var (index, message) in messages.Index())
         {
             positions[index] = GetString(message!["tool_call_id"]) is { Length: > 0 } id ? calls.GetValueOrDefault(id, index) : index;

@@ -47,15 +47,25 @@ public sealed record ModelOffer(string Name, ModelPrice Price, ModelFeatures Fea
     /// <summary>
     /// Returns the positive output limit to send to the backend. The default leaves room for the prompt, because vLLM rejects a higher limit.
     /// </summary>
-    public int GetMaxTokens(ChatRequest request) =>
-        ContextTokens <= 0 ? request.MaxTokens ?? DefaultMaxTokens
-        : request.MaxTokens is { } limit ? Math.Min(limit, ContextTokens)
-        : (int)
+    public int GetMaxTokens(ChatRequest request)
+    {
+        if (ContextTokens <= 0)
+        {
+            return request.MaxTokens ?? DefaultMaxTokens;
+        }
+
+        if (request.MaxTokens is { } limit)
+        {
+            return Math.Min(limit, ContextTokens);
+        }
+
+        return (int)
             Math.Clamp(
                 ContextTokens - (2 * request.EstimatedInputTokens),
                 Math.Min(ContextTokens, 1024),
                 Math.Max(1024, Math.Min(ContextTokens, 4 * DefaultMaxTokens))
             );
+    }
 }
 
 /// <summary>A model that this peer sells, with the settings that only the seller knows.</summary>

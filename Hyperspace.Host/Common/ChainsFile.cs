@@ -94,21 +94,10 @@ internal static class ChainsFile
         var name = node.GetString("chain")
             ?? throw node.CreateError("chain", "is missing. Specify base, base-sepolia, arbitrum, a1, or a custom name together with chainId and token");
         var known = KnownChains.Find(name);
-        var id = node.GetNumber("chainId", 1, long.MaxValue)
-            ?? known?.ChainId
-            ?? throw node.CreateError(
-                "chainId",
-                $"is missing, and '{name}' is not a built-in chain ({string.Join(", ", KnownChains.All.Select(k => k.Name))}). Specify the chain's ID"
-            );
-        if (known is not null && id != known.ChainId)
-        {
-            throw node.CreateError("chainId", $"is {id}, but the ID of {known.Name} is {known.ChainId}. Remove chainId, or give the chain another name");
-        }
-
         var options = new ChainOptions
         {
             Name = known?.Name ?? name,
-            ChainId = id,
+            ChainId = ParseChainId(node, name, known),
             RpcUrl = ParseUrl(node, "rpcUrl")
                 ?? known?.RpcUrl
                 ?? throw node.CreateError("rpcUrl", "is missing. Specify the chain's JSON-RPC URL, or env:NAME to read the URL from an environment variable"),
@@ -135,6 +124,22 @@ internal static class ChainsFile
             Confirmations = (int)(node.GetNumber("confirmations", 0, MaxConfirmations) ?? (ulong)(known?.Confirmations ?? options.Confirmations)),
             MaxFeePerGasWei = node.GetNumber("maxFeeGwei", 1, MaxFeeGwei) is { } gwei ? gwei * WeiPerGwei : options.MaxFeePerGasWei,
         };
+    }
+
+    private static ulong ParseChainId(ConfigNode node, string name, KnownChain? known)
+    {
+        var id = node.GetNumber("chainId", 1, long.MaxValue)
+            ?? known?.ChainId
+            ?? throw node.CreateError(
+                "chainId",
+                $"is missing, and '{name}' is not a built-in chain ({string.Join(", ", KnownChains.All.Select(k => k.Name))}). Specify the chain's ID"
+            );
+        if (known is not null && id != known.ChainId)
+        {
+            throw node.CreateError("chainId", $"is {id}, but the ID of {known.Name} is {known.ChainId}. Remove chainId, or give the chain another name");
+        }
+
+        return id;
     }
 
     private static Uri? ParseUrl(ConfigNode node, string member)
@@ -189,10 +194,20 @@ internal static class ChainsFile
         );
     }
 
-    private static ReadOnlyMemory<byte>? ParseAddress(ConfigNode node, string member) =>
-        node.GetString(member) is not { } text ? (ReadOnlyMemory<byte>?)null
-        : EvmAddress.TryParse(text) is { } address ? (ReadOnlyMemory<byte>?)address
-        : throw node.CreateError(member, $"'{text}' is not a valid address: expected 0x and 40 hex digits, in lowercase or with a valid EIP-55 checksum");
+    private static ReadOnlyMemory<byte>? ParseAddress(ConfigNode node, string member)
+    {
+        if (node.GetString(member) is not { } text)
+        {
+            return (ReadOnlyMemory<byte>?)null;
+        }
+
+        if (EvmAddress.TryParse(text) is not { } address)
+        {
+            throw node.CreateError(member, $"'{text}' is not a valid address: expected 0x and 40 hex digits, in lowercase or with a valid EIP-55 checksum");
+        }
+
+        return (ReadOnlyMemory<byte>?)address;
+    }
 
     /// <summary>A JSON object in the <c>chains.json</c> file, together with its location in that file for use in error messages.</summary>
     private sealed class ConfigNode(JsonNode? node, string path)

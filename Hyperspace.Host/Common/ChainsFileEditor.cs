@@ -21,7 +21,8 @@ internal sealed class ChainsFileEditor
     /// <exception cref="CommandException">The file cannot be read or is invalid.</exception>
     public ChainsFileEditor(string path, string dataDirectory)
     {
-        (Path, _dataDirectory) = (path, dataDirectory);
+        Path = path;
+        _dataDirectory = dataDirectory;
         if (File.Exists(path))
         {
             ChainsFile.Read(path, dataDirectory);

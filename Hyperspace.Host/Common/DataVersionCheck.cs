@@ -16,9 +16,17 @@ internal static class DataVersionCheck
         try
         {
             var version = OldDirectory.GetVersion(directory);
-            return version == DataVersion.Upgradable ? DataState.Read(directory) is null
-                : DataVersion.Validate(version, name ?? directory) is { } problem ? throw new CommandException(problem)
-                : false;
+            if (version == DataVersion.Upgradable)
+            {
+                return DataState.Read(directory) is null;
+            }
+
+            if (DataVersion.Validate(version, name ?? directory) is { } problem)
+            {
+                throw new CommandException(problem);
+            }
+
+            return false;
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
         {

@@ -14,9 +14,17 @@ internal static class SelfProcess
     public static (string File, IReadOnlyList<string> Arguments) GetCommand(string? otherBuild = null)
     {
         var program = typeof(SelfProcess).Assembly;
-        return otherBuild is not null && Path.GetExtension(otherBuild) != ".dll" ? (otherBuild, [])
-            : otherBuild is null && Path.GetFileNameWithoutExtension(Environment.ProcessPath) == program.GetName().Name ? (Environment.ProcessPath!, [])
-            : ("dotnet", [otherBuild ?? program.Location]);
+        if (otherBuild is not null && Path.GetExtension(otherBuild) != ".dll")
+        {
+            return (otherBuild, []);
+        }
+
+        if (otherBuild is null && Path.GetFileNameWithoutExtension(Environment.ProcessPath) == program.GetName().Name)
+        {
+            return (Environment.ProcessPath!, []);
+        }
+
+        return ("dotnet", [otherBuild ?? program.Location]);
     }
 
     /// <summary>
@@ -26,12 +34,21 @@ internal static class SelfProcess
     public static string[] GetInstalledCommand()
     {
         var (file, arguments) = GetCommand();
-        var (name, versions) = (Path.GetFileName(file), Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..")));
+        var name = Path.GetFileName(file);
+        var versions = Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, ".."));
         var link = Path.GetFullPath(Path.Combine("../../bin", name), versions);
         var isVersioned = arguments is [] && Path.GetFileName(versions) == name;
-        return isVersioned && File.Exists(link) && FilePaths.IsInside(versions, FilePaths.ResolveLinks(link)) ? [link]
-            : Programs.Find(name) is { } found && (file == name || FilePaths.ResolveLinks(found) == file) ? [found, .. arguments]
-            : [file, .. arguments];
+        if (isVersioned && File.Exists(link) && FilePaths.IsInside(versions, FilePaths.ResolveLinks(link)))
+        {
+            return [link];
+        }
+
+        if (Programs.Find(name) is { } found && (file == name || FilePaths.ResolveLinks(found) == file))
+        {
+            return [found, .. arguments];
+        }
+
+        return [file, .. arguments];
     }
 
     /// <summary>Identifies the build that <see cref="GetInstalledCommand"/> starts. The value changes when the build is replaced or deleted.</summary>

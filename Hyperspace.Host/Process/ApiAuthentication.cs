@@ -62,7 +62,8 @@ internal static class ApiAuthentication
     /// <summary>Responds to a <see cref="ListenerProof"/> challenge, or returns 401 if this peer does not know the token.</summary>
     public static async Task ProveAsync(HttpContext context, ApiToken owner, ScopedTokens tokens)
     {
-        var (query, connection) = (context.Request.Query, context.Connection);
+        var query = context.Request.Query;
+        var connection = context.Connection;
         var id = query["id"].ToString();
         if ((owner.FindHash(id) ?? (await tokens.FindAsync(id))?.SecretHash.ToByteArray()) is not { } hash)
         {
@@ -122,7 +123,8 @@ internal static class ApiAuthentication
 
     private static string[] GetSecrets(HttpContext context)
     {
-        var (header, path) = (context.Request.Headers.Authorization.ToString(), context.Request.Path);
+        var header = context.Request.Headers.Authorization.ToString();
+        var path = context.Request.Path;
         return
         [
             header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase) ? header["Bearer ".Length..].Trim() : "",

@@ -38,7 +38,8 @@ internal static class ApiServer
         app.UseWebSockets(new WebSocketOptions { KeepAliveInterval = TimeSpan.FromSeconds(30) });
 
         // Resolve from the root provider, because accessing a request's services creates a scope.
-        var (peer, dispatcher) = (ResolveLazily<PeerHealth>(app), ResolveLazily<JsonRpcDispatcher>(app));
+        var peer = ResolveLazily<PeerHealth>(app);
+        var dispatcher = ResolveLazily<JsonRpcDispatcher>(app);
         var stopping = app.Lifetime.ApplicationStopping;
         app.Use((context, next) => ApiAuthentication.AuthorizeAsync(context, next, token, peer.Value, startupTimeout));
         app.Use(ServeInScopeAsync);

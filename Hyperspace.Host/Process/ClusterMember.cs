@@ -107,7 +107,9 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
 
     private async Task RunAsync()
     {
-        var (delay, previousGateway, lastProblem) = (InitialBackoff, (GatewayEntry?)null, (string?)null);
+        var delay = InitialBackoff;
+        GatewayEntry? previousGateway = null;
+        string? lastProblem = null;
         while (await DelayAsync(PollInterval))
         {
             if (_status is not { IsWarmingUp: false, LeaderGateway: { } gateway })
@@ -129,7 +131,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
                 warn($"This follower process can still replace the leader in a failover, but does not share the leader's work. {problem}");
             }
 
-            (previousGateway, lastProblem) = (gateway, problem);
+            previousGateway = gateway;
+            lastProblem = problem;
             delay = RealTime.Clock.GetElapsedTime(started) > MaxBackoff ? InitialBackoff / 2 : delay;
         }
     }
@@ -150,12 +153,20 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
         bool ShouldContinue() => !_stop.IsCancellationRequested && (gateway is null || _status.LeaderGateway == gateway);
     }
 
-    private string? ValidateGateway(GatewayEntry gateway) =>
-        gateway.BuildDigest != ClusterMemberExtensions.BuildDigest
-            ? "This process runs a different build than the leader. This process will join the cluster once both run the same build."
-        : IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!)
-            ? "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen."
-        : ValidateEndpoint(options.Database.Listen);
+    private string? ValidateGateway(GatewayEntry gateway)
+    {
+        if (gateway.BuildDigest != ClusterMemberExtensions.BuildDigest)
+        {
+            return "This process runs a different build than the leader. This process will join the cluster once both run the same build.";
+        }
+
+        if (IsLoopback(options.Database!.Listen!.Host) && !IsLoopback(Address.Parse(gateway.Address).Host!))
+        {
+            return "This process listens on loopback, so other machines cannot reach it. Pass a reachable address with --cluster-listen.";
+        }
+
+        return ValidateEndpoint(options.Database.Listen);
+    }
 
     private static bool IsLoopback(string host) => host == "localhost" || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
@@ -195,7 +206,8 @@ internal sealed class ClusterMember(PeerOptions options, LogSettings log, Action
             (Services, _status.IsMember) = joining.IsCompletedSuccessfully ? (host.Services, true) : (null, false);
         }
 
-        (Services, _status.IsMember) = (null, false);
+        Services = null;
+        _status.IsMember = false;
         if (joining.IsCompletedSuccessfully && await joining is { } selling)
         {
             await selling.StopAsync(_status.LeaderGateway == gateway && !system.WhenTerminated.IsCompleted ? DrainTimeout : TimeSpan.Zero);

@@ -49,7 +49,9 @@ internal sealed class IdleGarbageCollector : IDisposable
     /// <param name="collectInBackground">Starts a background collection, which reveals how much of the heap is garbage.</param>
     public IdleGarbageCollector(TimeProvider time, Func<(long Allocated, long Heap)> measure, Action collect, Action collectInBackground)
     {
-        (_measure, _collect, _collectInBackground) = (measure, collect, collectInBackground);
+        _measure = measure;
+        _collect = collect;
+        _collectInBackground = collectInBackground;
         _timer = time.CreateTimer(_ => CheckAllocations(), null, InitialDelay, Interval);
     }
 
@@ -63,7 +65,8 @@ internal sealed class IdleGarbageCollector : IDisposable
     private void CheckAllocations()
     {
         var (allocated, heap) = _measure();
-        (_idleIntervalCount, _allocated) = (allocated - _allocated < IdleBytes ? _idleIntervalCount + 1 : 0, allocated);
+        _idleIntervalCount = allocated - _allocated < IdleBytes ? _idleIntervalCount + 1 : 0;
+        _allocated = allocated;
         var isDue = _idleIntervalCount >= IdleIntervals && allocated - _allocatedAtLastCollection >= WorkBytes;
         if (_allocatedAtLastCollection is null || (isDue && heap <= MaxHeapBytes))
         {

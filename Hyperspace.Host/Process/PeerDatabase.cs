@@ -15,7 +15,11 @@ internal sealed class PeerDatabase : IAsyncDisposable
 {
     private readonly LeaderElectionLease _lease;
 
-    private PeerDatabase(LeaderElectionLease lease, DatabaseOptions options) => (_lease, Options) = (lease, options);
+    private PeerDatabase(LeaderElectionLease lease, DatabaseOptions options)
+    {
+        _lease = lease;
+        Options = options;
+    }
 
     /// <summary>The database options, including the number of this process's term as leader.</summary>
     public DatabaseOptions Options { get; }

@@ -36,7 +36,9 @@ internal sealed class RestoreDirectory : IDisposable
     /// <exception cref="CommandException">The directory is not empty or is in use.</exception>
     public RestoreDirectory(string directory, string[] names)
     {
-        (_directory, _names, _isNew) = (directory, names, !Directory.Exists(directory));
+        _directory = directory;
+        _names = names;
+        _isNew = !Directory.Exists(directory);
         ThrowIfNotEmpty();
         PrivateFiles.CreateDirectory(directory);
         _lock = DataDirectoryLock.Acquire(directory);

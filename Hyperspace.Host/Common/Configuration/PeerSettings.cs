@@ -493,10 +493,20 @@ internal static class PeerSettings
             IsDeployment = true,
         };
 
-    private static decimal RankListeners(IReadOnlyList<Multiaddr> listen) =>
-        listen.All(PublicAddress.IsLoopback) ? 0
-        : listen.Any(address => address.Components is [{ Value: "0.0.0.0" or "::" }, ..]) ? 2
-        : 1;
+    private static decimal RankListeners(IReadOnlyList<Multiaddr> listen)
+    {
+        if (listen.All(PublicAddress.IsLoopback))
+        {
+            return 0;
+        }
+
+        if (listen.Any(address => address.Components is [{ Value: "0.0.0.0" or "::" }, ..]))
+        {
+            return 2;
+        }
+
+        return 1;
+    }
 
     /// <summary>Adds a TLS WebSocket listener on each IP address that the peer listens on, so that a loopback-only peer stays on loopback.</summary>
     private static List<Multiaddr> AddWssListeners(IReadOnlyList<Multiaddr> listen, long port) =>

@@ -94,27 +94,41 @@ internal static class SettingTypes
 
     public static SettingType<ClusterEndpoint?> HostAndPort { get; } =
         new(v =>
-            v.Text is "" or Off ? null
-            : v.Text.LastIndexOf(':') is > 0 and var colon
-            && Uri.CheckHostName(v.Text[..colon]) is UriHostNameType.Dns or UriHostNameType.IPv4
-            && ushort.TryParse(v.Text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+        {
+            if (v.Text is "" or Off)
+            {
+                return null;
+            }
+
+            var colon = v.Text.LastIndexOf(':');
+            return
+                colon > 0
+                && Uri.CheckHostName(v.Text[..colon]) is UriHostNameType.Dns or UriHostNameType.IPv4
+                && ushort.TryParse(v.Text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
                 ? new ClusterEndpoint(v.Text[..colon], port)
-            : throw v.Invalid("address", "HOST:PORT, such as 10.0.0.7:7423")
-        );
+                : throw v.Invalid("address", "HOST:PORT, such as 10.0.0.7:7423");
+        });
 
     public static SettingType<IPEndPoint?> IpAndPort { get; } =
         new(v =>
-            v.Text is "" or Off ? null
-            : IPEndPoint.TryParse(v.Text, out var endpoint) && v.Text.Contains(':', StringComparison.Ordinal) ? endpoint
-            : throw v.Invalid("address", "IP:PORT, such as 127.0.0.1:7422")
+            v.Text switch
+            {
+                "" or Off => null,
+                var text when IPEndPoint.TryParse(text, out var endpoint) && text.Contains(':', StringComparison.Ordinal) => endpoint,
+                _ => throw v.Invalid("address", "IP:PORT, such as 127.0.0.1:7422"),
+            }
         );
 
     public static SettingType<DatabaseUrl?> PostgresUrl { get; } =
         new(v =>
-            v.Text.Length == 0 ? null
-            : DatabaseUrl.TryParse(v.Text, out var url, out var error) ? url
-            : throw v.Error(error)
-        );
+        {
+            if (v.Text.Length == 0)
+            {
+                return null;
+            }
+
+            return DatabaseUrl.TryParse(v.Text, out var url, out var error) ? url : throw v.Error(error);
+        });
 
     public static SettingType<string> ClusterName { get; } =
         new(v =>
@@ -135,10 +149,14 @@ internal static class SettingTypes
 
     public static SettingType<IEmbeddingModel?> EmbeddingModel { get; } =
         new(v =>
-            v.Text.Length == 0 || Is(v, "builtin") ? OnnxModel.Default
-            : Is(v, "none") ? null
-            : EmbedderOption.Parse(v.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw v.Error(error)
-        )
+        {
+            if (v.Text.Length == 0 || Is(v, "builtin"))
+            {
+                return OnnxModel.Default;
+            }
+
+            return Is(v, "none") ? null : EmbedderOption.Parse(v.Text, ReadKey(ModelEndpointOption.KeyVariable), out var error) ?? throw v.Error(error);
+        })
         {
             ResolvePaths = v => ModelEndpointOption.SplitPair(v.Text) is ("onnx", [_, ..] folder) ? $"onnx={Path.GetFullPath(folder)}" : v.Text,
         };
@@ -191,9 +209,12 @@ internal static class SettingTypes
     public static SettingType<Uri?> Url(string expected, Func<Uri, bool> isValid) =>
         new(
             v =>
-                v.Text.Length == 0 ? null
-                : Uri.TryCreate(v.Text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" && isValid(url) ? url
-                : throw v.Error($"invalid URL. Specify {expected}."),
+                v.Text switch
+                {
+                    "" => null,
+                    var text when Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" && isValid(url) => url,
+                    _ => throw v.Error($"invalid URL. Specify {expected}."),
+                },
             url => url?.OriginalString ?? ""
         );
 
@@ -215,11 +236,25 @@ internal static class SettingTypes
 
     private static string? ReadKey(string variable) => Environment.GetEnvironmentVariable(variable) is { Length: > 0 } key ? key : null;
 
-    private static string FormatDuration(TimeSpan duration) =>
-        duration.Seconds != 0 ? $"{(long)duration.TotalSeconds}s"
-        : duration.Minutes != 0 ? $"{(long)duration.TotalMinutes}m"
-        : duration.Hours != 0 ? $"{(long)duration.TotalHours}h"
-        : $"{duration.Days}d";
+    private static string FormatDuration(TimeSpan duration)
+    {
+        if (duration.Seconds != 0)
+        {
+            return $"{(long)duration.TotalSeconds}s";
+        }
+
+        if (duration.Minutes != 0)
+        {
+            return $"{(long)duration.TotalMinutes}m";
+        }
+
+        if (duration.Hours != 0)
+        {
+            return $"{(long)duration.TotalHours}h";
+        }
+
+        return $"{duration.Days}d";
+    }
 
     private static TimeSpan ParseDuration(SettingValue value)
     {
@@ -235,11 +270,22 @@ internal static class SettingTypes
         return duration.TotalDays is > 0 and <= 30 ? duration : throw value.Invalid("duration", "1s to 30d, such as 90s, 10m, 12h or 7d");
     }
 
-    private static TimeSpan ParseDays(SettingValue value) =>
-        Is(value, Unlimited) ? TimeSpan.MaxValue
-        : int.TryParse(value.Text is [.. var number, 'd'] ? number : value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var days)
-        && days >= RetentionLimits.MinPeriod.Days
-        && days <= RetentionLimits.MaxPeriod.Days
-            ? TimeSpan.FromDays(days)
-        : throw value.Invalid("period", $"{RetentionLimits.MinPeriod.Days}d to {RetentionLimits.MaxPeriod.Days}d, or unlimited");
+    private static TimeSpan ParseDays(SettingValue value)
+    {
+        if (Is(value, Unlimited))
+        {
+            return TimeSpan.MaxValue;
+        }
+
+        if (
+            int.TryParse(value.Text is [.. var number, 'd'] ? number : value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var days)
+            && days >= RetentionLimits.MinPeriod.Days
+            && days <= RetentionLimits.MaxPeriod.Days
+        )
+        {
+            return TimeSpan.FromDays(days);
+        }
+
+        throw value.Invalid("period", $"{RetentionLimits.MinPeriod.Days}d to {RetentionLimits.MaxPeriod.Days}d, or unlimited");
+    }
 }

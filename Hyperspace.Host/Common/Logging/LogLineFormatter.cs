@@ -25,7 +25,8 @@ internal sealed class LogLineFormatter(bool isJson, TimeProvider time) : Console
 
     public override void Write<TState>(in LogEntry<TState> logEntry, IExternalScopeProvider? scopeProvider, TextWriter textWriter)
     {
-        var (level, exception) = (logEntry.LogLevel, logEntry.Exception);
+        var level = logEntry.LogLevel;
+        var exception = logEntry.Exception;
         var stack = level >= LogLevel.Error ? exception?.ToString() : null;
         var message = logEntry.Formatter(logEntry.State, null);
         if (exception is not null && stack is null)

@@ -24,7 +24,8 @@ internal sealed record OtlpSettings(Uri Endpoint, bool IsHttp, IReadOnlyList<(st
     {
         var isHttp = IsHttpProtocol(GetSetting("PROTOCOL"), warn);
         var (name, text) = GetSetting("ENDPOINT");
-        var address = text.Length > 0 ? text : $"http://localhost:{(isHttp ? 4318 : 4317)}";
+        var defaultPort = isHttp ? 4318 : 4317;
+        var address = text.Length > 0 ? text : $"http://localhost:{defaultPort}";
         if (!Uri.TryCreate(address, UriKind.Absolute, out var endpoint) || endpoint.Scheme is not ("http" or "https"))
         {
             warn($"{name} is not a valid URL, so nothing is exported to it. Use the form http://HOST:PORT");

@@ -71,7 +71,8 @@ internal static class TelemetryExport
     private static void Configure(OtlpExporterOptions exporter, OtlpSettings settings)
     {
         exporter.Protocol = settings.IsHttp ? OtlpExportProtocol.HttpProtobuf : OtlpExportProtocol.Grpc;
-        (exporter.Endpoint, exporter.TimeoutMilliseconds) = (settings.Endpoint, settings.TimeoutMilliseconds);
+        exporter.Endpoint = settings.Endpoint;
+        exporter.TimeoutMilliseconds = settings.TimeoutMilliseconds;
 
         // The SDK's header string cannot express a comma in a value (findings/otlp-for-dotnet-sends-no-list-in-a-header.sh).
         var makeClient = exporter.HttpClientFactory;

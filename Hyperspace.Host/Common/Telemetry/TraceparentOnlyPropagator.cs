@@ -24,7 +24,8 @@ internal sealed class TraceparentOnlyPropagator : DistributedContextPropagator
 
     public override void ExtractTraceIdAndState(object? carrier, PropagatorGetterCallback? getter, out string? traceId, out string? traceState)
     {
-        (traceId, traceState) = (null, null);
+        traceId = null;
+        traceState = null;
         getter?.Invoke(carrier, Traceparent, out traceId, out _);
     }
 

@@ -121,7 +121,15 @@ internal static class A2aEndpoint
             await WriteAsync(context, route.IsJsonRpc ? Reply("error", error.ToJsonRpc()) : error.ToStatus(), mediaType);
         }
 
-        JsonObject Wrap(JsonObject result) => route.IsJsonRpc ? Reply("result", isV03 ? A2aV03Adapter.ConvertResponse(result) : result) : result;
+        JsonObject Wrap(JsonObject result)
+        {
+            if (!route.IsJsonRpc)
+            {
+                return result;
+            }
+
+            return Reply("result", isV03 ? A2aV03Adapter.ConvertResponse(result) : result);
+        }
 
         JsonObject Reply(string name, JsonNode? value) =>
             new()

@@ -36,7 +36,8 @@ internal sealed class A2aMethodHandler(A2aTaskService tasks, TaskStateWatcher wa
             case "CreateTaskPushNotificationConfig":
                 return webhooks.Add((await GetActiveTaskAsync(GetRequiredId(parameters, "taskId"), cancellationToken)).Id, parameters);
             case "GetTaskPushNotificationConfig":
-                var (taskId, id) = ((await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken)).Id.Value, GetRequiredId(parameters));
+                var taskId = (await tasks.GetAsync(GetRequiredId(parameters, "taskId"), cancellationToken)).Id.Value;
+                var id = GetRequiredId(parameters);
                 return webhooks.ListForTask(taskId).FirstOrDefault(h => h.Id == id)?.ToJson()
                     ?? throw new A2aException(A2aError.TaskNotFound, $"Webhook '{id}' not found for task '{taskId}'.");
             case "ListTaskPushNotificationConfigs":

@@ -39,7 +39,8 @@ internal static class A2aParameters
     /// <exception cref="A2aException">An option is invalid or unsupported.</exception>
     public static void ValidateSend(JsonElement parameters, ToolId? agent)
     {
-        var (message, configuration) = (parameters.FindMember("message") ?? default, parameters.FindMember("configuration") ?? default);
+        var message = parameters.FindMember("message") ?? default;
+        var configuration = parameters.FindMember("configuration") ?? default;
         if (message.FindString("role") is not (null or "ROLE_USER" or "user"))
         {
             throw new A2aException(A2aError.InvalidParams, "Invalid 'message.role': a client's message must have the role ROLE_USER.");

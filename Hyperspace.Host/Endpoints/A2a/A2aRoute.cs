@@ -27,8 +27,9 @@ internal sealed record A2aRoute(ToolId? Agent, string? Method, bool IsJsonRpc, I
         }
 
         // A task id can have an action suffix, such as ":cancel".
-        var (task, action) =
-            rest is ["tasks", var second, ..] && second.Split(':', 2) is var split ? (split[0], split.Length > 1 ? split[1] : null) : ("", null);
+        var taskAndAction = rest is ["tasks", var second, ..] ? second.Split(':', 2) : [""];
+        var task = taskAndAction[0];
+        var action = taskAndAction.ElementAtOrDefault(1);
         (string? Method, (string, string)[] Named) found = (httpMethod.ToUpperInvariant(), rest, action) switch
         {
             ("POST", ["message:send"], _) => ("SendMessage", []),

@@ -97,11 +97,9 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
             throw new A2aException(A2aError.InvalidParams, $"'pageSize' must be between 1 and {MaxPageSize}, but was {size}.");
         }
 
-        var (contextId, wanted, after) = (
-            parameters.FindString("contextId"),
-            ParseState(parameters.FindString("status")),
-            A2aParameters.ReadTimestamp(parameters, "statusTimestampAfter")
-        );
+        var contextId = parameters.FindString("contextId");
+        var wanted = ParseState(parameters.FindString("status"));
+        var after = A2aParameters.ReadTimestamp(parameters, "statusTimestampAfter");
         var all = (await ListEntriesAsync(cancellationToken))
             .Where(t => string.IsNullOrEmpty(contextId) || BelongsToContext(contextId, t))
             .Where(t => wanted is null || t.Status == wanted)
@@ -117,7 +115,8 @@ internal sealed class A2aTaskService(PeerActors actors, WebhookNotifier webhooks
 
         var page = all.Skip(start).Take(size).ToList();
         var views = await Task.WhenAll(page.Select(t => GetAsync(t.Id.Value, cancellationToken)));
-        var (includeArtifacts, historyLength) = (A2aParameters.ReadBoolean(parameters, "includeArtifacts"), A2aParameters.ReadHistoryLength(parameters));
+        var includeArtifacts = A2aParameters.ReadBoolean(parameters, "includeArtifacts");
+        var historyLength = A2aParameters.ReadHistoryLength(parameters);
         return new JsonObject
         {
             ["tasks"] = new JsonArray([.. views.Select(v => A2aTaskMapper.ToJson(v, historyLength, includeArtifacts))]),

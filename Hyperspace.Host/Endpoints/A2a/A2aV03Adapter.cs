@@ -31,12 +31,30 @@ internal static class A2aV03Adapter
         };
 
     /// <summary>Converts an A2A 1.0 response or stream event to the 0.3 format.</summary>
-    public static JsonNode? ConvertResponse(JsonObject response) =>
-        A2aV03WebhookAdapter.ConvertResponse(response, out var isWebhook) is var webhook && isWebhook ? webhook
-        : response["task"] is JsonObject task ? ToV03Task(task)
-        : response["statusUpdate"] is JsonObject status ? ToV03Update("status-update", status)
-        : response["artifactUpdate"] is JsonObject artifact ? ToV03Update("artifact-update", artifact)
-        : ToV03Task(response);
+    public static JsonNode? ConvertResponse(JsonObject response)
+    {
+        if (A2aV03WebhookAdapter.ConvertResponse(response, out var isWebhook) is var webhook && isWebhook)
+        {
+            return webhook;
+        }
+
+        if (response["task"] is JsonObject task)
+        {
+            return ToV03Task(task);
+        }
+
+        if (response["statusUpdate"] is JsonObject status)
+        {
+            return ToV03Update("status-update", status);
+        }
+
+        if (response["artifactUpdate"] is JsonObject artifact)
+        {
+            return ToV03Update("artifact-update", artifact);
+        }
+
+        return ToV03Task(response);
+    }
 
     private static JsonElement ConvertSendParameters(JsonElement parameters)
     {
@@ -152,13 +170,17 @@ internal static class A2aV03Adapter
 
     private static JsonObject ToV03Part(JsonObject part)
     {
-        var v03 = new JsonObject
+        var kind = "file";
+        if (part["text"] is not null)
         {
-            ["kind"] =
-                part["text"] is not null ? "text"
-                : part.ContainsKey("data") ? "data"
-                : "file",
-        };
+            kind = "text";
+        }
+        else if (part.ContainsKey("data"))
+        {
+            kind = "data";
+        }
+
+        var v03 = new JsonObject { ["kind"] = kind };
         if (part["metadata"] is { } metadata)
         {
             v03["metadata"] = metadata.DeepClone();

@@ -53,9 +53,17 @@ internal static class A2aV03WebhookAdapter
     public static JsonNode? ConvertResponse(JsonObject response, out bool isWebhookResponse)
     {
         isWebhookResponse = response.Count == 0 || response["configs"] is JsonArray || (response["url"] is not null && response["taskId"] is not null);
-        return !isWebhookResponse || response.Count == 0 ? null
-            : response["configs"] is JsonArray all ? new JsonArray([.. all.OfType<JsonObject>().Select(ToV03Config)])
-            : ToV03Config(response);
+        if (!isWebhookResponse || response.Count == 0)
+        {
+            return null;
+        }
+
+        if (response["configs"] is JsonArray all)
+        {
+            return new JsonArray([.. all.OfType<JsonObject>().Select(ToV03Config)]);
+        }
+
+        return ToV03Config(response);
     }
 
     private static JsonElement ConvertSetParameters(JsonElement parameters)

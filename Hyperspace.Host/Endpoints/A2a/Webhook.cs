@@ -23,14 +23,14 @@ internal sealed record Webhook(string TaskId, string Id, string Url, string? Tok
     public static Webhook Parse(string taskId, JsonElement given)
     {
         var config = given.FindMember("pushNotificationConfig") ?? given;
-        var (url, authentication) = (config.FindString("url"), config.FindMember("authentication"));
+        var url = config.FindString("url");
+        var authentication = config.FindMember("authentication");
         // In A2A 0.3, a webhook's id defaults to the task id.
         var isV03 = config.IsTrue(A2aV03WebhookAdapter.V03Marker);
+        var defaultId = isV03 ? taskId : Guid.NewGuid().ToString();
         var hook = new Webhook(
             taskId,
-            config.FindString("id") is { Length: > 0 } id ? id
-                : isV03 ? taskId
-                : Guid.NewGuid().ToString(),
+            config.FindString("id") is { Length: > 0 } id ? id : defaultId,
             url ?? "",
             config.FindString("token"),
             authentication?.FindString("scheme"),

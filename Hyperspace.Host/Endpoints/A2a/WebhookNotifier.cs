@@ -47,7 +47,10 @@ internal sealed partial class WebhookNotifier : IDisposable
     /// <summary>Loads and resumes the stored webhooks.</summary>
     public WebhookNotifier(PeerOptions options, TaskStateWatcher watch, IHostApplicationLifetime lifetime, ILogger<WebhookNotifier> log)
     {
-        (_files, _watch, _log, _stopping) = (new SmallFiles(options.DataDirectory, options.Database), watch, log, lifetime.ApplicationStopping);
+        _files = new SmallFiles(options.DataDirectory, options.Database);
+        _watch = watch;
+        _log = log;
+        _stopping = lifetime.ApplicationStopping;
         lock (_gate)
         {
             foreach (var hook in Load(_files, log))
@@ -174,15 +177,28 @@ internal sealed partial class WebhookNotifier : IDisposable
     private static IEnumerable<JsonNode> CreateNotifications(Webhook hook, TaskView? before, TaskView view)
     {
         var task = new JsonObject { ["task"] = A2aTaskMapper.ToJson(view) };
-        return before is null ? [hook.IsOlder ? A2aV03Adapter.ConvertResponse(task)! : task]
-            : !hook.IsOlder ? A2aTaskMapper.GetUpdates(before, view)
-            : A2aTaskMapper.GetUpdates(before, view).Any() ? [A2aV03Adapter.ConvertResponse(task)!]
-            : [];
+        if (before is null)
+        {
+            return [hook.IsOlder ? A2aV03Adapter.ConvertResponse(task)! : task];
+        }
+
+        if (!hook.IsOlder)
+        {
+            return A2aTaskMapper.GetUpdates(before, view);
+        }
+
+        if (A2aTaskMapper.GetUpdates(before, view).Any())
+        {
+            return [A2aV03Adapter.ConvertResponse(task)!];
+        }
+
+        return [];
     }
 
     private async Task PostAsync(Webhook hook, string notification, CancellationToken stopping)
     {
-        for (var (attempt, backoff) = (1, InitialBackoff); ; attempt++, backoff *= 4)
+        var backoff = InitialBackoff;
+        for (var attempt = 1; ; attempt++, backoff *= 4)
         {
             string reason;
             try

@@ -230,7 +230,8 @@ internal static partial class AgentProtocolEndpoint
 
     private static Task<JsonNode?> StreamThreadEventsAsync(ProtocolCall call)
     {
-        var (thread, filter) = (call.Get<ProtocolThreads>().GetRequired(call.ThreadId!), EventFilter.Parse(call.Body));
+        var thread = call.Get<ProtocolThreads>().GetRequired(call.ThreadId!);
+        var filter = EventFilter.Parse(call.Body);
         return StreamUntilClosedAsync(
             call,
             ended => call.Get<ThreadFeed>().StreamEventsAsync(thread.Id, filter, ended),

@@ -60,7 +60,8 @@ internal static class JsonFilter
     // Values of different types have no order. Strings are compared by code unit, which orders ISO 8601 timestamps correctly.
     private static int? Compare(JsonNode? value, JsonNode? operand)
     {
-        var (left, right) = (JsonSerializer.SerializeToElement(value), JsonSerializer.SerializeToElement(operand));
+        var left = JsonSerializer.SerializeToElement(value);
+        var right = JsonSerializer.SerializeToElement(operand);
         return (left.ValueKind, right.ValueKind) switch
         {
             (JsonValueKind.String, JsonValueKind.String) => string.CompareOrdinal(left.GetString(), right.GetString()),

@@ -50,7 +50,8 @@ internal sealed class ProtocolAgents(PeerActors actors, IPeerDirectory directory
     /// <summary>Searches agents by name and metadata. If several peers accept the same task type, they appear in the results as a single agent.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        var (name, (offset, limit)) = (body.FindString("name"), ProtocolThreads.ReadPage(body));
+        var name = body.FindString("name");
+        var (offset, limit) = ProtocolThreads.ReadPage(body);
         var id = body.FindString("graph_id");
         var found = await (id is null ? FindAsync(name, [WorkerTags.Agent], cancellationToken) : FindByIdAsync(id, cancellationToken));
         var all = found

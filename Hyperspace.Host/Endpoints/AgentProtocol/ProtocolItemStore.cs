@@ -28,7 +28,8 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     /// <summary>Creates an item or replaces its value and its time to live.</summary>
     public async Task<JsonNode?> PutAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        var (space, key) = (ParseNamespace(body.FindMember("namespace")), RequireKey(body.FindString("key")));
+        var space = ParseNamespace(body.FindMember("namespace"));
+        var key = RequireKey(body.FindString("key"));
         if (body.FindMember("value") is not { ValueKind: JsonValueKind.Object } value || space.Count > MaxDepth)
         {
             throw AgentProtocolException.Invalid($"Invalid item: 'value' must be an object, and 'namespace' can have at most {MaxDepth} segments.");
@@ -60,7 +61,8 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     /// <summary>Returns the items under a namespace prefix, ordered by relevance if the request has a query, otherwise newest first.</summary>
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        var (tag, (offset, limit)) = (GetTag(ParseNamespace(body.FindMember("namespace_prefix"))), ProtocolThreads.ReadPage(body));
+        var tag = GetTag(ParseNamespace(body.FindMember("namespace_prefix")));
+        var (offset, limit) = ProtocolThreads.ReadPage(body);
         var filter = body.FindMember("filter") is { ValueKind: JsonValueKind.Object } wanted ? JsonObject.Create(wanted) : null;
         var query = body.FindString("query") is { Length: > 0 } text ? new MemoryCommands.Recall(text, Tags: [tag], Limit: MaxQueryResults) : null;
         var notes = query is null ? await ScanAsync(tag, cancellationToken) : (await AskAsync<MemoriesFound>(query, cancellationToken)).Notes;
@@ -72,9 +74,11 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     /// <summary>Lists the namespaces that contain items. In a prefix or suffix, "*" matches any segment.</summary>
     public async Task<JsonArray> ListNamespacesAsync(JsonElement body, CancellationToken cancellationToken)
     {
-        var (prefix, suffix) = (ParseNamespace(body.FindMember("prefix")), ParseNamespace(body.FindMember("suffix")));
+        var prefix = ParseNamespace(body.FindMember("prefix"));
+        var suffix = ParseNamespace(body.FindMember("suffix"));
         var depth = A2aTaskService.ReadInteger(body, "max_depth") ?? MaxDepth;
-        var (offset, limit) = (A2aTaskService.ReadInteger(body, "offset") ?? 0, A2aTaskService.ReadInteger(body, "limit") ?? 100);
+        var offset = A2aTaskService.ReadInteger(body, "offset") ?? 0;
+        var limit = A2aTaskService.ReadInteger(body, "limit") ?? 100;
         var notes = await ScanAsync(GetTag(prefix.TakeWhile(name => name != "*")), cancellationToken);
         var all = ParseItems(notes.Count < ThreadLimits.MaxScannedNotes ? notes : throw CreateScanError(notes.Count))
             .Select(item => item["namespace"]!.AsArray().Select(name => name!.ToString()).ToList())
@@ -123,7 +127,8 @@ internal sealed class ProtocolItemStore(PeerActors actors, TimeProvider time)
     // Continues if the client disconnects, because the old note must not outlive the new one.
     private async Task<JsonNode?> ReplaceAsync(IReadOnlyList<string> space, string key, JsonElement value, TimeSpan? ttl)
     {
-        var (session, now) = (GetSessionId(space, key), time.GetUtcNow());
+        var session = GetSessionId(space, key);
+        var now = time.GetUtcNow();
         var old = await ListAsync(new(session), CancellationToken.None);
         var item = new JsonObject
         {

@@ -114,8 +114,18 @@ internal static class ProtocolRunMapper
 
     private static JsonObject? GetOwnContext(TaskView task) => (StrictJson.ParseNode(task.Request.Context ?? "null") as JsonObject)?[ContextName] as JsonObject;
 
-    private static (string Code, string Message) GetError(TaskView task) =>
-        ErrorText.Parse(task.Error ?? "") is { Code.Length: > 0 } error ? (error.Code, ErrorText.WithoutApiAdvice(error.Message))
-        : task.Status == WorkStatus.Canceled ? ("CANCELED", task.Error ?? "The run was canceled.")
-        : (ErrorCodes.ToolFailed, task.Error ?? "The run failed.");
+    private static (string Code, string Message) GetError(TaskView task)
+    {
+        if (ErrorText.Parse(task.Error ?? "") is { Code.Length: > 0 } error)
+        {
+            return (error.Code, ErrorText.WithoutApiAdvice(error.Message));
+        }
+
+        if (task.Status == WorkStatus.Canceled)
+        {
+            return ("CANCELED", task.Error ?? "The run was canceled.");
+        }
+
+        return (ErrorCodes.ToolFailed, task.Error ?? "The run failed.");
+    }
 }

@@ -21,13 +21,20 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     /// <param name="runId">The run id.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="AgentProtocolException">No run has that id.</exception>
-    public async Task<TaskView> GetAsync(string? threadId, string runId, CancellationToken cancellationToken) =>
-        !store.IsHidden(runId)
-        && ProtocolRunMapper.ToTaskId(runId) is { } id
-        && await tasks.GetAsync(id.Value, cancellationToken) is var task
-        && (threadId is null || A2aTaskMapper.GetContextId(task) == threadId)
-            ? task
-            : throw AgentProtocolException.NotFound($"Run '{runId}' not found{(threadId is null ? "" : $" in thread '{threadId}'")}.");
+    public async Task<TaskView> GetAsync(string? threadId, string runId, CancellationToken cancellationToken)
+    {
+        if (
+            !store.IsHidden(runId)
+            && ProtocolRunMapper.ToTaskId(runId) is { } id
+            && await tasks.GetAsync(id.Value, cancellationToken) is var task
+            && (threadId is null || A2aTaskMapper.GetContextId(task) == threadId)
+        )
+        {
+            return task;
+        }
+
+        throw AgentProtocolException.NotFound($"Run '{runId}' not found{(threadId is null ? "" : $" in thread '{threadId}'")}.");
+    }
 
     /// <summary>Waits until a run ends or is interrupted by a question.</summary>
     public Task<TaskView> WaitAsync(TaskView task, CancellationToken cancellationToken) => tasks.WaitAsync(task.Id, cancellationToken);
@@ -58,7 +65,9 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     {
         threadId ??= body.FindString("thread_id");
         var (offset, limit) = ProtocolThreads.ReadPage(body);
-        var (status, agent, metadata) = (body.FindString("status"), body.FindString("agent_id"), ProtocolThreads.ReadMetadata(body));
+        var status = body.FindString("status");
+        var agent = body.FindString("agent_id");
+        var metadata = ProtocolThreads.ReadMetadata(body);
         status = status == "running" ? "pending" : status;
         var prefix = threadId is null ? "" : A2aTaskSubmission.GetTaskIdPrefix(threadId);
         var found = new JsonArray();
@@ -164,7 +173,8 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var (lastProgress, lastInterrupt) = ((string?)null, (string?)null);
+        string? lastProgress = null;
+        string? lastInterrupt = null;
         await foreach (var now in watch.WatchAsync(id, cancellationToken))
         {
             var interrupt = now.Status == WorkStatus.InputRequired ? string.Join('-', RunInterrupt.GetAll(now).Select(i => i.Id)) : null;
@@ -198,16 +208,16 @@ internal sealed class ProtocolRuns(ThreadStore store, ProtocolThreads threads, A
     // The tracing modes show a run as a graph with one node.
     private static IEnumerable<(string Event, JsonNode Data)> CreateTraceEvents(TaskView run, JsonObject values, bool isEnd)
     {
-        var (id, name, none) = (ProtocolRunMapper.ToRunId(run.Id), ProtocolRunMapper.GetAgentId(run), Array.Empty<string>());
-        var (metadata, interrupts) = (
-            new
-            {
-                run_id = id,
-                thread_id = A2aTaskMapper.GetContextId(run),
-                langgraph_node = name,
-            },
-            RunInterrupt.ToJson(run)
-        );
+        var id = ProtocolRunMapper.ToRunId(run.Id);
+        var name = ProtocolRunMapper.GetAgentId(run);
+        var none = Array.Empty<string>();
+        var metadata = new
+        {
+            run_id = id,
+            thread_id = A2aTaskMapper.GetContextId(run),
+            langgraph_node = name,
+        };
+        var interrupts = RunInterrupt.ToJson(run);
         object task = isEnd
             ? new
             {

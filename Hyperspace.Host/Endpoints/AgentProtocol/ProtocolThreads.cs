@@ -28,10 +28,8 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     /// <summary>Merges metadata, messages and values into a thread.</summary>
     public async Task<JsonNode?> PatchAsync(string id, JsonElement body, CancellationToken cancellationToken)
     {
-        var (messages, values) = (
-            ChatMessage.ParseList(body.FindMember("messages") ?? body.FindMember("values")?.FindMember("messages")),
-            AsObject(body.FindMember("values"))
-        );
+        var messages = ChatMessage.ParseList(body.FindMember("messages") ?? body.FindMember("values")?.FindMember("messages"));
+        var values = AsObject(body.FindMember("values"));
         var state = messages is null && values is null ? null : (await GetStateAsync(GetRequired(id), cancellationToken)).Merge(messages ?? [], values);
         var changed = store.Update(id, (thread, now) =>
         {
@@ -71,7 +69,8 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
     public async Task<JsonNode?> SearchAsync(JsonElement body, CancellationToken cancellationToken)
     {
         var (offset, limit) = ReadPage(body);
-        var (status, values) = (body.FindString("status"), AsObject(body.FindMember("values")));
+        var status = body.FindString("status");
+        var values = AsObject(body.FindMember("values"));
         var ids = body.FindMember("ids") is { ValueKind: JsonValueKind.Array } filter ? filter.EnumerateArray().Select(i => i.ToString()).ToHashSet() : null;
         var entries = await tasks.ListEntriesAsync(cancellationToken);
         var found = new JsonArray();
@@ -185,11 +184,7 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
             ["state_updated_at"] = updated.UtcDateTime,
             ["metadata"] = thread.Metadata.DeepClone(),
             ["config"] = new JsonObject(),
-            ["status"] =
-                runs.Any(run => !ProtocolRunMapper.HasStopped(run)) ? "busy"
-                : runs.Any(run => run.Status == WorkStatus.InputRequired) ? "interrupted"
-                : last?.Status == WorkStatus.Failed ? "error"
-                : "idle",
+            ["status"] = GetStatus(runs),
             ["values"] = state.ToJson(),
             ["messages"] = ChatMessage.ToJson(state.Messages),
             ["interrupts"] = new JsonObject(
@@ -197,6 +192,21 @@ internal sealed class ProtocolThreads(ThreadStore store, A2aTaskService tasks)
                     .Select(run => KeyValuePair.Create(ProtocolRunMapper.ToRunId(run.Id), (JsonNode?)RunInterrupt.ToJson(run)))
             ),
         };
+    }
+
+    private static string GetStatus(IReadOnlyList<TaskView> runs)
+    {
+        if (runs.Any(run => !ProtocolRunMapper.HasStopped(run)))
+        {
+            return "busy";
+        }
+
+        if (runs.Any(run => run.Status == WorkStatus.InputRequired))
+        {
+            return "interrupted";
+        }
+
+        return runs is [.., { Status: WorkStatus.Failed }] ? "error" : "idle";
     }
 
     private static JsonObject CreateCheckpoint(StoredThread thread, (string Id, TaskView? Run, ThreadState State) state, int step, string? parent)

@@ -32,10 +32,20 @@ internal sealed record RunInterrupt(string Id, TaskQuestion Question)
     /// whole value.
     /// </summary>
     /// <exception cref="AgentProtocolException">The value names another interrupt.</exception>
-    public JsonNode? ReadAnswer(JsonNode resume) =>
-        resume is not JsonObject { Count: > 0 } byId || !byId.All(a => a.Key.Length == IdLength && a.Key.All(char.IsAsciiHexDigit)) ? resume
-        : byId.Select(a => a.Key).FirstOrDefault(id => id != Id) is { } other ? throw CreateNotFoundError(other)
-        : byId[Id];
+    public JsonNode? ReadAnswer(JsonNode resume)
+    {
+        if (resume is not JsonObject { Count: > 0 } byId || !byId.All(a => a.Key.Length == IdLength && a.Key.All(char.IsAsciiHexDigit)))
+        {
+            return resume;
+        }
+
+        if (byId.Select(a => a.Key).FirstOrDefault(id => id != Id) is { } other)
+        {
+            throw CreateNotFoundError(other);
+        }
+
+        return byId[Id];
+    }
 
     /// <summary>Returns the interrupt's value: the question's text, or an object if the question has data or requests an approval.</summary>
     public JsonNode GetValue() =>

@@ -68,7 +68,9 @@ internal static class RunReply
         using var document = StrictJson.Parse(mcpBlock);
         var block = document.RootElement;
         var file = block.FindMember("resource") ?? block;
-        var (type, mimeType, uri) = (block.FindString("type"), file.FindString("mimeType"), file.FindString("uri"));
+        var type = block.FindString("type");
+        var mimeType = file.FindString("mimeType");
+        var uri = file.FindString("uri");
         if (type == "text" && block.FindString("text") is { } text)
         {
             return CreateTextBlock(text);
@@ -77,15 +79,19 @@ internal static class RunReply
         var json = new JsonObject { ["type"] = mimeType?.Split('/')[0] is { } kind && kind is "image" or "audio" ? kind : "file" };
         if (type is "image" or "audio" or "resource" && (file.FindString("blob") ?? file.FindString("data")) is { } data)
         {
-            (json["source_type"], json["data"], mimeType) = ("base64", data, mimeType ?? "application/octet-stream");
+            json["source_type"] = "base64";
+            json["data"] = data;
+            mimeType ??= "application/octet-stream";
         }
         else if (type == "resource" && file.FindString("text") is { } contents)
         {
-            (json["type"], json["text"]) = ("text-plain", contents);
+            json["type"] = "text-plain";
+            json["text"] = contents;
         }
         else if (type == "resource_link" && uri is not null)
         {
-            (json["source_type"], json["url"]) = ("url", uri);
+            json["source_type"] = "url";
+            json["url"] = uri;
         }
         else
         {
@@ -97,6 +103,12 @@ internal static class RunReply
             json["mime_type"] = mimeType;
         }
 
+        json["metadata"] = CreateFileMetadata(block, type, uri);
+        return json;
+    }
+
+    private static JsonObject CreateFileMetadata(JsonElement block, string? type, string? uri)
+    {
         (string Name, string? Value)[] details =
         [
             ("filename", block.FindString("name") ?? GetFileName(uri)),
@@ -104,8 +116,7 @@ internal static class RunReply
             ("title", block.FindString("title")),
             ("description", block.FindString("description")),
         ];
-        json["metadata"] = new JsonObject(details.Where(d => d.Value is not null).Select(d => KeyValuePair.Create(d.Name, (JsonNode?)d.Value)));
-        return json;
+        return new JsonObject(details.Where(d => d.Value is not null).Select(d => KeyValuePair.Create(d.Name, (JsonNode?)d.Value)));
     }
 
     // A URI with the scheme "ni" holds a hash instead of a name.

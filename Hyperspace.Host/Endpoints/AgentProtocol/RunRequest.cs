@@ -42,14 +42,32 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
     /// <exception cref="AgentProtocolException">The request is invalid.</exception>
     public static RunRequest Parse(JsonElement body)
     {
-        var (input, command) = (body.FindMember("input"), body.FindMember("command") is { ValueKind: JsonValueKind.Object } given ? given : (JsonElement?)null);
+        var input = body.FindMember("input");
+        var command = body.FindMember("command") is { ValueKind: JsonValueKind.Object } given ? given : (JsonElement?)null;
         if (command is null && input?.FindString("lg_name") == "Command")
         {
             // RemoteGraph.streamEvents sends a command as the input.
             ProtocolFields.Command.Validate(input.Value, "input");
-            (input, command) = (null, input);
+            command = input;
+            input = null;
         }
 
+        var (messages, data) = ReadInput(body, input);
+        var resume = JsonSerializer.SerializeToNode(command?.FindMember("resume"));
+        var hasInput = messages.Any(m => m.Text.Length > 0) || data is not null;
+        var error = (command, resume, hasInput) switch
+        {
+            (null, _, false) => "The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.",
+            (not null, null, _) => "'command.resume' is required. Set it to the answer to the thread's interrupt.",
+            (not null, _, true) => "A run cannot have both 'command' and 'input'. Put the answer in 'command.resume'.",
+            _ => null,
+        };
+        var agent = (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } id ? id : DefaultAgentId;
+        return error is null ? new RunRequest(agent, messages, data, ReadMetadata(body), resume) : throw AgentProtocolException.Invalid(error);
+    }
+
+    private static (IReadOnlyList<ChatMessage> Messages, JsonNode? Data) ReadInput(JsonElement body, JsonElement? input)
+    {
         IReadOnlyList<ChatMessage> messages =
         [
             .. ChatMessage.ParseList(body.FindMember("messages")) ?? [],
@@ -67,17 +85,7 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             data = data is JsonObject { Count: 0 } ? null : data;
         }
 
-        var resume = JsonSerializer.SerializeToNode(command?.FindMember("resume"));
-        var hasInput = messages.Any(m => m.Text.Length > 0) || data is not null;
-        var error = (command, resume, hasInput) switch
-        {
-            (null, _, false) => "The run has no input. Describe the task, for example {\"input\":{\"messages\":[{\"role\":\"user\",\"content\":\"…\"}]}}.",
-            (not null, null, _) => "'command.resume' is required. Set it to the answer to the thread's interrupt.",
-            (not null, _, true) => "A run cannot have both 'command' and 'input'. Put the answer in 'command.resume'.",
-            _ => null,
-        };
-        var agent = (body.FindString("agent_id") ?? body.FindString("assistant_id")) is { Length: > 0 } id ? id : DefaultAgentId;
-        return error is null ? new RunRequest(agent, messages, data, ReadMetadata(body), resume) : throw AgentProtocolException.Invalid(error);
+        return (messages, data);
     }
 
     /// <summary>Parses the requested stream modes. Defaults to "values".</summary>
@@ -90,10 +98,17 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
             { ValueKind: JsonValueKind.Array } => [.. given.EnumerateItems().Select(m => m.ToString()).Distinct()],
             { } one => [one.ToString()],
         };
-        return Array.Find(modes, m => !SupportedStreamModes.Contains(m)) is { } unknown
-                ? throw AgentProtocolException.Invalid($"Unknown stream_mode '{unknown}'. Supported modes: {string.Join(", ", SupportedStreamModes)}.")
-            : modes.Length == 0 ? [SupportedStreamModes[0]]
-            : modes;
+        if (Array.Find(modes, m => !SupportedStreamModes.Contains(m)) is { } unknown)
+        {
+            throw AgentProtocolException.Invalid($"Unknown stream_mode '{unknown}'. Supported modes: {string.Join(", ", SupportedStreamModes)}.");
+        }
+
+        if (modes.Length == 0)
+        {
+            return [SupportedStreamModes[0]];
+        }
+
+        return modes;
     }
 
     /// <summary>Returns the input messages that are new to a thread or whose text has changed.</summary>
@@ -195,7 +210,8 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
 
     private static JsonObject ToWorkerJson(ChatMessage message, bool includesBlocks)
     {
-        var (json, all) = (new JsonObject { ["role"] = message.Role, ["content"] = message.Text }, message.ToJson());
+        var json = new JsonObject { ["role"] = message.Role, ["content"] = message.Text };
+        var all = message.ToJson();
         if (includesBlocks && message.GetBlocks() is { } blocks)
         {
             json["content"] = blocks.DeepClone();
@@ -212,10 +228,12 @@ internal sealed record RunRequest(string AgentId, IReadOnlyList<ChatMessage> Mes
     // New messages are sent whole. Earlier messages are sent newest first while they fit, and without their files if only the text fits.
     private string WithHistory(IEnumerable<ChatMessage> conversation, IReadOnlyList<ChatMessage> added)
     {
-        var (all, remaining) = (new JsonArray(), MaxHistoryCharacters);
+        var all = new JsonArray();
+        var remaining = MaxHistoryCharacters;
         foreach (var message in conversation.Reverse())
         {
-            var (isNew, size) = (added.Contains(message), message.Text.Length + (message.Fields?.Length ?? 0));
+            var isNew = added.Contains(message);
+            var size = message.Text.Length + (message.Fields?.Length ?? 0);
             var isWhole = isNew || size <= remaining;
             remaining -= isWhole ? size : message.Text.Length;
             if (isNew || remaining >= 0)

@@ -93,7 +93,8 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         {
             // Chat interfaces list an agent's threads by these labels.
             var metadata = (JsonObject)changed.Metadata.DeepClone();
-            (metadata["graph_id"], metadata["assistant_id"]) = (run.AgentId, run.AgentId);
+            metadata["graph_id"] = run.AgentId;
+            metadata["assistant_id"] = run.AgentId;
             return changed with { Metadata = metadata };
         });
         return await tasks.RunAsync(submission, CancellationToken.None);
@@ -101,7 +102,8 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
 
     private async Task<TaskView> AnswerAsync(string threadId, TaskView task, RunRequest run, ThreadState state)
     {
-        var (runId, agentId) = (ProtocolRunMapper.ToRunId(task.Id), ProtocolRunMapper.GetAgentId(task));
+        var runId = ProtocolRunMapper.ToRunId(task.Id);
+        var agentId = ProtocolRunMapper.GetAgentId(task);
         if (run.AgentId != RunRequest.DefaultAgentId && run.AgentId != agentId)
         {
             throw AgentProtocolException.Conflict(
@@ -125,9 +127,8 @@ internal sealed class RunStarter(ThreadStore store, ProtocolThreads threads, A2a
         var answer = interrupt.ReadAnswer(resume);
         var json = answer?.ToJsonString(JsonText.Plain) ?? "null";
         var labels = run.Metadata.Count == 0 ? null : new JsonObject { ["metadata"] = run.Metadata.DeepClone() }.ToJsonString(JsonText.Plain);
-        var messages = run.GetNewMessages(state) is { Count: > 0 } typed
-            ? typed
-            : [new ChatMessage($"{interrupt.Id}-answer", "user", answer is JsonValue ? answer.ToString() : json, labels)];
+        var answerText = answer is JsonValue ? answer.ToString() : json;
+        var messages = run.GetNewMessages(state) is { Count: > 0 } typed ? typed : [new ChatMessage($"{interrupt.Id}-answer", "user", answerText, labels)];
 
         // Store the answer first, so that it precedes the reply in every view of the thread.
         var stored = new ThreadAnswer(task.Id.Value, [new(interrupt.Id, "assistant", interrupt.Question.Text), .. messages]);

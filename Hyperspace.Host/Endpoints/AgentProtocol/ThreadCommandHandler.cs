@@ -14,7 +14,9 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
     /// <summary>Executes a command. A rejected command returns the protocol's error response instead of throwing.</summary>
     public async Task<JsonNode?> ExecuteAsync(string threadId, JsonElement command, CancellationToken cancellationToken)
     {
-        var (id, method, parameters) = (command.FindMember("id"), command.FindString("method"), command.FindMember("params") ?? default);
+        var id = command.FindMember("id");
+        var method = command.FindString("method");
+        var parameters = command.FindMember("params") ?? default;
         try
         {
             var result = method switch
@@ -26,13 +28,16 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
                 "agent.getTree" => await GetTreeAsync(threadId, parameters, cancellationToken),
                 _ => null,
             };
-            return result is not null
-                ? CreateResponse("success", new() { ["result"] = result })
-                : CreateError(
-                    GetUnsupportedReason(method) is { } reason
-                        ? ("not_supported", reason)
-                        : ("unknown_command", $"Unknown command '{method}'. Use run.start to start a run.")
-                );
+            if (result is not null)
+            {
+                return CreateResponse("success", new() { ["result"] = result });
+            }
+
+            return CreateError(
+                GetUnsupportedReason(method) is { } reason
+                    ? ("not_supported", reason)
+                    : ("unknown_command", $"Unknown command '{method}'. Use run.start to start a run.")
+            );
         }
         catch (Exception e) when (AgentProtocolException.From(e) is { } refused)
         {
@@ -90,7 +95,8 @@ internal sealed class ThreadCommandHandler(ProtocolThreads threads, ProtocolRuns
     {
         ProtocolFields.RespondCommand.Validate(parameters, "params");
         var open = await threads.GetLastRunAsync(threadId, cancellationToken) is { } last ? RunInterrupt.GetAll(last) : [];
-        var (responses, answers) = (parameters.FindMember("responses").EnumerateItems().ToList(), new JsonObject());
+        var responses = parameters.FindMember("responses").EnumerateItems().ToList();
+        var answers = new JsonObject();
         responses.ForEach(response => ProtocolFields.Response.Validate(response, "params.responses"));
         foreach (var response in responses.DefaultIfEmpty(parameters))
         {

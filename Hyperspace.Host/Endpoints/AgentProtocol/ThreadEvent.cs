@@ -69,13 +69,16 @@ internal sealed record EventFilter(IReadOnlyList<string> Channels, bool Includes
     {
         var channels = body.FindMember("channels").EnumerateItems().Select(c => c.ToString()).ToList();
         var namespaces = body.FindMember("namespaces").EnumerateItems().ToList();
-        return channels.Count == 0 || channels.Any(c => !KnownChannels.Contains(c) && !c.StartsWith("custom:", StringComparison.Ordinal))
-            ? throw AgentProtocolException.Invalid($"'channels' must list one or more of these channels: {string.Join(", ", KnownChannels)}.")
-            : new EventFilter(
-                channels,
-                namespaces.Count == 0 || namespaces.Any(n => n is { ValueKind: JsonValueKind.Array } && n.GetArrayLength() == 0),
-                body.FindMember("since") is { ValueKind: JsonValueKind.Number } since && since.TryGetInt64(out var seq) ? seq : null
-            );
+        if (channels.Count == 0 || channels.Any(c => !KnownChannels.Contains(c) && !c.StartsWith("custom:", StringComparison.Ordinal)))
+        {
+            throw AgentProtocolException.Invalid($"'channels' must list one or more of these channels: {string.Join(", ", KnownChannels)}.");
+        }
+
+        return new EventFilter(
+            channels,
+            namespaces.Count == 0 || namespaces.Any(n => n is { ValueKind: JsonValueKind.Array } && n.GetArrayLength() == 0),
+            body.FindMember("since") is { ValueKind: JsonValueKind.Number } since && since.TryGetInt64(out var seq) ? seq : null
+        );
     }
 
     /// <summary>Returns whether an event passes the filter.</summary>

@@ -57,7 +57,8 @@ internal sealed record ThreadState(ImmutableList<ChatMessage> Messages, Immutabl
     /// <summary>Merges messages and values into the state, replacing messages with the same id and values with the same name.</summary>
     public ThreadState Merge(IEnumerable<ChatMessage> messages, JsonObject? values)
     {
-        var (all, data) = (Messages, Values);
+        var all = Messages;
+        var data = Values;
         foreach (var message in messages)
         {
             var known = all.FindIndex(m => m.Id == message.Id);

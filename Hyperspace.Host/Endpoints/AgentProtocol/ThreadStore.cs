@@ -57,7 +57,9 @@ internal sealed partial class ThreadStore
     /// <summary>Loads the stored threads.</summary>
     public ThreadStore(PeerOptions options, IPeerDirectory directory, TimeProvider time, ILogger<ThreadStore> log)
     {
-        (_directory, _time, _log) = (directory, time, log);
+        _directory = directory;
+        _time = time;
+        _log = log;
         _files = new SmallFiles(options.DataDirectory, options.Database);
         _threads = _files
             .List(FolderName)

@@ -84,7 +84,8 @@ internal static class DashboardEndpoint
     {
         context.Response.Headers.XContentTypeOptions = "nosniff";
         context.Response.Headers["Cross-Origin-Resource-Policy"] = "same-origin";
-        (context.Response.ContentType, context.Response.ContentLength) = (file.ContentType, file.Bytes.Length);
+        context.Response.ContentType = file.ContentType;
+        context.Response.ContentLength = file.Bytes.Length;
         if (!HttpMethods.IsHead(context.Request.Method))
         {
             await context.Response.Body.WriteAsync(file.Bytes, context.RequestAborted);

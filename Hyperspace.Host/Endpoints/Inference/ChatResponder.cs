@@ -32,7 +32,9 @@ internal sealed class ChatResponder(HttpContext context, ChatEncoder encoder, Ti
     public static async Task SendJsonAsync(HttpContext context, int status, JsonObject body)
     {
         var bytes = Encoding.UTF8.GetBytes(body.ToJsonString(JsonText.Plain));
-        (context.Response.StatusCode, context.Response.ContentType, context.Response.ContentLength) = (status, "application/json", bytes.Length);
+        context.Response.StatusCode = status;
+        context.Response.ContentType = "application/json";
+        context.Response.ContentLength = bytes.Length;
         await context.Response.BodyWriter.WriteAsync(bytes);
     }
 

@@ -72,7 +72,8 @@ internal sealed class ModelApiEndpoint(
 
     private async Task RouteAsync(HttpContext context, CancellationToken cancellationToken)
     {
-        var (method, path) = (context.Request.Method, context.Request.Path.Value!.TrimEnd('/'));
+        var method = context.Request.Method;
+        var path = context.Request.Path.Value!.TrimEnd('/');
         if (method == HttpMethods.Get && $"{path}/".StartsWith(ModelPath, StringComparison.Ordinal))
         {
             await SendAsync(context, Describe(await inference.ListAsync(directory.GetRequestScope(), cancellationToken), path));
@@ -89,7 +90,8 @@ internal sealed class ModelApiEndpoint(
         }
 
         using var document = ModelRequestBody.Parse(await ModelRequestBody.ReadAsync(context, ChatRequest.MaxBytes, cancellationToken));
-        var (body, options) = (document.RootElement, GetOptions(context));
+        var body = document.RootElement;
+        var options = GetOptions(context);
         await (
             path switch
             {
@@ -137,7 +139,8 @@ internal sealed class ModelApiEndpoint(
                 break;
         }
 
-        var (responder, events) = (new ChatResponder(context, encoder, time, outside.Watch()), inference.ChatAsync(request, options, cancellationToken));
+        var responder = new ChatResponder(context, encoder, time, outside.Watch());
+        var events = inference.ChatAsync(request, options, cancellationToken);
         return body.IsTrue("stream") ? responder.StreamAsync(events, cancellationToken) : responder.SendWholeAsync(events, cancellationToken);
     }
 

@@ -88,7 +88,8 @@ internal sealed class ResponsesEncoder(ResponsesRequest request, string id, Date
 
     protected override void WriteBlockEnd(AnswerBlock block, ChatEvent.Finished? end, EventStreamWriter stream)
     {
-        var (item, content) = (CreateItem(block, GetStatus(block, end)), block.Content.ToString());
+        var item = CreateItem(block, GetStatus(block, end));
+        var content = block.Content.ToString();
         if (block.Kind != AnswerBlockKind.ToolCall)
         {
             var isText = block.Kind == AnswerBlockKind.Text;
@@ -119,7 +120,9 @@ internal sealed class ResponsesEncoder(ResponsesRequest request, string id, Date
     {
         // The API reference puts the code and the message at the top level, the npm clients read the nested error, and Codex reads only response.failed.
         var body = CreateError(error);
-        (body["code"], body["message"], body["param"]) = (error.Code, error.Message, null);
+        body["code"] = error.Code;
+        body["message"] = error.Message;
+        body["param"] = null;
         Write(stream, "error", body);
         var response = CreateSnapshot("failed", []);
         response["error"] = new JsonObject { ["code"] = error.Code, ["message"] = error.Message };
@@ -151,7 +154,8 @@ internal sealed class ResponsesEncoder(ResponsesRequest request, string id, Date
 
     private JsonObject CreateItem(AnswerBlock block, string status)
     {
-        var (tool, content) = (FindTool(block), status == InProgress ? "" : block.Content.ToString());
+        var tool = FindTool(block);
+        var content = status == InProgress ? "" : block.Content.ToString();
         var (type, prefix) = block.Kind switch
         {
             AnswerBlockKind.Text => ("message", "msg"),
@@ -166,16 +170,22 @@ internal sealed class ResponsesEncoder(ResponsesRequest request, string id, Date
         };
         if (block.Call is not { } call)
         {
-            item[block.Kind == AnswerBlockKind.Text ? "content" : "summary"] = status == InProgress ? [] : new JsonArray(CreatePart(block, content));
+            var parts = status == InProgress ? [] : new JsonArray(CreatePart(block, content));
             if (block.Kind == AnswerBlockKind.Text)
             {
+                item["content"] = parts;
                 item["role"] = "assistant";
+            }
+            else
+            {
+                item["summary"] = parts;
             }
 
             return item;
         }
 
-        (item["call_id"], item["name"]) = (call.Id, tool?.Name ?? call.Name);
+        item["call_id"] = call.Id;
+        item["name"] = tool?.Name ?? call.Name;
         if (tool?.Namespace is not null)
         {
             item["namespace"] = tool.Namespace;

@@ -85,7 +85,8 @@ internal static class ResponsesTranslator
 
     private static List<JsonElement> ResolveItems(JsonElement body, Func<string, IReadOnlyList<JsonElement>?> findStored)
     {
-        var (items, resolvedBytes) = (new List<JsonElement>(), 0L);
+        var items = new List<JsonElement>();
+        var resolvedBytes = 0L;
         if (body.FindString("previous_response_id") is { } previous)
         {
             Resolve(previous, "previous_response_not_found");

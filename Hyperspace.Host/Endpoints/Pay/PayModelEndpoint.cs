@@ -48,7 +48,8 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
             return ChatResponder.SendJsonAsync(context, error.Status, error.ToOpenAiJson());
         }
 
-        (context.Response.StatusCode, context.Response.ContentType) = (error.Status, EventStream);
+        context.Response.StatusCode = error.Status;
+        context.Response.ContentType = EventStream;
         return context.Response.WriteAsync($"data: {error.ToOpenAiJson().ToJsonString(JsonText.Plain)}\n\n");
     }
 
@@ -70,7 +71,8 @@ internal sealed class PayModelEndpoint(ModelSales sales, TimeProvider time, Canc
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
         var body = await ModelRequestBody.ReadAsync(context, PayLimits.MaxRequestBytes, context.RequestAborted);
         using var document = body.IsEmpty ? null : ModelRequestBody.Parse(body);
-        var (json, headers) = (document?.RootElement, context.Request.Headers);
+        var json = document?.RootElement;
+        var headers = context.Request.Headers;
         var isStream = json?.IsTrue("stream") == true;
         var chat = json is { } root ? ChatRequestBuilder.Validate(JsonObject.Create(root)!) : null;
         var includeUsage = json is { } options && ChatCompletionsEncoder.IncludesUsage(options);

@@ -30,7 +30,11 @@ internal sealed class PayServer : IAsyncDisposable
     private readonly WebApplication _app;
     private readonly PayRateLimiter _limiter;
 
-    private PayServer(WebApplication app, PayRateLimiter limiter) => (_app, _limiter) = (app, limiter);
+    private PayServer(WebApplication app, PayRateLimiter limiter)
+    {
+        _app = app;
+        _limiter = limiter;
+    }
 
     /// <summary>The URL that the server listens on.</summary>
     public Uri Url => new(_app.Urls.First());

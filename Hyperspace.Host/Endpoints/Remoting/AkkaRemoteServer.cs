@@ -172,7 +172,8 @@ internal sealed partial class AkkaRemoteServer(PeerOptions options, IServiceProv
             throw CreateListenError(endpoint, e);
         }
 
-        var (api, health) = (services.GetRequiredService<JsonRpcDispatcher>(), services.GetRequiredService<PeerHealth>());
+        var api = services.GetRequiredService<JsonRpcDispatcher>();
+        var health = services.GetRequiredService<PeerHealth>();
         var peer = _system.ActorOf(ActorProps.Create(() => new RemoteApiActor(api, health, _logger)), RemoteApiActor.Name);
         var addresses = _system.ActorOf(ActorProps.Create(() => new RemoteAddressActor(peer, _logger)));
         _system.EventStream.Subscribe(addresses, typeof(AssociatedEvent));

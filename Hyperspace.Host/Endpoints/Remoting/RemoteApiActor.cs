@@ -32,7 +32,8 @@ internal sealed partial class RemoteApiActor : HandlerActor
 
     public RemoteApiActor(JsonRpcDispatcher api, PeerHealth health, ILogger logger)
     {
-        (_health, _logger) = (health, logger);
+        _health = health;
+        _logger = logger;
         var methods = api.Methods.ToDictionary(method => method.Name);
         _methods = RemoteMessages.All.ToDictionary(message => message.Request, message => (methods[message.Method], message.Answer));
         Receive<IMessage>(Serve);

@@ -42,9 +42,17 @@ internal static class RemoteMessages
     public static string GetName(FieldDescriptor field)
     {
         var name = field.JsonName;
-        return name.EndsWith(JsonSuffix, StringComparison.Ordinal) ? name[..^JsonSuffix.Length]
-            : name.EndsWith(MicroSuffix, StringComparison.Ordinal) ? name[..^MicroSuffix.Length]
-            : name;
+        if (name.EndsWith(JsonSuffix, StringComparison.Ordinal))
+        {
+            return name[..^JsonSuffix.Length];
+        }
+
+        if (name.EndsWith(MicroSuffix, StringComparison.Ordinal))
+        {
+            return name[..^MicroSuffix.Length];
+        }
+
+        return name;
     }
 
     /// <summary>Converts a protobuf request to the API's JSON parameters.</summary>
