@@ -76,4 +76,12 @@ internal static class StepRetryPolicy
 
     /// <summary>Returns the delay before the next retry: twice the current delay, up to <see cref="MaxBackoff"/>.</summary>
     public static TimeSpan GetNextBackoff(TimeSpan backoff) => backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+
+    /// <summary>Returns the error of an attempt that exceeded its timeout.</summary>
+    public static Refusal CreateStepTimeout(StepState step, TimeSpan elapsed) =>
+        new(
+            ErrorCodes.Timeout,
+            $"The worker {step.Worker} did not finish within {(step.Step.Timeout ?? elapsed).TotalMilliseconds:0} ms. "
+                + "To wait longer, increase the timeoutMs of the step or the task."
+        );
 }

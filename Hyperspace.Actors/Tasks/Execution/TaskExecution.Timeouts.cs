@@ -91,18 +91,11 @@ internal sealed partial record TaskExecution
             return EndStep(step, result, now);
         }
 
-        var error = IsOverdue ? CreateTimeout(now).Error : CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
+        var error = IsOverdue ? CreateTimeout(now).Error : StepRetryPolicy.CreateStepTimeout(step, now - ActiveSteps[stepId].StartedAt);
         var failed = new StepResult(StepOutcome.Failed, null, error, result.Cost) { IsUndeliverable = result.End is null || result.IsUndeliverable };
         var isUnsent = reply.Refusal is { Code: ErrorCodes.NotFound };
         return (isUnsent ? this : Emit(new TaskEffects.ReportUnresponsive(step.Worker!.Value))).EndStep(step, failed, now);
     }
-
-    private static Refusal CreateStepTimeout(StepState step, TimeSpan elapsed) =>
-        new(
-            ErrorCodes.Timeout,
-            $"The worker {step.Worker} did not finish within {(step.Step.Timeout ?? elapsed).TotalMilliseconds:0} ms. "
-                + "To wait longer, increase the timeoutMs of the step or the task."
-        );
 
     private TaskEvents.Ended CreateTimeout(DateTimeOffset now)
     {
