@@ -2,6 +2,7 @@ using System.CommandLine;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Cli;
 using Hyperspace.Host.Cli.Common;
+using Hyperspace.Host.Cli.Help;
 using Hyperspace.Host.Common;
 
 WalletPassword.TakeFromEnvironment();
@@ -16,6 +17,13 @@ var root = CommandRegistration.CreateRoot().Load(args.FirstOrDefault());
 
 // Disable response files, because user handles and npm package names can start with @.
 var parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+
+// Without a subcommand, the program and each group list their commands.
+if (parsed is { Errors.Count: 1, UnmatchedTokens: [], CommandResult.Command.Action: null } && !args.Contains(CommonOptions.Json.Name))
+{
+    return new ShowHelpAction(showsAll: false).Invoke(parsed);
+}
+
 if (parsed.Errors.Count > 0)
 {
     // The parser lists the allowed values on separate lines. Join them into one line.

@@ -119,8 +119,10 @@ public sealed record SelfImprovingCurriculum(string TaskType = "general", [Range
 /// <param name="TaskType">The task type, a tag such as "code-review". Any text is accepted and normalized.</param>
 /// <param name="Input">The task input to find similar runs for.</param>
 /// <param name="Limit">The maximum number of runs to return.</param>
+/// <param name="TrustedOnly">Whether to omit strangers' runs.</param>
 [Method("selfImproving.query"), Repeatable]
-public sealed record SelfImprovingQuery(string TaskType = "general", JsonElement? Input = null, [Range(1, 100)] int Limit = 10) : IRequest<IReadOnlyList<Run>>;
+public sealed record SelfImprovingQuery(string TaskType = "general", JsonElement? Input = null, [Range(1, 1000)] int Limit = 10, bool TrustedOnly = false)
+    : IRequest<IReadOnlyList<Run>>;
 
 /// <summary>
 /// Returns a run by its trajectory ID. This peer may store only a truncated version of the run. In that case, set "full" to true to fetch the complete run from

@@ -27,6 +27,20 @@ public sealed record NodeDiagnose : IRequest<Diagnosis>;
 [Method("node.disk"), Repeatable]
 public sealed record NodeDisk : IRequest<DiskUse>;
 
+/// <summary>Lists the processes that run this peer. Fails with NOT_FOUND if the peer has no shared database.</summary>
+[Method("node.processes"), Repeatable]
+public sealed record NodeProcesses : IRequest<IReadOnlyList<ClusterProcess>>;
+
+/// <summary>A process of a peer, as of its last heartbeat.</summary>
+/// <param name="State">The process's role: "leader", "member" (shares the work), "follower" (waits for a failover) or "unresponsive".</param>
+/// <param name="Host">The name of the machine.</param>
+/// <param name="Process">The operating system's process ID.</param>
+/// <param name="Listen">The address at which the other processes reach this process, or null if it does not listen.</param>
+/// <param name="Calls">The number of tool calls in flight.</param>
+/// <param name="Served">The number of tool calls that the process has served.</param>
+/// <param name="Since">The time at which the process took its role.</param>
+public sealed record ClusterProcess(string State, string Host, int Process, string? Listen, int Calls, long Served, DateTimeOffset Since);
+
 /// <summary>The disk use of a peer and its retention settings.</summary>
 /// <param name="TotalBytes">The size of all stores.</param>
 /// <param name="Stores">The size of each store, largest first.</param>
@@ -139,6 +153,7 @@ public sealed record ReputationRate(
 /// <param name="Underway">The long-running operations in progress, such as the initial indexing of documents.</param>
 /// <param name="Network">The network mode, reachability and connectivity steps.</param>
 /// <param name="Traffic">The traffic per protocol, and the cap on background traffic.</param>
+/// <param name="Variables">The names of the deployment variables, such as HYPERSPACE_DATABASE, that are set in the peer's environment.</param>
 public sealed record PeerInfo(
     string PeerId,
     string DisplayName,
@@ -157,7 +172,8 @@ public sealed record PeerInfo(
     int ProcessId,
     IReadOnlyList<LongWork> Underway,
     NetworkStatus Network,
-    TrafficStatus Traffic
+    TrafficStatus Traffic,
+    IReadOnlyList<string> Variables
 );
 
 /// <summary>The traffic with other peers since the peer started.</summary>

@@ -74,9 +74,10 @@ public sealed record ToolUnregister([MaxLength(256)] string Name) : IRequest<Too
 [Method("tool.price"), Repeatable]
 public sealed record ToolPrice([MaxLength(256)] string Name, decimal Price, [CurrencyCode] string? Currency = null) : IRequest<ToolOffer>;
 
-/// <summary>Lists the tools that this peer offers.</summary>
+/// <summary>Lists the tools that this peer offers. Unlike tool.discover, this method sends nothing and approves no price.</summary>
+/// <param name="IncludeCircles">Whether to also list the tools of circle members, and this peer's local tools.</param>
 [Method("tool.list"), Repeatable]
-public sealed record ToolList : IRequest<IReadOnlyList<Tool>>;
+public sealed record ToolList(bool IncludeCircles = false) : IRequest<IReadOnlyList<Tool>>;
 
 /// <summary>Lists the free and paid calls that this peer's tools, workers, agents and models served for others, newest first.</summary>
 /// <param name="Tool">Returns only the calls of this tool. A worker is named task.TYPE, and a model is named model:NAME.</param>

@@ -76,6 +76,7 @@ internal static class CommandRegistration
                 "Your peer",
                 new("start", StartCommand.Create, IsCommon: true),
                 new("stop", BackgroundCommands.Stop, IsCommon: true),
+                new("restart", RestartCommand.Create),
                 new("config", ConfigCommand.Create, IsCommon: true),
                 new("uninstall", UninstallCommand.Create),
                 new("logs", BackgroundCommands.Logs),
@@ -85,6 +86,8 @@ internal static class CommandRegistration
                 new("cluster", ClusterCommand.Create),
                 new("akka", AkkaCommand.Create),
                 new("completion", CompletionCommand.Create),
+                new("version", HelpCommands.Version),
+                new("help", HelpCommands.Help),
                 new("api-docs", ApiDocsCommand.Create)
             )
         )

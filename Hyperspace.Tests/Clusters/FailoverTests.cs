@@ -105,7 +105,7 @@ public class FailoverTests(PostgresServer server, ITestOutputHelper output)
         Assert.True(audit["ok"]!.GetValue<bool>(), audit.ToJsonString());
         var status = await Cli.RunAsync(shared, "cluster", "status", "--json", "--data", pair.PayeeData);
         var process = Assert.Single(JsonNode.Parse(status.Output)!.AsArray())!;
-        Assert.Equal(("runs the peer", pair.Payee.ProcessId), (process["state"]!.GetValue<string>(), process["process"]!.GetValue<int>()));
+        Assert.Equal(("leader", pair.Payee.ProcessId), (process["state"]!.GetValue<string>(), process["process"]!.GetValue<int>()));
     }
 
     [ThoroughFact]

@@ -47,7 +47,7 @@ public sealed class LearningCommandTests(PeerProcessFixture peer) : IClassFixtur
         var id = (await JsonAsync("matrix", "register", "agent", "helm-deploy", "Deploys charts to kubernetes.", "--tag", "kubernetes"))[
             "id"
         ]!.GetValue<string>();
-        Assert.Contains(id, await TextAsync("matrix", "search", "deploy a chart", "--type", "agent"), StringComparison.Ordinal);
+        Assert.Contains(id.Split('/', 2)[1], await TextAsync("matrix", "search", "deploy a chart", "--type", "agent"), StringComparison.Ordinal);
         Assert.Equal(1, (await JsonAsync("matrix", "feedback", id, "deploy a chart", "up"))["outcomes"]!.GetValue<int>());
         Assert.Equal(1, (await JsonAsync("matrix", "feedback", $"{Stranger}/helm-deploy", "deploy a chart", "up"))["outcomes"]!.GetValue<int>());
         Assert.Equal(id, (await JsonAsync("matrix", "unregister", "agent", "helm-deploy"))["id"]!.GetValue<string>());

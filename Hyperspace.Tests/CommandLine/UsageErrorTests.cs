@@ -6,7 +6,9 @@ namespace Hyperspace.Tests.CommandLine;
 public class UsageErrorTests
 {
     [Theory]
-    [InlineData("", "")]
+    [InlineData("invite", "Did you mean 'circle invite'?")]
+    [InlineData("lessons|rm|5f1c0a7b", "Did you mean 'delete'?")]
+    [InlineData("help|lesons", "Did you mean 'lessons'?")]
     [InlineData("invoke|x|{", "JSON object")]
     [InlineData("invoke|x|[1]", "JSON object")]
     [InlineData("session|begin|much", "amount")]

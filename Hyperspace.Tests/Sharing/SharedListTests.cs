@@ -66,9 +66,9 @@ public sealed class SharedListTests : RealTimeTest
         Assert.Contains(new PeerName(id, name, IsSelf: false), await client.CallAsync(new NodeNames()));
         var peer = Assert.Single(await client.CallAsync(new NodePeers()), peer => peer.PeerId == id);
         Assert.Equal((name, "member"), (peer.DisplayName, peer.Relation));
-        Assert.Matches(@"displayName +ada\ncircles +team\n", await RunAsync("status"));
-        Assert.Matches($"{name} +│ {id}", await RunAsync("trust", id));
-        Assert.Contains($"sync to peer {name}", await RunAsync("shared", "--all", "--to", name), StringComparison.Ordinal);
+        Assert.Matches(@"^name +ada\npeer ID .+\ncircles +team\n", await RunAsync("status"));
+        Assert.Matches($"{name} +trusted", await RunAsync("trust", id));
+        Assert.Matches($"sync +peer {name}", await RunAsync("shared", "--all", "--to", name));
     }
 
     private static HyperspaceClient Connect(TestPeer member) => new(new HyperspaceClientOptions { DataDirectory = member.DataDirectory });

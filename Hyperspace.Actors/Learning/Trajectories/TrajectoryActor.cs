@@ -18,7 +18,7 @@ namespace Hyperspace.Actors.Learning.Trajectories;
 /// </summary>
 internal sealed partial class TrajectoryActor : HandlerActor, IWithTimers, IWithStash
 {
-    private const int MaxMatches = 100;
+    private const int MaxMatches = 1000;
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(5);
 
     private const int MaxUnrankedRuns = 4_096;

@@ -6,6 +6,7 @@ using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Matrix.Remote;
 using Hyperspace.Actors.Records;
 using Hyperspace.Actors.Sharing;
+using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Libp2p;
 using Microsoft.Extensions.DependencyInjection;
@@ -40,7 +41,8 @@ internal static class ApiMethods
                 actors,
                 services.GetRequiredService<ActorSystem>(),
                 services.GetRequiredService<IPeerDirectory>(),
-                services.GetRequiredService<InterruptedCalls>()
+                services.GetRequiredService<InterruptedCalls>(),
+                services.GetRequiredService<CachedTools>()
             ),
             .. ActivatorUtilities.CreateInstance<ModelMethods>(services).All(),
             .. A2aMethods.All(actors, services.GetRequiredService<IPeerDirectory>()),

@@ -54,7 +54,8 @@ internal sealed class LearningMethods(PeerActors actors, IPubSub gossip, IPeerDi
                 {
                     var query = new TrajectoryCommands.Query(request.TaskType, request.Input.ToText(), request.Limit);
                     await search.PrepareAsync(query.Input, actors.Scope);
-                    return ApiResults.MapAll((await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: ct)).Trajectories, ToApi);
+                    var matches = await actors.AskAsync<ActorKeys.Learning, TrajectoryMatches>(query, cancellationToken: ct);
+                    return (IReadOnlyList<Dto.Run>)[.. matches.Trajectories.Select(ToApi).Where(run => run.Trusted || !request.TrustedOnly)];
                 }
             ),
             ApiMethod.Create(

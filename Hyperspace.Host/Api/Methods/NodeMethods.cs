@@ -9,6 +9,7 @@ using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Host.Common.Configuration;
 using Hyperspace.Libp2p;
 using Hyperspace.Libp2p.ContentRouting;
 using Hyperspace.Libp2p.Multiformats;
@@ -56,6 +57,7 @@ internal sealed class NodeMethods(
                 async (Dto.NodePeers _, CancellationToken ct) =>
                     (IReadOnlyList<Dto.ConnectedPeer>)await Task.WhenAll(monitor.GetPaths().Select(p => DescribeAsync(p.Peer, p.Path, ct)))
             ),
+            ApiMethod.Create((Dto.NodeProcesses _, CancellationToken ct) => ListProcessesAsync(ct)),
             ApiMethod.Create((Dto.NodeNames _, CancellationToken _) => Task.FromResult(GetNames())),
             ApiMethod.Create((Dto.NodeNeighbours _, CancellationToken ct) => _neighbours.ListAsync(ct)),
             ApiMethod.Create<Dto.NodeConnect, Dto.DialledPeer>(ConnectAsync),
@@ -77,6 +79,20 @@ internal sealed class NodeMethods(
         {
             var code = e is ArgumentException ? ErrorCodes.InvalidParams : ErrorCodes.PeerUnreachable;
             throw JsonRpcException.FromRefusal(new Refusal(code, $"Failed to dial {address}: {e.Message}"));
+        }
+    }
+
+    private async Task<IReadOnlyList<Dto.ClusterProcess>> ListProcessesAsync(CancellationToken cancellationToken)
+    {
+        const string NoCluster = "This peer is a single process. To form a cluster, start it with --database and --cluster.";
+        var database = options.Database ?? throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.NotFound, NoCluster));
+        try
+        {
+            return await ProcessReport.ListAsync(database, cancellationToken);
+        }
+        catch (DatabaseException e)
+        {
+            throw JsonRpcException.FromRefusal(new Refusal(ErrorCodes.Internal, e.Message));
         }
     }
 
@@ -108,7 +124,8 @@ internal sealed class NodeMethods(
             Environment.ProcessId,
             LongRunningWork.List(system),
             ToStatus(state),
-            ToStatus(monitor.Traffic)
+            ToStatus(monitor.Traffic),
+            [.. PeerSettings.All.Where(s => s.IsDeployment).Select(s => s.Variable).Where(name => Environment.GetEnvironmentVariable(name) is [_, ..])]
         );
     }
 

@@ -4,9 +4,11 @@ using Akka.Actor;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
+using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Actors.Tools.Mcp.Sandbox;
 using Hyperspace.Client;
 using Hyperspace.Contracts.Activity;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.State;
 using Hyperspace.Contracts.Tools;
@@ -29,7 +31,7 @@ internal static class ToolMethods
     // Store a provider's settings as they were passed, without nulls for omitted fields.
     private static readonly JsonSerializerOptions ProviderJsonOptions = new(ApiJson.Options) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
 
-    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system, IPeerDirectory directory, InterruptedCalls calls) =>
+    public static IEnumerable<ApiMethod> All(PeerActors actors, ActorSystem system, IPeerDirectory directory, InterruptedCalls calls, CachedTools cached) =>
         [
             ApiMethod.Create(
                 async (Dto.ToolRegister request, CancellationToken ct) =>
@@ -66,13 +68,13 @@ internal static class ToolMethods
                 }
             ),
             ApiMethod.Create(
-                async (Dto.ToolList _, CancellationToken ct) =>
-                    ApiResults.MapAll(
-                        (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools.Where(tool =>
-                            actors.Scope.CanCall(tool.Definition.Audience)
-                        ),
-                        tool => ApiResults.From(tool, directory)
-                    )
+                async (Dto.ToolList request, CancellationToken ct) =>
+                {
+                    var tools = request.IncludeCircles
+                        ? cached.ListTrusted(actors.Scope).Where(tool => tool.Relation is PeerRelation.Self or PeerRelation.Member)
+                        : (await actors.AskAsync<ActorKeys.Tools, ToolList>(new ToolCommands.List(), cancellationToken: ct)).Tools;
+                    return ApiResults.MapAll(tools.Where(tool => actors.Scope.CanCall(tool.Definition.Audience)), tool => ApiResults.From(tool, directory));
+                }
             ),
             ApiMethod.Create(
                 async (Dto.ToolCalls request, CancellationToken ct) =>

@@ -31,21 +31,14 @@ internal static class ChannelCommand
     }
 
     private static void PrintChannels(IReadOnlyList<Channel> channels) =>
-        Print.Table(
-            channels.Select(ForDisplay),
-            x => x.Side,
-            x => x.Phase,
-            x => x.ChannelId,
-            x => x.PeerId,
-            x => x.Deposit,
-            x => x.Accepted,
-            x => x.Spent,
-            x => x.Currency,
-            x => x.OnChain,
-            x => x.OnCredit,
-            x => x.Settled,
-            x => x.Refunded
-        );
+        new Table<Channel>("This peer has no channels. The first paid call opens one.")
+            .Label("PEER", channel => $"{(channel.Side == "payer" ? "to" : "from")} {PeerNames.Replace(channel.PeerId ?? "a wallet")}")
+            .Label("STATE", channel => channel.Phase)
+            .Number("PAID", channel => channel.Accepted)
+            .Number("DEPOSIT", channel => Quantities.Money(channel.Deposit, channel.Currency))
+            .Label("FUNDS", channel => channel.OnChain ? "escrow" : "credit")
+            .Label("ID", ShortIds.ForChannel)
+            .Print(channels);
 
     private static void PrintChannel(Channel channel)
     {

@@ -32,22 +32,14 @@ internal static class CircleCommand
                 await cli.ReportAsync(circle, $"Joined circle '{circle.Name}', which has {circle.Members} members. {DescribeDefault(circle)}");
             }),
             new ApiCommand<CircleList>("list", "List this peer's circles.").Shows(PrintCircles),
-            new ApiCommand<CircleMembers>("members", "List a circle's members.").ShowsTable(
-                x => x.DisplayName,
-                x => x.Person,
-                x => x.Role,
-                x => x.Status,
-                x => x.LastSync,
-                x => x.Version,
-                x => x.PeerId
-            ),
+            new ApiCommand<CircleMembers>("members", "List a circle's members.").Shows(PrintMembers),
             new ApiCommand<CirclePromote>("promote", "Make a member an admin, or give it another role.")
                 .Option(r => r.Role, "--to")
                 .Runs((cli, r) => cli.ShowAsync(r, _ => $"{r.PeerId} now has the role '{r.Role}'.")),
             new ApiCommand<CircleRemove>("remove", "Remove a member and rotate the circle's key.")
                 .With(r => r.Compromised, r => r.AllDevices)
                 .Runs(RemoveAsync),
-            new ApiCommand<CircleTickets>("tickets", "List a circle's open tickets.").ShowsTable(),
+            new ApiCommand<CircleTickets>("tickets", "List a circle's open tickets.").Shows(PrintTickets),
             new ApiCommand<CircleRevoke>("revoke", "Revoke a ticket and the access of its guests.").Runs(
                 (cli, r) => cli.ShowAsync(r, _ => $"Revoked ticket {r.TicketId}.")
             ),
@@ -135,7 +127,8 @@ internal static class CircleCommand
 
     private static async Task InviteAsync(CommandContext cli, CircleInvite request)
     {
-        var (invitation, info) = (await cli.CallAsync(request), await cli.CallAsync(new NodeInfo()));
+        var invitation = await cli.CallAsync(request);
+        var info = await cli.CallAsync(new NodeInfo());
         Print.Notices(NetworkText.GetTicketWarning(info.Network, info.Listen));
         await cli.PrintAsync(invitation, _ =>
         {
@@ -187,15 +180,41 @@ internal static class CircleCommand
 
     private static void PrintCircles(IReadOnlyList<Circle> circles)
     {
-        if (circles.Count == 0)
-        {
-            Print.Lines("This peer is in no circle, so its runs, lessons and notes stay private. To create one, run: hyperspace circle create NAME");
-            return;
-        }
-
-        Print.Table(circles, x => x.Name, x => x.Role, x => x.Members, x => x.IsDefault, x => x.ShareResults, x => x.ReviewLessons, x => x.Folders);
+        new Table<Circle>("This peer is in no circle, so its runs, lessons and notes stay private. To create one, run: hyperspace circle create NAME")
+            .Label("NAME", circle => circle.Name)
+            .Label("ROLE", circle => circle.Role)
+            .Number("MEMBERS", circle => circle.Members)
+            .Label("DEFAULT", circle => circle.IsDefault)
+            .Label("SHARES RESULTS", circle => circle.ShareResults)
+            .Label("REVIEW", circle => circle.ReviewLessons)
+            .Label("FOLDERS", circle => circle.Folders)
+            .Print(circles);
         Print.Notices(circles.SelectMany(circle => circle.Problems));
     }
+
+    private static void PrintMembers(IReadOnlyList<CircleMember> members)
+    {
+        var namesakes = members.ToLookup(member => member.DisplayName, StringComparer.OrdinalIgnoreCase);
+        new Table<CircleMember>()
+            .Label("NAME", member => namesakes[member.DisplayName].Count() > 1 ? $"{member.DisplayName} ({member.PeerId})" : member.DisplayName)
+            .Label("ROLE", member => member.Role)
+            .Label("STATUS", member => member.Status)
+            .Label("LAST SYNC", member => member.LastSync)
+            .Label("DEVICE OF", member => member.Person == member.DisplayName ? null : member.Person)
+            .Label("EXPIRES", member => member.ExpiresAt)
+            .Optional("VERSION", member => member.Version)
+            .Optional("PEER ID", member => member.PeerId)
+            .Print(members);
+    }
+
+    private static void PrintTickets(IReadOnlyList<OpenTicket> tickets) =>
+        new Table<OpenTicket>("The circle has no open tickets.")
+            .Label("ID", ticket => ticket.Id)
+            .Label("ROLE", ticket => ticket.Guests ? $"guest {ticket.Role}" : ticket.Role)
+            .Label("REUSABLE", ticket => ticket.Reusable)
+            .Label("ISSUED BY", ticket => ticket.IssuedBy)
+            .Label("EXPIRES", ticket => ticket.ExpiresAt)
+            .Print(tickets);
 
     private static string DescribeCreated(Circle circle) =>
         $"Created circle '{circle.Name}'. {DescribeDefault(circle)}\nRecovery key: {circle.RecoveryKey}\n"
@@ -203,8 +222,11 @@ internal static class CircleCommand
         + $"To add a peer, run: hyperspace circle invite {circle.Name}";
 
     private static string DescribeDefault(Circle circle) =>
-        circle is { IsDefault: true, Role: "reader" } ? "This peer can read its lessons, but cannot write."
-        : circle.IsDefault ? "New runs, lessons and shared notes go to its members."
-        : $"To use it in a project, run 'hyperspace circle use {circle.Name} --folder .' there. Every other project "
-            + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.";
+        circle switch
+        {
+            { IsDefault: true, Role: "reader" } => "This peer can read its lessons, but cannot write.",
+            { IsDefault: true } => "New runs, lessons and shared notes go to its members.",
+            _ => $"To use it in a project, run 'hyperspace circle use {circle.Name} --folder .' there. Every other project "
+                + "is private until you bind it too, or choose a default with 'hyperspace circle use NAME'.",
+        };
 }

@@ -1,8 +1,10 @@
 using System.CommandLine;
-using Hyperspace.Actors.Cluster.Membership;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Persistence;
+using Hyperspace.Client;
+using Hyperspace.Client.Api;
+using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Cli.Backups;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Cli.Options;
@@ -68,7 +70,8 @@ internal static class ClusterCommand
         return new Command("import", "Create a data directory from a peer's exported keys, so that another process can run the same peer.") { file }.Runs(
             async cli =>
             {
-                var (data, source) = (cli.Data, cli.Get(file)!);
+                var data = cli.Data;
+                var source = cli.Get(file);
                 using var text = new MemoryStream();
                 await using var input = source == Pipe ? Console.OpenStandardInput() : File.OpenRead(source);
                 await input.CopyToAsync(text, cli.Token);
@@ -93,42 +96,38 @@ internal static class ClusterCommand
         command.WithSettings([PeerSettings.Database, PeerSettings.Cluster]);
         return command.Runs(async cli =>
         {
-            var options = Settings.For(cli.Parsed).ReadDatabase()
-                ?? throw CommandException.Usage("No database is configured. Specify one with --database, HYPERSPACE_DATABASE or 'database' in config.json.");
-            IReadOnlyList<ProcessInfo> members;
-            try
-            {
-                members = await ProcessInfo.ListAsync(options.Url, cli.Token);
-            }
-            catch (DatabaseException e)
-            {
-                throw new CommandException(e.Message);
-            }
-
-            var rows = members.Select(m => new
-            {
-                State = cli.IsJson ? GetState(m).Json : GetState(m).Label,
-                m.Host,
-                Process = m.ProcessId,
-                Listen = m.Address,
-                Calls = m.InFlightCallCount,
-                Served = m.ServedCallCount,
-                m.Since,
-            });
-            var none = $"No process is running on the database {options.Url}. Start one with 'hyperspace start'.";
-            await (members.Count == 0 ? cli.ReportAsync(rows, none) : cli.PrintAsync(rows, _ => Print.Table(rows)));
-
-            cli.ExitCode = members.Any(m => m.IsLeader && !m.IsUnresponsive) ? 0 : 1;
+            // The database answers even if no process does. A running process knows a database that only its own environment names.
+            var database = Settings.For(cli.Parsed).ReadDatabase();
+            var processes = database is null ? await AskPeerAsync(cli) : await ReadDatabaseAsync(database, cli.Token);
+            var table = new Table<ClusterProcess>($"No process is running on the database {database?.Url}. Start one with 'hyperspace start'.")
+                .Label("HOST", process => process.Host)
+                .Number("PID", process => process.Process)
+                .Label("STATE", process => process.State)
+                .Number("CALLS", process => process.Calls)
+                .Number("SERVED", process => process.Served)
+                .Label("SINCE", process => process.Since)
+                .Optional("LISTEN", process => process.Listen);
+            await cli.PrintAsync(processes, table.Print);
+            cli.ExitCode = processes.Any(process => process.State == "leader") ? 0 : 1;
         });
     }
 
-    /// <summary>
-    /// Returns a process's state in two forms: a label for tables and a value for JSON output. The JSON values differ from the labels because existing scripts
-    /// depend on those values.
-    /// </summary>
-    private static (string Label, string Json) GetState(ProcessInfo member) =>
-        member.IsUnresponsive ? ("unresponsive", "silent")
-        : member.IsLeader ? ("leader", "runs the peer")
-        : member.IsMember ? ("member", "shares the work")
-        : ("follower", "stands by");
+    private static Task<IReadOnlyList<ClusterProcess>> AskPeerAsync(CommandContext cli) =>
+        PeerLocation.Read(cli.Data) is null
+            ? throw CommandException.Usage(
+                "No database is configured, and no peer is running. Specify a database with --database, HYPERSPACE_DATABASE or 'database' in config.json."
+            )
+            : cli.CallAsync(new NodeProcesses());
+
+    private static async Task<IReadOnlyList<ClusterProcess>> ReadDatabaseAsync(DatabaseOptions database, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ProcessReport.ListAsync(database, cancellationToken);
+        }
+        catch (DatabaseException e)
+        {
+            throw new CommandException(e.Message);
+        }
+    }
 }

@@ -40,7 +40,7 @@ internal static class ConfigCommand
     public static async Task<List<SettingValue>> ReadAsync(string data, IReadOnlyList<Setting> wanted, CancellationToken cancellationToken)
     {
         var settings = new Settings(data);
-        settings.Warnings.ForEach(Console.Error.WriteLine);
+        Print.Notices(settings.Warnings);
         var stored = wanted.Any(setting => setting.ReadShared is not null) ? await UpdateClusterAsync(data, [], cancellationToken) : null;
         return [.. wanted.Select(s => s.ReadShared is not null && stored?.GetValueOrDefault(s.Name) is { } text ? new(text, "cluster") : settings[s])];
     }
@@ -60,16 +60,16 @@ internal static class ConfigCommand
             : saved;
         if (shared is not null && await UpdateClusterAsync(data, new() { [setting.Name] = shared }, cancellationToken) is not null)
         {
-            await Console.Error.WriteLineAsync("Saved for the cluster. Restart the leader to apply the change to all processes.");
+            Print.Notices("Saved for the cluster. Restart the leader to apply the change to all processes.");
         }
         else if (File.Exists(Path.Combine(data, PeerLocation.UrlFileName)))
         {
-            await Console.Error.WriteLineAsync("The running peer keeps its current value until you restart it.");
+            Print.Notices("The running peer keeps its current value until you run 'hyperspace restart'.");
         }
 
         if (settings[setting].Text != saved)
         {
-            await Console.Error.WriteLineAsync($"Warning: {setting.Variable} overrides this value. Remove the variable before you start the peer.");
+            Print.Notices($"Warning: {setting.Variable} overrides this value. Remove the variable before you start the peer.");
         }
     }
 
@@ -83,8 +83,8 @@ internal static class ConfigCommand
                 var values = await ReadAsync(cli.Data, wanted, cli.Token);
                 _ = wanted is [var only] ? only.Apply(new PeerOptions { DataDirectory = cli.Data }, values[0]) : new Settings(cli.Data).Read().Options;
                 var rows = wanted.Zip(values, Describe).ToList();
-                var lines = rows.Select(row => Print.EscapeLine(rows.Count == 1 ? row.Value : $"{row.Name, -26} {row.Value, -12} {row.Source}"));
-                await cli.ReportAsync(rows.Count == 1 ? rows[0] : rows, lines);
+                var table = new Table<Row>().Label("SETTING", row => row.Name).Label("VALUE", row => row.Value).Label("SOURCE", row => row.Source);
+                await (rows is [var single] ? cli.PrintAsync(single, row => Print.Verbatim(Print.EscapeLine(row.Value))) : cli.PrintAsync(rows, table.Print));
             }
         );
     }
@@ -140,7 +140,7 @@ internal static class ConfigCommand
         var database = new Settings(data).ReadDatabase();
         if (database is null)
         {
-            await Console.Error.WriteLineAsync("Warning: only the local file was used. To include a cluster, set HYPERSPACE_DATABASE and HYPERSPACE_CLUSTER.");
+            Print.Notices("Warning: only the local file was used. To include a cluster, set HYPERSPACE_DATABASE and HYPERSPACE_CLUSTER.");
         }
 
         try

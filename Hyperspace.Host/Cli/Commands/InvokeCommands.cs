@@ -33,7 +33,7 @@ internal static class InvokeCommands
         var budget = new Option<string>("--budget") { Description = "The budget of the temporary session, in USDC.", DefaultValueFactory = _ => DefaultBudget };
         var folder = ResultFiles.CreateOutOption();
         return new ApiCommand<ToolInvoke>("invoke", "Call a tool and pay its price, if any.") { budget, folder }
-            .Argument(r => r.ToolId)
+            .Argument(r => r.ToolId, help: "The name of your own or a member's tool, MEMBER/NAME, or the ID that 'hyperspace discover' shows.")
             .Argument(r => r.Params, "JSON", "The tool's parameters, as a JSON object (default: {}).", Values.Object)
             .Option(r => r.SessionId, help: "The session that pays for the call (default: a temporary session with --budget).")
             .Option(r => r.MaxPrice, help: "The maximum price (default: the price that you last paid for the tool or saw in 'hyperspace discover').")
@@ -42,7 +42,7 @@ internal static class InvokeCommands
                 async (cli, r) =>
                 {
                     var max = Amount.TryParse(cli.Get(budget), Currency.Usdc, out var amount, out var error) ? amount : throw CommandException.Usage(error);
-                    var call = r with { Folder = LocalToolsOption.WorkingFolder };
+                    var call = await cli.ResolveAsync(r with { Folder = LocalToolsOption.WorkingFolder });
                     var result = await cli.Api.CallInSessionAsync(
                         r.SessionId,
                         max.ToDecimal(),
@@ -81,29 +81,25 @@ internal static class InvokeCommands
             new ApiCommand<StateBegin>("begin", "Begin a session with a budget.")
                 .Argument(r => r.Budget.Max, "BUDGET")
                 .With(r => r.Budget.Currency, r => r.AgentId)
-                .Shows(Print.Fields),
+                .Shows(PrintSession),
             new ApiCommand<StateGet>("get", "Show a session and its trace.").Shows(PrintSession),
             new ApiCommand<StateEnd>("end", "End a session.").Shows(PrintSession),
         };
 
     private static void PrintTools(IReadOnlyList<Tool> tools) =>
-        Print.Table(
-            tools.Select(tool => new
-            {
-                tool.Id,
-                From = tool is { Trust: "circle", ProviderName: [_, ..] name } ? $"{name} (circle)" : tool.Trust,
-                tool.Price,
-                tool.Currency,
-                tool.Score,
-                Description = tool.Trust == "stranger" ? UntrustedText.ToLine(tool.Description, MaxStrangerDescriptionLength) : tool.Description,
-            })
-        );
+        new Table<Tool>()
+            .Label("TOOL", tool => PeerNames.Replace(tool.Id))
+            .Label("FROM", tool => tool.Trust)
+            .Number("PRICE", ToolsCommand.FormatPrice)
+            .Text("DESCRIPTION", tool => tool.Trust == "stranger" ? UntrustedText.ToLine(tool.Description, MaxStrangerDescriptionLength) : tool.Description)
+            .Optional("MATCH", tool => Quantities.Score(tool.Score))
+            .Print(tools);
 
     private static void PrintResult(ParseResult parsed, ToolResult result, DirectoryInfo? folder)
     {
         if (result.Content.Length > 0)
         {
-            Print.Lines(result.Content);
+            Print.Verbatim(result.Content);
         }
 
         ResultFiles.SaveBlocks(result.Blocks, folder);
@@ -119,7 +115,7 @@ internal static class InvokeCommands
         }
         else
         {
-            Print.Lines(result.Body);
+            Print.Verbatim(result.Body);
         }
 
         var paid = result.Receipt is { } receipt ? $"; {result.Payment}: {receipt.Amount} {receipt.Currency} to {receipt.Payee} by {receipt.Wire}" : "";
@@ -128,7 +124,25 @@ internal static class InvokeCommands
 
     private static void PrintSession(Session session)
     {
-        Print.Fields(session with { Trace = null! });
-        Print.Table(session.Trace, x => x.Index, x => x.Kind, x => x.Name, x => x.DurationMs, x => x.Cost, x => x.Ok, x => x.Error);
+        var budget = session.Budget;
+        Print.Rows([
+            new("ID", session.Id),
+            new("agent", session.AgentId),
+            new("status", session.Status),
+            new("spent", $"{budget.Spent} of {Quantities.Money(budget.Max, budget.Currency)}"),
+            new("reserved", budget.Reserved > 0 ? Quantities.Money(budget.Reserved, budget.Currency) : null),
+            new("started", session.StartedAt),
+            new("ended", session.EndedAt),
+            new("context", session.Context),
+            new("result", session.Result),
+        ]);
+        Console.Out.WriteLine();
+        new Table<TraceStep>("The session has no calls.")
+            .Label("CALL", step => PeerNames.Replace(step.Name))
+            .Number("COST", step => step.Cost)
+            .Number("TIME", step => Quantities.Milliseconds(step.DurationMs))
+            .Text("RESULT", step => step.Ok ? "ok" : step.Error ?? "failed")
+            .Optional("KIND", step => step.Kind)
+            .Print(session.Trace);
     }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Linq.Expressions;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Cli.Common;
 
@@ -13,12 +12,10 @@ internal static class LedgerCommand
         {
             new ApiCommand<LedgerBalances>("balances", "Show account balances. Debits are positive and credits are negative.")
                 .With(r => r.Prefix, r => r.After, r => r.Limit)
-                .Shows(page => PrintPage(page.Next, page.Balances)),
+                .Shows(PrintBalances),
             new ApiCommand<LedgerStatement>("statement", "Show an account's entries with a running balance, oldest first.")
                 .With(r => r.Currency, r => r.After, r => r.Limit)
-                .Shows(page =>
-                    PrintPage(page.Next, page.Lines, x => x.Time, x => x.Kind, x => x.Amount, x => x.Balance, x => x.Currency, x => x.Memo, x => x.EntryId)
-                ),
+                .Shows(PrintStatement),
             LedgerExportCommand.Create(),
             new ApiCommand<LedgerAudit>("audit", "Verify the ledger against the payments journal. Exits with code 1 if they differ.")
                 .With(r => r.Account)
@@ -48,16 +45,62 @@ internal static class LedgerCommand
         new ApiCommand<LedgerIncome>("income", "Show your earnings, and how much of them you have received.")
             .With(r => r.By, r => r.Limit)
             .Option(r => r.Since, help: "The first UTC date to include, such as 2026-12-31.", parse: text => Values.Date(text, DateTimeKind.Utc))
-            .ShowsTable(x => x.Name, x => x.Paid, x => x.Claimable, x => x.Owed, x => x.Currency, x => x.Calls);
+            .Runs(
+                (cli, r) =>
+                    cli.TableAsync(
+                        r,
+                        new Table<Income>("This peer has earned nothing yet.")
+                            .Label(r.By.ToUpperInvariant(), income => PeerNames.Replace(income.Name ?? "(other)"))
+                            .Number("CALLS", income => income.Calls)
+                            .Number("EARNED", income => Quantities.Money(income.Amount, income.Currency))
+                            .Number("PAID", income => income.Paid)
+                            .Number("CLAIMABLE", income => income.Claimable)
+                            .Number("OWED", income => income.Owed)
+                    )
+            );
 
     private static Task ShowCreditAsync(CommandContext cli, IRequest<IReadOnlyList<Credit>> request) =>
-        cli.TableAsync(request, x => x.Currency, x => x.Limit, x => x.Used, x => x.Left, x => x.Promised, x => x.Position);
+        cli.TableAsync(
+            request,
+            new Table<Credit>("The peer has no credit.")
+                .Label("CURRENCY", credit => credit.Currency)
+                .Number("LIMIT", credit => credit.Limit)
+                .Number("USED", credit => credit.Used)
+                .Number("LEFT", credit => credit.Left)
+                .Number("IN CHANNELS", credit => credit.Promised)
+                .Number("OWES YOU", credit => credit.Position)
+        );
 
-    private static void PrintPage<T>(string? next, IReadOnlyList<T> rows, params Expression<Func<T, object?>>[] columns)
+    private static void PrintBalances(AccountBalances page)
     {
-        Print.Table(rows, columns);
-        Console.Out.Write(next is null ? "" : $"Next page: --after {next}\n");
+        new Table<AccountBalance>("No accounts match.")
+            .Label("ACCOUNT", row => NameAccount(row.Account))
+            .Number("BALANCE", row => Quantities.Money(row.Balance, row.Currency))
+            .Number("DEBITS", row => row.Debits)
+            .Number("CREDITS", row => row.Credits)
+            .Print(page.Balances);
+        PrintNext(page.Next);
     }
+
+    private static string NameAccount(string account) =>
+        account.StartsWith(NameResolver.PeerAccount, StringComparison.Ordinal)
+            ? NameResolver.PeerAccount + PeerNames.Replace(account[NameResolver.PeerAccount.Length..])
+            : account;
+
+    private static void PrintStatement(AccountStatement page)
+    {
+        new Table<StatementLine>("The account has no entries.")
+            .Label("WHEN", line => line.Time)
+            .Label("KIND", line => line.Kind)
+            .Number("AMOUNT", line => line.Amount)
+            .Number("BALANCE", line => Quantities.Money(line.Balance, line.Currency))
+            .Text("MEMO", line => PeerNames.Replace(line.Memo))
+            .Optional("ENTRY", line => line.EntryId)
+            .Print(page.Lines);
+        PrintNext(page.Next);
+    }
+
+    private static void PrintNext(string? cursor) => Console.Out.Write(cursor is null ? "" : $"Next page: --after {cursor}\n");
 
     private static void PrintAudit(Audit audit)
     {
@@ -68,12 +111,34 @@ internal static class LedgerCommand
     private static void PrintSettlements(Settlements settlements)
     {
         settlements.Own.Concat(settlements.Heard).ToList().ForEach(PrintSettlement);
-        Print.Table(settlements.Pairs);
+        new Table<SettlementPair>("There are no reports to compare.")
+            .Label("PEER", pair => PeerNames.Replace(pair.PeerId))
+            .Label("OTHER", pair => PeerNames.Replace(pair.Counterparty))
+            .Label("ROUND", pair => pair.Round)
+            .Number("NET", pair => Quantities.Money(pair.Net, pair.Currency))
+            .Number("OTHER'S NET", pair => pair.CounterNet)
+            .Label("AGREE", DescribeAgreement)
+            .Print(settlements.Pairs);
     }
+
+    private static string DescribeAgreement(SettlementPair pair) =>
+        pair switch
+        {
+            { Agree: true, PositionsAgree: true } => "yes",
+            { Agree: true } => "this round only",
+            { PositionsAgree: true } => "in total",
+            { CounterNet: null } => "no report",
+            _ => "no",
+        };
 
     private static void PrintSettlement(Settlement settlement)
     {
-        Print.Lines($"{settlement.Round} of {PeerNames.Annotate(settlement.PeerId)}{(settlement.Published ? "" : ", not published yet")}");
-        Print.Table(settlement.Lines);
+        Print.Lines($"Round {settlement.Round} of {PeerNames.Replace(settlement.PeerId)}{(settlement.Published ? "" : ", not published yet")}");
+        new Table<SettlementLine>("No debts changed.")
+            .Label("DEBTOR", line => PeerNames.Replace(line.Counterparty))
+            .Number("THIS ROUND", line => line.Net)
+            .Number("TOTAL", line => Quantities.Money(line.Position, line.Currency))
+            .Print(settlement.Lines);
+        Console.Out.WriteLine();
     }
 }

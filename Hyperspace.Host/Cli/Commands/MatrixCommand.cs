@@ -13,7 +13,14 @@ internal static class MatrixCommand
         {
             new ApiCommand<MatrixSearch>("search", "Find the tools, skills and agents that match a task.")
                 .With(r => r.Types, r => r.Limit)
-                .ShowsTable(x => x.Id, x => x.Type, x => x.Trust, x => x.Score, x => x.Why),
+                .ShowsTable(
+                    new Table<Hit>("Nothing matches the task.")
+                        .Label("ID", hit => PeerNames.Replace(hit.Id))
+                        .Label("FROM", hit => hit.Trust)
+                        .Number("SCORE", hit => Quantities.Score(hit.Score))
+                        .Text("DESCRIPTION", hit => hit.Description)
+                        .Label("WHY", hit => hit.Why)
+                ),
             new ApiCommand<MatrixFeedback>("feedback", "Vote on a search result.")
                 .Argument(r => r.Id, help: "The ID from 'hyperspace matrix search'.")
                 .Argument(r => r.Query, help: "The query that returned the result.")
@@ -21,7 +28,12 @@ internal static class MatrixCommand
                     r => r.Vote,
                     help: "The vote: up or down.",
                     parse: vote =>
-                        vote is "up" or "down" ? (vote == "up" ? 1 : -1) : throw CommandException.Usage($"Invalid vote '{vote}'. Specify up or down.")
+                        vote switch
+                        {
+                            "up" => 1,
+                            "down" => -1,
+                            _ => throw CommandException.Usage($"Invalid vote '{vote}'. Specify up or down."),
+                        }
                 )
                 .With(r => r.Audience)
                 .Shows(result => Print.Fields(result with { Redacted = null })),

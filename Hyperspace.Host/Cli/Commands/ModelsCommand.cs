@@ -23,7 +23,7 @@ internal static class ModelsCommand
             new ApiCommand<ModelsRemove>("remove", "Stop selling a model.").Shows(model => $"Stopped selling {model.Name}."),
             new ApiCommand<ModelsCheck>("check", "Compare a model's sellers with a trusted seller, using paid requests.")
                 .With(r => r.Seller, r => r.Reference)
-                .Shows(checks => Print.Table(checks), checks => checks.Any(check => check.Verdict == "failed")),
+                .Shows(checks => checks.ToList().ForEach(Print.Fields), checks => checks.Any(check => check.Verdict == "failed")),
         };
 
     /// <summary>Returns the shell commands that point OpenAI and Anthropic clients at the peer.</summary>
@@ -58,25 +58,35 @@ internal static class ModelsCommand
         }
 
         Print.Lines("Available to this peer:");
-        Print.Table(catalog.Available);
+        new Table<AvailableModel>()
+            .Label("MODEL", model => model.Name)
+            .Label("SELLER", model => PeerNames.Replace(model.Seller))
+            .Label("FROM", model => model.Trust)
+            .Number("INPUT", model => model.PriceIn)
+            .Number("OUTPUT", model => model.PriceOut)
+            .Number("CACHED", model => model.PriceCached)
+            .Number("CONTEXT", model => model.ContextTokens)
+            .Optional("FEATURES", model => model.Features)
+            .Print(catalog.Available);
+        Console.Out.WriteLine();
         Print.Lines($"{PriceNote}\nTo use a model, create a token with 'hyperspace token create NAME --scope models', and set these variables:");
-        Print.Lines(FormatEnvironment(cli, "KEY"));
+        Print.Verbatim(FormatEnvironment(cli, "KEY"));
     }
 
     private static void PrintSold(IReadOnlyList<OfferedModel> models)
     {
         Print.Lines("Sold by this peer:");
-        Print.Table(
-            models,
-            x => x.Name,
-            x => x.PriceIn,
-            x => x.PriceOut,
-            x => x.PriceCached,
-            x => x.ContextTokens,
-            x => x.Audience,
-            x => x.Backend,
-            x => x.Concurrency
-        );
+        new Table<OfferedModel>()
+            .Label("MODEL", model => model.Name)
+            .Label("AUDIENCE", model => model.Audience)
+            .Number("INPUT", model => model.PriceIn)
+            .Number("OUTPUT", model => model.PriceOut)
+            .Number("CACHED", model => model.PriceCached)
+            .Number("CONTEXT", model => model.ContextTokens)
+            .Optional("BACKEND", model => model.Backend)
+            .Optional("CONCURRENCY", model => model.Concurrency)
+            .Print(models);
+        Console.Out.WriteLine();
     }
 
     // The error omits the name, because a user may have passed the key itself.

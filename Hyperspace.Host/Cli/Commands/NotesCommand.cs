@@ -20,10 +20,9 @@ internal static class NotesCommand
                 .Runs((cli, r) => cli.ShowAsync(r, stored => PrintStored(cli.Parsed, stored))),
             new ApiCommand<MemoryRecall>("search", "Search notes, best match first.") { network, mine }
                 .With(r => r.SessionId, r => r.Tags)
-                .Runs((cli, r) => cli.ShowAsync(cli.Get(mine) || cli.Get(network) ? r with { Scope = cli.Get(mine) ? "mine" : "network" } : r, PrintMatches)),
-            new ApiCommand<MemoryList>("list", "List your notes, newest first.")
-                .With(r => r.SessionId)
-                .ShowsTable(x => x.At, x => x.Content, x => x.Audience, x => x.SessionId, x => x.Id),
+                .Runs((cli, r) => cli.ShowAsync(r with { Scope = GetScope(cli) ?? r.Scope }, PrintMatches)),
+            new ApiCommand<MemoryList>("list", "List your notes, newest first.").With(r => r.SessionId).Shows(PrintNotes),
+            new ApiCommand<MemoryGet>("show", "Show a note's whole text.").Shows(PrintNote),
             new ApiCommand<MemoryForget>("delete", "Permanently delete your notes from all peers. Specify one of ID, --session or --all.") { yes }
                 .Argument(r => r.Id)
                 .With(r => r.SessionId, r => r.All)
@@ -35,6 +34,8 @@ internal static class NotesCommand
             new ApiCommand<MemoryRestore>("restore", "Restore your notes from the network after this peer lost its data.").With(r => r.Key).Shows(Print.Fields),
             new ApiCommand<MemoryGetStatus>("status", "Count the notes and replicas on this peer.").Shows(Print.Fields),
         };
+
+        string? GetScope(CommandContext cli) => Array.Find([mine, network], cli.Get)?.Name.TrimStart('-');
     }
 
     private static void PrintStored(ParseResult parsed, StoredMemory stored) =>
@@ -47,11 +48,39 @@ internal static class NotesCommand
                 }
         );
 
-    private static void PrintMatches(IReadOnlyList<RecalledMemory> notes)
-    {
-        var rows = notes.Select(note => note.Trusted ? note : note with { Author = $"stranger {note.Author}" });
-        Print.Table(rows, x => x.Score, x => x.Content, x => x.Author, x => x.Audience, x => x.At, x => x.Id);
-    }
+    private static void PrintNotes(IReadOnlyList<KeptMemory> notes) =>
+        new Table<KeptMemory>("You have no notes. To store one, run 'hyperspace notes add TEXT'.")
+            .Label("ID", note => ShortIds.ForNote(note.Id))
+            .Text("NOTE", note => Mark(note.Content, note.ReplacedBy))
+            .Label("AUDIENCE", note => note.Audience)
+            .Label("WHEN", note => note.At)
+            .Optional("SESSION", note => note.SessionId)
+            .Print(notes);
+
+    // A public note can come from the network, where only its whole ID finds it.
+    private static void PrintMatches(IReadOnlyList<RecalledMemory> notes) =>
+        new Table<RecalledMemory>("No notes match.")
+            .Label("ID", note => note.Audience == "public" ? note.Id : ShortIds.ForNote(note.Id))
+            .Text("NOTE", note => Mark(note.Content, note.ReplacedBy))
+            .Label("FROM", note => note.Trusted ? PeerNames.Replace(note.Author) : "stranger")
+            .Label("WHEN", note => note.At)
+            .Optional("AUDIENCE", note => note.Audience)
+            .Print(notes);
+
+    private static string Mark(string text, string? replacedBy) => replacedBy is null ? text : $"(replaced) {text}";
+
+    private static void PrintNote(KeptMemory note) =>
+        Print.Rows([
+            new("note", note.Content),
+            new("from", PeerNames.Replace(note.Author)),
+            new("audience", note.Audience),
+            new("tags", note.Tags.Count > 0 ? note.Tags : null),
+            new("stored", note.At),
+            new("expires", note.ExpiresAt),
+            new("session", note.SessionId),
+            new("replaced by", note.ReplacedBy),
+            new("ID", note.Id),
+        ]);
 
     private static async Task DeleteAsync(CommandContext cli, MemoryForget request, bool isConfirmed)
     {
@@ -79,6 +108,6 @@ internal static class NotesCommand
             notes.AddRange(page.Notes);
         }
 
-        await cli.PrintAsync(notes, _ => notes.ForEach(note => Print.Lines(Print.ToJson(note))));
+        await cli.PrintAsync(notes, _ => notes.ForEach(note => Print.Verbatim(Print.ToJson(note))));
     }
 }

@@ -18,11 +18,13 @@ internal static class PeerCommands
                 var link = await cli.CallAsync(r);
                 var url = new Uri(cli.Api.Address.Url, new Uri(link.Url).PathAndQuery + new Uri(link.Url).Fragment).ToString();
                 await cli.ReportAsync(link with { Url = url }, url);
-                Print.Notices(
-                    cli.IsJson ? null
-                    : !cli.Get(noOpen) && Browser.TryOpen(url) ? "Opened in your browser."
-                    : "Open this link in a browser on this machine. The link works once and expires in two minutes."
-                );
+                if (!cli.IsJson)
+                {
+                    var isOpen = !cli.Get(noOpen) && Browser.TryOpen(url);
+                    Print.Notices(
+                        isOpen ? "Opened in your browser." : "Open this link in a browser on this machine. The link works once and expires in two minutes."
+                    );
+                }
             }
         );
     }
@@ -42,7 +44,12 @@ internal static class PeerCommands
         new ApiCommand<ReputationExplain>("reputation", "Show a peer's reputation and the reasons for it.").Shows(view =>
         {
             Print.Fields(view with { Reasons = null });
-            Print.Table(view.Reasons!);
+            Console.Out.WriteLine();
+            new Table<ReputationReason>("There is no evidence about this peer.")
+                .Number("FOR", reason => Quantities.Score(reason.For))
+                .Number("AGAINST", reason => Quantities.Score(reason.Against))
+                .Text("REASON", reason => reason.Text)
+                .Print(view.Reasons!);
         });
 
     public static Command Rate() =>
@@ -63,34 +70,48 @@ internal static class PeerCommands
             .Argument(r => r.Query, "TEXT")
             .With(r => r.Kind, r => r.To, r => r.All, r => r.Limit)
             .Option(r => r.Since, help: "The first local date to show, such as 2026-12-31.", parse: text => Values.Date(text, DateTimeKind.Local))
-            .Runs((cli, r) => cli.ShowAsync(r, items =>
-                    {
-                        Print.Lines(string.Join('\n', items.Select(Format).DefaultIfEmpty("No matching data has left this peer.")));
-                        Print.Notices(items.Count == r.Limit ? $"Showing the newest {items.Count} entries. To see more, raise --limit or add a filter." : null);
-                    }));
+            .Runs((cli, r) => cli.ShowAsync(r, items => PrintShared(items, r.Limit)));
 
-    private static void PrintPeers(IReadOnlyList<ConnectedPeer> peers)
-    {
-        var rows = peers.Select(peer => peer with { Path = NetworkText.DescribePath(peer) });
-        Print.Table(rows, x => x.DisplayName, x => x.Relation, x => x.PeerId, x => x.Path, x => x.LatencyMs, x => x.AgentVersion);
-    }
+    private static void PrintPeers(IReadOnlyList<ConnectedPeer> peers) =>
+        new Table<ConnectedPeer>("No peers are connected. To find the cause, run 'hyperspace doctor'.")
+            .Label("PEER", peer => PeerNames.Replace(peer.PeerId))
+            .Label("RELATION", peer => peer.Relation)
+            .Label("PATH", NetworkText.DescribePath)
+            .Number("PING", peer => Quantities.Milliseconds(peer.LatencyMs) ?? "-")
+            .Optional("VERSION", peer => peer.AgentVersion)
+            .Optional("MEMBER ID", peer => peer.DisplayName is null ? null : peer.PeerId)
+            .Print([.. peers.OrderBy(peer => peer.DisplayName is null).ThenBy(peer => peer.DisplayName, StringComparer.OrdinalIgnoreCase)]);
 
     private static Command SetRelation(string name, string description, string relation)
     {
-        var peer = new Argument<string?>("PEER") { Description = "The peer ID. Omit it to list the settings.", Arity = ArgumentArity.ZeroOrOne };
+        var peer = new Argument<string?>("PEER")
+        {
+            Description = "A member's name or a peer ID. Omit it to list the settings.",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var undo = new Option<bool>("--undo") { Description = "Clear the setting for the peer." };
+        var table = new Table<TrustSetting>("No peer is trusted or blocked.")
+            .Label("PEER", setting => PeerNames.Replace(setting.PeerId))
+            .Label("RELATION", setting => setting.Relation);
         return new ApiCommand<TrustSet>(name, description) { peer, undo }.Runs(cli =>
-            cli.Get(peer) is { } id ? cli.TableAsync(new TrustSet(id, cli.Get(undo) ? "stranger" : relation))
-            : cli.Get(undo) ? throw CommandException.Usage("--undo requires a PEER.")
-            : cli.TableAsync(new TrustList())
+            cli.Get(peer) switch
+            {
+                { } id => cli.TableAsync(new TrustSet(id, cli.Get(undo) ? "stranger" : relation), table),
+                null when cli.Get(undo) => throw CommandException.Usage("--undo requires a PEER."),
+                null => cli.TableAsync(new TrustList(), table),
+            }
         );
     }
 
-    // Two lines per entry, because a table with a peer ID and a summary does not fit a terminal.
-    private static string Format(SharedItem item)
+    private static void PrintShared(IReadOnlyList<SharedItem> items, int limit)
     {
-        var recipient = item.RecipientType is "circle" or "peer" ? $"{item.RecipientType} {PeerNames.Replace(item.Recipient)}" : item.Recipient;
-        var count = item.Count > 1 ? $", {item.Count} times since {item.FirstAt.ToLocalTime():yyyy-MM-dd HH:mm:ss}" : "";
-        return $"{item.At.ToLocalTime():yyyy-MM-dd HH:mm:ss}  {item.Kind} to {recipient}{count}{(item.Id is null ? "" : $"  {item.Id}")}\n    {item.Summary}";
+        new Table<SharedItem>("No matching data has left this peer.")
+            .Label("WHEN", item => item.At)
+            .Label("KIND", item => item.Kind)
+            .Label("TO", item => item.RecipientType is "circle" or "peer" ? $"{item.RecipientType} {PeerNames.Replace(item.Recipient)}" : item.Recipient)
+            .Text("CONTENT", item => item.Count > 1 ? $"({item.Count} times) {item.Summary}" : item.Summary)
+            .Optional("ID", item => item.Id)
+            .Print(items);
+        Print.Notices(items.Count == limit ? $"Showing the newest {items.Count} entries. To see more, raise --limit or add a filter." : null);
     }
 }

@@ -16,7 +16,7 @@ internal static class RunsCommand
             new ApiCommand<SelfImprovingQuery>("list", "List the best runs of a task type.")
                 .Argument(r => r.TaskType)
                 .With(r => r.Input, r => r.Limit)
-                .ShowsTable(x => x.TrajectoryId, x => x.PeerId, x => x.Trusted, x => x.Reward, x => x.RecordedAt, x => x.Input),
+                .Shows(PrintRuns),
             new ApiCommand<SelfImprovingGet>("show", "Show a run and its steps.")
                 .Argument(r => r.TaskType)
                 .Argument(r => r.TrajectoryId, "ID", IdHelp)
@@ -30,12 +30,26 @@ internal static class RunsCommand
             new ApiCommand<LearningTaskTypes>("types", "List the task types of this peer, its circles and its neighbors.")
                 .Argument(r => r.Query)
                 .With(r => r.Limit)
-                .ShowsTable(),
-            new ApiCommand<LearningFollow>("follow", "Subscribe to the public runs and lessons of a task type.").Shows(Print.Fields),
+                .ShowsTable(
+                    new Table<KnownTaskType>("No task types are known. To record a run, see 'hyperspace help runs record'.")
+                        .Label("TASK TYPE", type => type.TaskType)
+                        .Label("FOLLOWED", type => type.Followed)
+                        .Number("PEERS", type => type.Peers)
+                ),
+            new ApiCommand<LearningFollow>("follow", "Subscribe to the public runs and lessons of a task type.").Shows(followed =>
+                $"Following '{followed.TaskType}'."
+            ),
             new ApiCommand<SelfImprovingCurriculum>("suggest", "Suggest task inputs to practice next. Prefers inputs on which agents succeed only sometimes.")
                 .Argument(r => r.TaskType)
                 .With(r => r.Limit)
-                .ShowsTable(x => x.Input, x => x.SuccessRate, x => x.Attempts, x => x.Value, x => x.Why, x => x.Failed),
+                .ShowsTable(
+                    new Table<PracticeGoal>("No runs of this task type are known.")
+                        .Text("INPUT", goal => goal.Input)
+                        .Number("SUCCESS", goal => $"{goal.SuccessRate * 100:0}%")
+                        .Number("ATTEMPTS", goal => goal.Attempts)
+                        .Label("WHY", goal => goal.Why)
+                        .Optional("FAILED RUN", goal => goal.Failed)
+                ),
         };
 
     private static Command Record()
@@ -59,13 +73,17 @@ internal static class RunsCommand
         if (result.Preview is { } preview)
         {
             PrintRun(preview.Run);
-            Print.Table(preview.Replacements);
+            new Table<Replacement>("Nothing was redacted.")
+                .Label("REDACTED", r => r.Kind)
+                .Label("FIELD", r => r.Field)
+                .Number("COUNT", r => r.Count)
+                .Print(preview.Replacements);
         }
 
         if (result.Preview?.Outline is { } outline)
         {
             Print.Lines($"Outline: task type {outline.TaskType}, reward {outline.Reward}, and these calls to public tools:");
-            Print.Table(outline.Steps, x => x.Name, x => x.Cost, x => x.Ok);
+            new Table<KnownStep>("none").Label("TOOL", step => step.Name).Number("COST", step => step.Cost).Label("OK", step => step.Ok).Print(outline.Steps);
         }
 
         var outlined = result.Outline ? " Audience of the outline, which has no text: the public." : "";
@@ -73,9 +91,41 @@ internal static class RunsCommand
         Print.Lines($"Audience: {LessonFormatter.DescribeAudience(result.Audience)}.{outlined}\n{result.Hint}".TrimEnd());
     }
 
+    private static void PrintRuns(IReadOnlyList<Run> runs) =>
+        new Table<Run>("No runs have this task type. To list the types, run 'hyperspace runs types'.")
+            .Label("ID", ShortIds.ForRun)
+            .Text("TASK", run => run.Outline ? "(an outline without text)" : run.Input)
+            .Number("REWARD", run => Quantities.Score(run.Reward))
+            .Label("FROM", run => run.Trusted ? PeerNames.Replace(run.PeerId) : "stranger")
+            .Label("WHEN", run => run.RecordedAt)
+            .Print(runs);
+
     private static void PrintRun(Run run)
     {
-        Print.Fields(run with { Steps = null! });
-        Print.Table(run.Steps, x => x.Kind, x => x.Name, x => x.Input, x => x.Output, x => x.DurationMs, x => x.Cost, x => x.Ok, x => x.Error);
+        Print.Rows([
+            new("task", run.Input),
+            new("result", run.Output),
+            new("reward", run.Reward),
+            new("attempts", run.Tries > 1 ? $"{run.Successes} of {run.Tries} succeeded" : null),
+            new("type", run.TaskType),
+            new("from", run.Trusted ? PeerNames.Replace(run.PeerId) : $"stranger {run.PeerId}"),
+            new("audience", run.SharedWith),
+            new("recorded", run.RecordedAt),
+            new("ID", run.TrajectoryId),
+            new("repairs", run.Repairs),
+            new("note", run.Full == false ? "This is a summary. To fetch the whole run, pass --full." : null),
+        ]);
+        foreach (var (index, step) in run.Steps.Index())
+        {
+            var summary = $"{step.Kind} {PeerNames.Replace(step.Name)}: {(step.Ok ? "ok" : "failed")}";
+            Console.Out.WriteLine();
+            Print.Rows([
+                new($"step {index + 1, -3}", $"{summary} in {Quantities.Milliseconds(step.DurationMs)}, cost {step.Cost}"),
+                new("thought", step.Thought),
+                new("input", step.Input),
+                new("output", step.Output),
+                new("error", step.Error),
+            ]);
+        }
     }
 }

@@ -26,7 +26,7 @@ internal static class SkillsCommand
                 .With(r => r.Audience, r => r.Replace)
                 .Runs(AddAsync),
             new ApiCommand<SkillsList>("list", "List the skills of your circle and of this machine.").With(r => r.All).Shows(Format),
-            new ApiCommand<SkillsShow>("show", "Print a file of a skill.").Argument(r => r.Name).Argument(r => r.File).Shows(Format),
+            new ApiCommand<SkillsShow>("show", "Print a file of a skill.").Argument(r => r.Name).Argument(r => r.File).Shows(PrintFile),
             new ApiCommand<SkillsInstall>("install", "Install a skill. Executable content needs your approval.") { into }
                 .With(r => r.Approve)
                 .Runs(
@@ -60,7 +60,7 @@ internal static class SkillsCommand
     /// <summary>Installs a skill, after showing the user any content that needs approval.</summary>
     public static async Task<SkillInfo> InstallAsync(ApiClient client, SkillsInstall request, CancellationToken cancellationToken)
     {
-        var (skill, diff) = await client.CallAsync(request, cancellationToken);
+        var (skill, diff) = await client.CallAsync(await new NameResolver(client, cancellationToken).ResolveAsync(request), cancellationToken);
         if (diff is null)
         {
             return skill;
@@ -95,10 +95,13 @@ internal static class SkillsCommand
         });
     }
 
-    private static string Format(SkillContent shown) =>
-        $"{Format(shown.Skill)}\n  Key: {shown.Skill.Key}\n"
-        + $"  Read {shown.Skill.Evidence.Shown}x, helped {shown.Skill.Evidence.Helped}x, wrong {shown.Skill.Evidence.Failed}x\n"
-        + $"  Files: {string.Join(", ", shown.Files)}\n\n{shown.Text ?? "The file is binary."}";
+    private static void PrintFile(SkillContent shown)
+    {
+        Print.Lines($"{Format(shown.Skill)}\n  Key: {shown.Skill.Key}");
+        Print.Lines($"  Read {shown.Skill.Evidence.Shown}x, helped {shown.Skill.Evidence.Helped}x, wrong {shown.Skill.Evidence.Failed}x");
+        Print.Lines($"  Files: {string.Join(", ", shown.Files)}\n");
+        Print.Verbatim(shown.Text ?? "The file is binary.");
+    }
 
     private static string Format(SkillRemoval result) =>
         $"Removed from {string.Join(", ", result.Audiences.DefaultIfEmpty("this machine"))}."

@@ -52,7 +52,7 @@ internal static class StartCommand
 
             // Use stderr, because scripts parse stdout.
             var notice = new NetworkNotice(peerOptions.DataDirectory).GetStartNotice(peerOptions, settings.IsSelected(PeerSettings.Network));
-            settings.Warnings.Concat(notice).ToList().ForEach(Console.Error.WriteLine);
+            Print.Notices(settings.Warnings.Concat(notice));
             if (cli.Get(detach))
             {
                 WalletPassword.Inherited = password;
@@ -121,7 +121,7 @@ internal static class StartCommand
 
         settings.SaveAll();
         MarkNoticeShown(cli.Parsed, peerOptions);
-        DataNotices.Read(data).ToList().ForEach(Console.Error.WriteLine);
+        Print.Notices(DataNotices.Read(data));
 
         // The background process joins too. Joining again waits for the lessons, and shows a failure here.
         await CircleCommand.JoinFromEnvironmentAsync(data, cli.Token);
@@ -135,7 +135,7 @@ internal static class StartCommand
     }
 
     /// <summary>Returns the password of an encrypted wallet key, or null if the key is not encrypted.</summary>
-    private static async Task<string?> GetWalletPasswordAsync(ParseResult parsed, Settings settings, CancellationToken cancellationToken) =>
+    public static async Task<string?> GetWalletPasswordAsync(ParseResult parsed, Settings settings, CancellationToken cancellationToken) =>
         IdentityStore.IsWalletEncrypted(parsed.GetValue(CommonOptions.Data)!.FullName)
             ? await WalletPassword.FindAsync(settings.PasswordFile, "Wallet password: ", cancellationToken)
                 ?? throw new CommandException(LockedWallet.PasswordRequired)

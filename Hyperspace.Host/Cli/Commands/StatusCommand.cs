@@ -44,8 +44,8 @@ internal static class StatusCommand
         var listed = peers.Where(peer => peer.Relation == "member").Concat(peers.Where(peer => peer.Relation != "member")).Take(MaxListedPeers);
         return
         [
-            new("peerId", info.PeerId),
-            new("displayName", info.DisplayName),
+            new("name", info.DisplayName),
+            new("peer ID", info.PeerId),
             new("circles", info.Circles.Count > 0 ? info.Circles : "none (run 'hyperspace circle create NAME' to share with your team)"),
             new("network", NetworkText.DescribeMode(info.Network)),
             new("reachable", NetworkText.DescribeReachability(info.Network)),
@@ -56,18 +56,18 @@ internal static class StatusCommand
                 findings.All(finding => finding.Severity == "warning") ? "warnings" : "problems",
                 findings.Count > 0 ? $"{findings.Count} (run 'hyperspace doctor' for details)" : null
             ),
-            new("connectedPeers", info.ConnectedPeers),
+            new("connections", info.ConnectedPeers),
             .. listed.Select(
                 (peer, i) => new Field($"peer {i + 1}", $"{PeerNames.FindOther(peer.PeerId) ?? peer.PeerId}: {NetworkText.DescribeConnection(peer)}")
             ),
             new("more peers", peers.Count > MaxListedPeers ? $"{peers.Count - MaxListedPeers} (run 'hyperspace peers' to list all)" : null),
-            new("walletAddress", info.WalletAddress),
-            new("listen", info.Listen),
-            new("agentVersion", info.AgentVersion),
+            new("wallet", info.WalletAddress),
+            .. info.Listen.Select(address => new Field("listen", address)),
+            new("version", info.AgentVersion),
             new("profile", info.Profile),
-            new("uptimeSeconds", (long)info.UptimeSeconds),
+            new("uptime", Quantities.Duration(TimeSpan.FromSeconds(info.UptimeSeconds))),
             new("memory used", ByteSize.Format(info.MemoryBytes)),
-            new("processId", info.ProcessId),
+            new("process", info.ProcessId),
             new("today", usage is null ? today : $"{usage.Spent} of {usage.DailyLimit} USDC spent"),
             new(
                 "strangers",

@@ -37,7 +37,7 @@ internal static class TaskCommand
             new ApiCommand<RecursivePlan>("plan", "Generate a plan for 'task run --plan' without starting the task. Requires a peer started with --planner.")
                 .Argument(r => r.Task, parse: Values.JsonOrText)
                 .With(r => r.Audience)
-                .Shows(plan => JsonSerializer.Serialize(plan, Indented)),
+                .Shows(plan => Print.Verbatim(JsonSerializer.Serialize(plan, Indented))),
             new ApiCommand<RecursiveGet>("get", "Show a task's status and result.") { folder }
                 .With(r => r.Wait)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, r.Wait)),
@@ -51,11 +51,12 @@ internal static class TaskCommand
                 .Option(r => r.TimeoutMs, "--timeout", "The timeout for the remaining steps, in seconds (default: the task's timeout).", ToMilliseconds)
                 .Runs((cli, r) => FollowAsync(cli, r with { Wait = false }, !cli.Get(noWait))),
             new ApiCommand<RecursiveList>("list", "List this peer's tasks, newest first.").ShowsTable(
-                x => x.TaskId,
-                x => x.Status,
-                x => x.TaskType,
-                x => x.StartedAt,
-                x => x.EndedAt
+                new Table<ListedTask>("This peer has no tasks. To delegate one, run 'hyperspace task run TASK'.")
+                    .Label("ID", task => ShortIds.ForTask(task.TaskId))
+                    .Label("TYPE", task => task.TaskType)
+                    .Label("STATUS", task => task.Status)
+                    .Label("STARTED", task => task.StartedAt)
+                    .Number("TOOK", task => task.EndedAt - task.StartedAt is { } duration ? Quantities.Duration(duration) : null)
             ),
             new ApiCommand<RecursiveCancel>("cancel", "Cancel a task and all its subtasks.").Runs(
                 (cli, r) => cli.ShowAsync(r, task => PrintTask(cli.Parsed, task, () => { }))
@@ -70,10 +71,12 @@ internal static class TaskCommand
         {
             var task = await cli.CallAsync(request);
             task = waits ? await WaitForCompletionAsync(cli.Api, task.TaskId, cli.Token) : task;
-            cli.ExitCode =
-                task.Status == "failed" ? 1
-                : task.Status == "input-required" ? InputRequiredExitCode
-                : 0;
+            cli.ExitCode = task.Status switch
+            {
+                "failed" => 1,
+                "input-required" => InputRequiredExitCode,
+                _ => 0,
+            };
             await cli.PrintAsync(task, _ => PrintTask(cli.Parsed, task, () => ResultFiles.SaveBlocks(task.Blocks, cli.Get(folder))));
         }
     }
@@ -103,8 +106,14 @@ internal static class TaskCommand
     {
         if (task.Steps.Count > 1)
         {
-            var steps = task.Steps.Select(step => step with { Error = CliErrorTranslator.Translate(parsed, step.Error ?? "") });
-            Print.Table(steps, x => x.Id, x => x.Status, x => x.Work, x => x.Worker, x => x.Attempts, x => x.Cost, x => x.Error);
+            new Table<TaskStepResult>()
+                .Label("STEP", step => step.Id)
+                .Label("STATUS", step => step.Status)
+                .Label("WORKER", step => PeerNames.Replace(step.Worker ?? step.Work))
+                .Number("TRIES", step => step.Attempts)
+                .Number("COST", step => step.Cost)
+                .Label("ERROR", step => CliErrorTranslator.Translate(parsed, step.Error ?? ""))
+                .Print(task.Steps);
             Console.Out.WriteLine();
         }
 
@@ -117,12 +126,13 @@ internal static class TaskCommand
         foreach (var question in task.Questions)
         {
             PrintValues(question.Data, question.Text);
-            Print.Notices($"To continue, run: hyperspace task answer {task.TaskId} {(question.Approval ? "yes|no" : "ANSWER")} --step {question.StepId}");
+            var answer = question.Approval ? "yes|no" : "ANSWER";
+            Print.Notices($"To continue, run: hyperspace task answer {ShortIds.ForTask(task.TaskId)} {answer} --step {question.StepId}");
         }
 
         var error = task.Error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, task.Error)}";
         Print.Notices([
-            $"{task.TaskId}: {task.Status}, {task.Spent} of {task.Budget} USDC spent{error}",
+            $"{ShortIds.ForTask(task.TaskId)}: {task.Status}, {task.Spent} of {task.Budget} USDC spent{error}",
             .. task.Status == "failed" ? GetAdvice(task, error) : [],
             task.SharedWith is null or "private" ? null : $"The run was recorded for '{task.SharedWith}', {(task.SharedResults ? "with" : "without")} results.",
         ]);
@@ -139,7 +149,7 @@ internal static class TaskCommand
         if (task.Steps.Any(step => step.Id != "task") && !error.Contains(ErrorCodes.OperationDenied, StringComparison.Ordinal))
         {
             var budget = error.Contains(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) ? " --budget AMOUNT" : "";
-            yield return $"To continue without repeating completed steps, run: hyperspace task resume {task.TaskId}{budget}";
+            yield return $"To continue without repeating completed steps, run: hyperspace task resume {ShortIds.ForTask(task.TaskId)}{budget}";
         }
     }
 
@@ -147,7 +157,7 @@ internal static class TaskCommand
     {
         foreach (var value in values.OfType<object>())
         {
-            Print.Lines(value is JsonElement { ValueKind: not JsonValueKind.String } ? JsonSerializer.Serialize(value, Indented) : $"{value}");
+            Print.Verbatim(value is JsonElement { ValueKind: not JsonValueKind.String } ? JsonSerializer.Serialize(value, Indented) : $"{value}");
         }
     }
 }

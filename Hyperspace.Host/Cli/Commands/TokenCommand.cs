@@ -15,7 +15,16 @@ internal static class TokenCommand
                 .With(r => r.Scope, r => r.Limit)
                 .Option(r => r.ExpiresInSeconds, "--expires", "The token's lifetime, such as 30m, 12h or 7d (default: 90d).", Values.Seconds)
                 .Runs(CreateAsync),
-            new ApiCommand<TokenList>("list", "List the tokens and dashboard sessions, and their spending in USDC.").ShowsTable(),
+            new ApiCommand<TokenList>("list", "List the tokens and dashboard sessions, and their spending in USDC.").ShowsTable(
+                new Table<TokenInfo>("There are no tokens. To create one, run 'hyperspace token create NAME'.")
+                    .Label("NAME", token => token.Name)
+                    .Label("SCOPE", token => token.Scope)
+                    .Label("CIRCLE", token => token.Audience)
+                    .Number("SPENT", token => token.Spent)
+                    .Number("RESERVED", token => token.Reserved > 0 ? token.Reserved : null)
+                    .Number("LIMIT", token => token.Limit)
+                    .Label("EXPIRES", token => token.ExpiresAt)
+            ),
             new ApiCommand<TokenRevoke>("revoke", "Revoke a token, and close its connections.").Shows(token => $"Revoked the token '{token.Name}'."),
         };
 
@@ -23,9 +32,10 @@ internal static class TokenCommand
         cli.ShowAsync(request with { Audience = cli.Get(CommonOptions.Circle) is not RequestScope.AllCircles and var circle ? circle : null }, created =>
         {
             // Only the secret goes to stdout, so that a shell can capture the output.
-            var (token, expiry) = (created.Token, created.Token.ExpiresAt?.ToLocalTime());
+            var token = created.Token;
+            var expiry = token.ExpiresAt?.ToLocalTime();
             Print.Notices($"Created the {token.Scope} token '{token.Name}', valid until {expiry:yyyy-MM-dd HH:mm}. It is shown only once.");
             Print.Notices(token.Limit is null ? null : $"The token can spend {token.Limit} USDC in total.");
-            return token.Limit is null ? created.Secret : ModelsCommand.FormatEnvironment(cli, created.Secret);
+            Print.Verbatim(token.Limit is null ? created.Secret : ModelsCommand.FormatEnvironment(cli, created.Secret));
         });
 }

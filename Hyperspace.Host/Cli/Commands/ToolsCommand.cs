@@ -34,7 +34,7 @@ internal static class ToolsCommand
             new ApiCommand<ToolUnregister>("remove", "Stop offering a tool.").Shows(tool => $"Removed {tool.ToolId}."),
             new ApiCommand<ToolCalls>("calls", "List the calls that this peer served, with their callers and arguments.")
                 .With(r => r.Tool, r => r.Caller, r => r.Limit, r => r.Offset)
-                .Shows(calls => string.Join('\n', calls.Select(FormatCall).DefaultIfEmpty("No matching calls were served."))),
+                .Shows(PrintCalls),
             ToolsImportCommand.Create(),
             ToolsLoginCommand.Create(),
         }.Runs(ListAsync);
@@ -43,8 +43,25 @@ internal static class ToolsCommand
     public static string FormatOffer(string toolId, decimal? price, string audience) =>
         $"Offered as {toolId} {(price > 0 ? $"for {price} USDC" : "free of charge")} (audience: {audience}).";
 
+    /// <summary>Formats a tool's price for a listing.</summary>
+    public static string FormatPrice(Tool tool) =>
+        tool switch
+        {
+            { Price: 0 } => "free",
+            { PerTokens: > 0 } => $"{Quantities.Money(tool.Price, tool.Currency)}/{tool.PerTokens} tokens",
+            _ => Quantities.Money(tool.Price, tool.Currency),
+        };
+
     private static Task ListAsync(CommandContext cli) =>
-        cli.TableAsync(new ToolList(), x => x.Name, x => x.Price, x => x.Currency, x => x.Audience, x => x.Capabilities, x => x.Description);
+        cli.TableAsync(
+            new ToolList(),
+            new Table<Tool>("This peer offers no tools. To offer one, see 'hyperspace help tools add'.")
+                .Label("NAME", tool => tool.Name)
+                .Label("AUDIENCE", tool => tool.Audience)
+                .Number("PRICE", FormatPrice)
+                .Text("DESCRIPTION", tool => tool.Description)
+                .Optional("TAGS", tool => tool.Capabilities)
+        );
 
     private static async Task AddAsync(CommandContext cli, ToolRegister request)
     {
@@ -60,7 +77,15 @@ internal static class ToolsCommand
         await cli.ReportAsync(offer, FormatOffer(offer.ToolId, request.Price, offer.Audience), offer.Access);
     }
 
-    private static string FormatCall(IncomingCall call) =>
-        $"{call.At:u}  {call.Tool} for {PeerNames.Replace(call.Caller)} ({call.Trust}), {call.Earned} {call.Currency}, "
-        + $"{call.InputTokens} tokens in, {call.OutputTokens} out: {Print.EscapeLine(call.Error ?? "ok")}\n    {Print.EscapeLine(call.Arguments)}";
+    private static void PrintCalls(IReadOnlyList<IncomingCall> calls) =>
+        new Table<IncomingCall>("No matching calls were served.")
+            .Label("CALLER", call => PeerNames.Replace(call.Caller))
+            .Label("TOOL", call => call.Tool)
+            .Label("WHEN", call => call.At)
+            .Number("EARNED", call => Quantities.Money(call.Earned, call.Currency))
+            .Text("ARGUMENTS", call => call.Arguments)
+            .Label("ERROR", call => call.Error)
+            .Optional("TOKENS", call => call.InputTokens + call.OutputTokens > 0 ? $"{call.InputTokens} in, {call.OutputTokens} out" : null)
+            .Optional("RELATION", call => call.Trust)
+            .Print(calls);
 }

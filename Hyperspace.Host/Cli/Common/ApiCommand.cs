@@ -30,19 +30,18 @@ internal abstract class ApiCommand(Type request, string name, string description
     {
         var parameter = property.DeclaringType!.GetConstructors()[0].GetParameters().Single(p => p.Name == property.Name);
         var isList = property.PropertyType.IsInterface;
-        var word = JsonNamingPolicy.KebabCaseLower.ConvertName(
-            property.Name is [_, .., 'I', 'd'] ? property.Name[..^2]
-            : isList ? property.Name.TrimEnd('s')
-            : property.Name
-        );
+        var singular = isList ? property.Name.TrimEnd('s') : property.Name;
+        var word = JsonNamingPolicy.KebabCaseLower.ConvertName(property.Name is [_, .., 'I', 'd'] ? property.Name[..^2] : singular);
         var choices = parameter.GetCustomAttribute<AllowedValuesAttribute>()?.Values.OfType<string>().ToArray() ?? [];
         if (isOption)
         {
             label ??= $"--{word}";
-            Option option =
-                property.PropertyType == typeof(bool) ? new Option<bool>(label)
-                : isList ? new Option<string[]>(label)
-                : new Option<string>(label).AcceptOnlyFromAmong(choices);
+            Option option = property.PropertyType switch
+            {
+                { IsInterface: true } => new Option<string[]>(label),
+                var type when type == typeof(bool) => new Option<bool>(label),
+                _ => new Option<string>(label).AcceptOnlyFromAmong(choices),
+            };
             Add(option);
             Bindings.Add(new(option, property, help, parse, initial));
             return;
@@ -50,10 +49,8 @@ internal abstract class ApiCommand(Type request, string name, string description
 
         label ??= word.ToUpperInvariant();
         Argument argument = isList ? new Argument<string[]>(label) : new Argument<string>(label).AcceptOnlyFromAmong(choices);
-        argument.Arity =
-            isList ? ArgumentArity.OneOrMore
-            : parameter.HasDefaultValue ? ArgumentArity.ZeroOrOne
-            : ArgumentArity.ExactlyOne;
+        var single = parameter.HasDefaultValue ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne;
+        argument.Arity = isList ? ArgumentArity.OneOrMore : single;
         foreach (var earlier in Arguments.Where(_ => !parameter.HasDefaultValue))
         {
             earlier.Arity = ArgumentArity.ExactlyOne;
@@ -64,19 +61,22 @@ internal abstract class ApiCommand(Type request, string name, string description
     }
 
     /// <summary>Creates a record from the command line. A member named <c>Folder</c> without an option is the working directory.</summary>
-    protected object Read(Type type, ParseResult parsed) =>
-        ApiRecord
-            .For(type)
-            .Create([
-                .. ApiRecord
-                    .For(type)
-                    .Members.Select(member =>
-                        Bindings.Find(binding => binding.Member == member) is { } bound ? bound.Read(parsed)
-                        : Bindings.Exists(binding => binding.Property.DeclaringType == member.Type) ? Read(member.Type, parsed)
-                        : member.Name == "folder" ? Environment.CurrentDirectory
-                        : member.Default
-                    ),
-            ]);
+    protected object Read(Type type, ParseResult parsed) => ApiRecord.For(type).Create([.. ApiRecord.For(type).Members.Select(m => Read(m, parsed))]);
+
+    private object? Read(ApiMember member, ParseResult parsed)
+    {
+        if (Bindings.Find(binding => binding.Member == member) is { } bound)
+        {
+            return bound.Read(parsed);
+        }
+
+        if (Bindings.Exists(binding => binding.Property.DeclaringType == member.Type))
+        {
+            return Read(member.Type, parsed);
+        }
+
+        return member.Name == "folder" ? Environment.CurrentDirectory : member.Default;
+    }
 }
 
 /// <inheritdoc/>
@@ -134,6 +134,5 @@ internal static class ApiCommandExtensions
     public static Command Shows<T>(this IApiCommand<IRequest<T>> command, Action<T> print, Func<T, bool>? hasFailed = null) =>
         command.Runs((cli, r) => cli.ShowAsync(r, print, hasFailed));
 
-    public static Command ShowsTable<T>(this IApiCommand<IRequest<IReadOnlyList<T>>> command, params Expression<Func<T, object?>>[] columns) =>
-        command.Runs((cli, r) => cli.TableAsync(r, columns));
+    public static Command ShowsTable<T>(this IApiCommand<IRequest<IReadOnlyList<T>>> command, Table<T> table) => command.Shows(table.Print);
 }

@@ -13,12 +13,17 @@ namespace Hyperspace.Host.Cli.Common;
 /// </summary>
 internal static partial class CliErrorTranslator
 {
+    private static readonly Dictionary<string, string> IndirectCommands = new()
+    {
+        [ApiClient.GetMethod(typeof(NodeInfo))] = "status",
+        [ApiClient.GetMethod(typeof(NodeDiagnose))] = "doctor",
+        [ApiClient.GetMethod(typeof(MemoryExport))] = "notes export --key",
+    };
+
     /// <summary>Returns the command that calls an API method, or null if there is none.</summary>
     public static string? FindCommand(CommandRoot root, string method) =>
-        method == ApiClient.GetMethod(typeof(NodeInfo)) ? "status"
-        : method == ApiClient.GetMethod(typeof(NodeDiagnose)) ? "doctor"
-        : method == ApiClient.GetMethod(typeof(MemoryExport)) ? "notes export --key"
-        : root.Load().GetTree().OfType<ApiCommand>().FirstOrDefault(command => ApiClient.GetMethod(command.Request) == method)?.GetPath();
+        IndirectCommands.GetValueOrDefault(method)
+        ?? root.Load().GetTree().OfType<ApiCommand>().FirstOrDefault(command => ApiClient.GetMethod(command.Request) == method)?.GetPath();
 
     /// <summary>
     /// Formats an error as one escaped line, with API names replaced by CLI commands and options. If a budget was too small, adds advice on how to raise it.
@@ -28,7 +33,8 @@ internal static partial class CliErrorTranslator
     /// <param name="error">The error's message, preceded by its code if it has one.</param>
     public static string FormatError(ParseResult parsed, string error)
     {
-        var (command, translated) = (parsed.CommandResult.Command.GetPath(), Translate(parsed, error));
+        var command = parsed.CommandResult.Command.GetPath();
+        var translated = Translate(parsed, error);
         var text = command == "tools import" ? Print.EscapeIndented(translated) : Print.EscapeLine(translated);
         if (!error.Contains(ErrorCodes.BudgetExceeded, StringComparison.Ordinal))
         {

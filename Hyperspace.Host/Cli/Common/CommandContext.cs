@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Linq.Expressions;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 
@@ -30,12 +29,16 @@ internal sealed class CommandContext(ParseResult parsed, CancellationToken token
 
     public T Get<T>(Argument<T> argument) => parsed.GetValue(argument)!;
 
-    /// <summary>Calls the peer, and shows a progress message if the call is slow.</summary>
+    /// <summary>Calls the peer, and shows a progress message if the call is slow. The request can hold names and short IDs.</summary>
     public async Task<T> CallAsync<T>(IRequest<T> request, string progress = "Waiting for the peer")
     {
         using var waiting = ProgressIndicator.Start(progress);
-        return await Api.CallAsync(request, token);
+        return await Api.CallAsync(await ResolveAsync(request), token);
     }
+
+    /// <inheritdoc cref="NameResolver.ResolveAsync"/>
+    public Task<T> ResolveAsync<T>(T request)
+        where T : class => new NameResolver(Api, token).ResolveAsync(request);
 
     /// <summary>Calls the peer and prints the result. The command exits with code 1 if <paramref name="hasFailed"/> returns true.</summary>
     public async Task ShowAsync<T>(IRequest<T> request, Action<T> print, Func<T, bool>? hasFailed = null)
@@ -48,9 +51,8 @@ internal sealed class CommandContext(ParseResult parsed, CancellationToken token
     /// <summary>Calls the peer and prints the formatted result.</summary>
     public Task ShowAsync<T>(IRequest<T> request, Func<T, string> format) => ShowAsync(request, result => Print.Lines(format(result)));
 
-    /// <summary>Calls the peer and prints some members of each item as a table.</summary>
-    public Task TableAsync<T>(IRequest<IReadOnlyList<T>> request, params Expression<Func<T, object?>>[] columns) =>
-        ShowAsync(request, rows => Print.Table(rows, columns));
+    /// <summary>Calls the peer and prints the items as a table.</summary>
+    public Task TableAsync<T>(IRequest<IReadOnlyList<T>> request, Table<T> table) => ShowAsync(request, table.Print);
 
     /// <summary>Prints a result as JSON under <c>--json</c>, and otherwise with <paramref name="print"/>, which can use <see cref="PeerNames"/>.</summary>
     public Task PrintAsync<T>(T result, Action<T> print) =>

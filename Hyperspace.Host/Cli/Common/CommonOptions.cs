@@ -86,7 +86,7 @@ internal static class CommonOptions
         {
             // Only the peer's errors use the API's names.
             var error = $"{failure.Code ?? "Error"}: {failure.Message}";
-            Console.Error.WriteLine(failure.JsonRpcCode is null ? Print.EscapeLine(error) : CliErrorTranslator.FormatError(parsed, error));
+            Print.Wrapped(Console.Error, failure.JsonRpcCode is null ? Print.EscapeLine(error) : CliErrorTranslator.FormatError(parsed, error));
         }
 
         return failure.ExitCode;

@@ -39,25 +39,30 @@ internal sealed record MemberBinding(Symbol Symbol, PropertyInfo Property, strin
     public object? Read(ParseResult parsed)
     {
         string[] words = [.. parsed.GetResult(Symbol)?.Tokens.Select(token => token.Value) ?? []];
-        var json =
-            Symbol is Option<bool> flag ? parsed.GetValue(flag)
-            : words.Length == 0 ? Initial
-            : Member.Type == typeof(IReadOnlyDictionary<string, string>) ? JsonSerializer.SerializeToNode(Values.Pairs(words, Symbol.Name))
-            : Member.Type.IsInterface ? new JsonArray([.. words.Select(ToJson)])
-            : ToJson(words[0]);
+        var json = Symbol switch
+        {
+            Option<bool> flag => parsed.GetValue(flag),
+            _ when words.Length == 0 => Initial,
+            _ when Member.Type == typeof(IReadOnlyDictionary<string, string>) => JsonSerializer.SerializeToNode(Values.Pairs(words, Symbol.Name)),
+            _ when Member.Type.IsInterface => new JsonArray([.. words.Select(ToJson)]),
+            _ => ToJson(words[0]),
+        };
         return json is null ? Member.Default : RequestReader.ReadValue(Member, Member.Type, Values.ToElement(json), Symbol.Name);
     }
 
     private JsonNode? ToJson(string word)
     {
+        if (Parse is null)
+        {
+            var isNumeric = Member.Type == typeof(int) || Member.Type == typeof(double);
+            return isNumeric && double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number)
+                ? number
+                : word;
+        }
+
         try
         {
-            return Parse is not null ? Parse(word)
-                : (Member.Type == typeof(int) || Member.Type == typeof(double))
-                && double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-                && double.IsFinite(number)
-                    ? number
-                : word;
+            return Parse(word);
         }
         catch (CommandException e)
         {

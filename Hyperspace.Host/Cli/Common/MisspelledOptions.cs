@@ -35,8 +35,8 @@ internal static partial class MisspelledOptions
     }
 
     /// <summary>
-    /// Returns an error message that suggests a correction for the first unrecognized word on the command line. Returns null if no command or option has a
-    /// similar name.
+    /// Returns an error message that suggests a correction for the first unrecognized word on the command line. Returns null if the parser's own
+    /// message is as good.
     /// </summary>
     public static string? GetSuggestion(ParseResult parsed)
     {
@@ -44,10 +44,12 @@ internal static partial class MisspelledOptions
 
         // Echo only plain words, because other tokens may be passwords.
         var word = parsed.UnmatchedTokens is [var first, ..] && first.All(c => c is '-' || char.IsAsciiLetterLower(c)) ? first : "";
-        var (kind, names) = word.StartsWith('-')
-            ? ("option", GetOptionNames(command))
-            : ("command", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name));
-        return word.Length > 0 && NameSuggestions.FindClosest(word, names) is { } suggestion ? $"Unknown {kind} '{word}'. Did you mean '{suggestion}'?" : null;
+        return word switch
+        {
+            ['-', ..] when NameSuggestions.FindClosest(word, GetOptionNames(command)) is { } option => $"Unknown option '{word}'. Did you mean '{option}'?",
+            [not '-', ..] when command.Subcommands.Count > 0 => CommandSuggestions.Describe(command, word),
+            _ => null,
+        };
     }
 
     private static IEnumerable<string> GetOptionNames(Command command) =>

@@ -7,6 +7,8 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Describes the network mode, reachability and paths for <c>status</c> and <c>peers</c>.</summary>
 internal static class NetworkText
 {
+    private const int MaxListedProtocols = 3;
+
     /// <summary>Describes the network mode.</summary>
     public static string DescribeMode(NetworkStatus network) =>
         network switch
@@ -32,24 +34,30 @@ internal static class NetworkText
         };
 
     /// <summary>Returns a warning if an invitation ticket with this peer's addresses would not work from another network, or null otherwise.</summary>
-    public static string? GetTicketWarning(NetworkStatus network, IEnumerable<string> addresses) =>
-        addresses.Select(Multiaddr.Parse).Any(AddressRanking.IsGlobal) ? null
-        : network.LoopbackOnly ? "Warning: this peer listens only on loopback, so the ticket works only on this machine."
-        : "Warning: the ticket contains only local addresses, so peers on other networks cannot join with it now. "
-            + (
-                network.Mode == "off"
-                    ? "The network mode is 'off'. To invite them, run 'hyperspace network public' or 'hyperspace network circles', and restart the peer."
-                    : "This peer has no relay or public address. Run 'hyperspace doctor' for the cause."
-            );
+    public static string? GetTicketWarning(NetworkStatus network, IEnumerable<string> addresses)
+    {
+        const string Local = "Warning: the ticket contains only local addresses, so peers on other networks cannot join with it now.";
+        return network switch
+        {
+            _ when addresses.Select(Multiaddr.Parse).Any(AddressRanking.IsGlobal) => null,
+            { LoopbackOnly: true } => "Warning: this peer listens only on loopback, so the ticket works only on this machine.",
+            { Mode: "off" } =>
+                $"{Local} The network mode is 'off'. To invite them, run 'hyperspace network public' or 'hyperspace network circles', and restart the peer.",
+            _ => $"{Local} This peer has no relay or public address. Run 'hyperspace doctor' for the cause.",
+        };
+    }
 
     /// <summary>Describes the network path to a peer that <c>node.peers</c> returned.</summary>
-    public static string DescribePath(ConnectedPeer peer) =>
-        peer.Relay is { } relay ? $"relayed{(peer.Limited ? " (limited)" : "")} via {PeerNames.FindOther(relay) ?? $"…{relay[^6..]}"}" : peer.Path;
+    public static string DescribePath(ConnectedPeer peer)
+    {
+        var kind = peer.Limited ? "relayed (limited)" : "relayed";
+        return peer.Relay is { } relay ? $"{kind} via {PeerNames.FindOther(relay) ?? $"…{relay[^6..]}"}" : peer.Path;
+    }
 
     /// <summary>Describes the network path and round-trip time to a peer that <c>node.peers</c> returned.</summary>
     public static string DescribeConnection(ConnectedPeer peer) => $"{DescribePath(peer)}, {(peer.LatencyMs is { } ms ? $"{ms:0.#} ms" : "no response")}";
 
-    /// <summary>Returns the rows that describe the traffic: the total, the cap and each protocol.</summary>
+    /// <summary>Returns the rows that describe the traffic: the total, the cap and the busiest protocols.</summary>
     public static IEnumerable<Field> DescribeTraffic(TrafficStatus traffic)
     {
         var cap = traffic.MaxBytesPerDay is { } max ? $"capped at {ByteSize.Format(max)} per day" : "no cap";
@@ -57,7 +65,7 @@ internal static class NetworkText
         return
         [
             new("traffic", Describe(traffic.Protocols.Sum(p => p.Sent), traffic.Protocols.Sum(p => p.Received))),
-            .. traffic.Protocols.Select(p => new Field($"  {p.Protocol}", Describe(p.Sent, p.Received))),
+            .. traffic.Protocols.Take(MaxListedProtocols).Select(p => new Field($"  {p.Protocol}", Describe(p.Sent, p.Received))),
             new("background", $"{ByteSize.Format(traffic.BackgroundBytes)} since the start, {cap}{reached}"),
         ];
 

@@ -1,11 +1,10 @@
 using System.Globalization;
-using System.Linq.Expressions;
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using Hyperspace.Client;
-using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc.Contract;
+using Hyperspace.Libp2p;
 using Spectre.Console;
 
 namespace Hyperspace.Host.Cli.Common;
@@ -13,14 +12,19 @@ namespace Hyperspace.Host.Cli.Common;
 /// <summary>Prints results as human-readable text.</summary>
 internal static class Print
 {
-    private const int MaxCellLength = 120;
+    private const int MaxExcerptLength = 120;
+    private const int MinWidth = 40;
+    private const int DefaultWidth = 80;
     private const int ZeroWidthNonJoiner = 0x200C;
     private const int ZeroWidthJoiner = 0x200D;
 
     /// <summary>A line width that is large enough to be effectively unlimited.</summary>
     public const int UnlimitedWidth = 100_000;
 
-    /// <summary>The console for tables and colors. It wraps lines only on a terminal. Its first use is slow.</summary>
+    /// <summary>The width of standard output in columns, or <see cref="UnlimitedWidth"/> if it is redirected.</summary>
+    public static int Width => GetWidth(Console.Out);
+
+    /// <summary>The console for colors. It wraps lines only on a terminal. Its first use is slow.</summary>
     public static IAnsiConsole Rich
     {
         get
@@ -33,15 +37,15 @@ internal static class Print
     /// <summary>Formats a result as one line of JSON.</summary>
     public static string ToJson(object? result) => JsonSerializer.Serialize(result, ApiJson.Options);
 
-    /// <summary>Prints the members of a record that are not null, with dotted names for nested records.</summary>
+    /// <summary>Prints the members of a record that are not null, including those of nested records.</summary>
     public static void Fields(object record) => Rows([.. Flatten("", record)]);
 
-    /// <summary>Prints the named values that are not null. Lines are never wrapped, so that IDs and addresses can be copied.</summary>
+    /// <summary>Prints the named values that are not null.</summary>
     public static void Rows(List<Field> rows, TextWriter? writer = null)
     {
         rows = rows.FindAll(row => row.Value is not null);
         var width = rows.Max(row => row.Name.Length);
-        rows.ForEach(row => (writer ?? Console.Out).WriteLine($"{EscapeLine(row.Name).PadRight(width)}  {PeerNames.Annotate(Format(row.Value))}"));
+        rows.ForEach(row => Wrapped(writer ?? Console.Out, $"{EscapeLine(row.Name).PadRight(width)}  {PeerNames.Annotate(Format(row.Value))}"));
     }
 
     /// <summary>Returns the members of a record and of its nested records.</summary>
@@ -50,51 +54,33 @@ internal static class Print
             .GetType()
             .GetProperties()
             .Select(property => new Field(prefix + GetName(property), property.GetValue(record)))
-            .SelectMany(row => row.Value is { } value and not Array && ApiRecord.IsRecordType(value.GetType()) ? Flatten($"{row.Name}.", value) : [row]);
+            .SelectMany(row => row.Value is { } value and not Array && ApiRecord.IsRecordType(value.GetType()) ? Flatten($"{row.Name} ", value) : [row]);
 
-    /// <summary>
-    /// Prints the selected members of each row as a table, or all members if none is selected. Peer IDs are replaced with display names, except in ID
-    /// columns. Those columns keep their values so that they can be copied, and the names appear in a separate column.
-    /// </summary>
-    public static void Table<T>(IEnumerable<T> items, params Expression<Func<T, object?>>[] members)
-    {
-        var properties = members.Length == 0 ? typeof(T).GetProperties() : [.. members.Select(MemberBinding.GetProperty)];
-        var (columns, rows) = (properties.Select(GetName).ToList(), items.Select(item => properties.Select(p => Format(p.GetValue(item))).ToList()).ToList());
-        if (rows.Count == 0)
-        {
-            Console.Out.WriteLine("none");
-            return;
-        }
+    /// <summary>Prints escaped text to standard output or standard error, with <see cref="TextLayout.Wrap"/> on a terminal.</summary>
+    public static void Wrapped(TextWriter writer, string text) => writer.WriteLine(TextLayout.Wrap(text, GetWidth(writer)));
 
-        var table = new Table().Border(TableBorder.Rounded);
-        var names = rows.ConvertAll(row => row.Where((_, i) => IsId(columns[i])).Select(PeerNames.FindOther).FirstOrDefault(name => name is not null));
-        var hasNames = !columns.Any(column => column is "displayName" or "from") && names.Any(name => name is not null);
-        table.AddColumns([.. (hasNames ? columns.Prepend("peer") : columns).Select(column => new TableColumn(column) { NoWrap = IsId(column) })]);
-        foreach (var (row, name) in rows.Zip(names))
-        {
-            var cells = row.Select((cell, i) => IsId(columns[i]) ? cell : PeerNames.Replace(cell));
-            table.AddRow([.. (hasNames ? cells.Prepend(name ?? "") : cells).Select(cell => new Spectre.Console.Text(Shorten(cell)))]);
-        }
+    /// <summary>Prints each message that is not null to stderr, as one escaped paragraph.</summary>
+    public static void Notices(params IEnumerable<string?> messages) =>
+        messages.OfType<string>().ToList().ForEach(message => Wrapped(Console.Error, EscapeLine(message)));
 
-        Rich.Write(table);
-    }
-
-    /// <summary>Prints each message that is not null to stderr, as one escaped line.</summary>
-    public static void Notices(params IEnumerable<string?> messages) => messages.OfType<string>().Select(EscapeLine).ToList().ForEach(Console.Error.WriteLine);
-
-    /// <summary>Formats a value of a result as one escaped line.</summary>
+    /// <summary>Formats a value of a result as one escaped line. Times are relative on a terminal.</summary>
     public static string Format(object? value) =>
         value switch
         {
-            bool flag => flag ? "true" : "false",
+            bool flag => flag ? "yes" : "no",
+            double number => number.ToString("0.###", CultureInfo.InvariantCulture),
+            DateTimeOffset time when !Console.IsOutputRedirected => Quantities.Relative(time, RealTime.Clock.GetUtcNow()),
             DateTimeOffset time => time.ToString("u", CultureInfo.InvariantCulture),
             JsonElement { ValueKind: not JsonValueKind.String } json => EscapeLine(json.GetRawText()),
             IEnumerable<object> list => string.Join(", ", list.Select(Format)),
             _ => EscapeLine(Convert.ToString(value, CultureInfo.InvariantCulture) ?? ""),
         };
 
-    /// <summary>Prints untrusted multiline text. The text is escaped on a terminal, and unchanged if the output is redirected.</summary>
-    public static void Lines(string text) => Console.Out.WriteLine(Console.IsOutputRedirected ? text : EscapeLines(text));
+    /// <summary>Prints untrusted prose. The text is escaped and wrapped on a terminal, and unchanged if the output is redirected.</summary>
+    public static void Lines(string text) => Wrapped(Console.Out, Console.IsOutputRedirected ? text : EscapeLines(text));
+
+    /// <summary>Prints untrusted data or shell commands like <see cref="Lines"/>, but adds no line breaks.</summary>
+    public static void Verbatim(string text) => Console.Out.WriteLine(Console.IsOutputRedirected ? text : EscapeLines(text));
 
     /// <summary>Escapes each line of untrusted text with <see cref="EscapeLine"/>, preserving line breaks and tabs.</summary>
     internal static string EscapeLines(string text) =>
@@ -136,14 +122,28 @@ internal static class Print
         return line.ToString();
     }
 
-    /// <summary>Shortens text to the width of a table cell.</summary>
-    internal static string Shorten(string text) => text.Length <= MaxCellLength ? text : text[..(MaxCellLength - 1)] + "…";
+    /// <summary>Shortens text to an excerpt.</summary>
+    internal static string Shorten(string text) => text.Length <= MaxExcerptLength ? text : text[..(MaxExcerptLength - 1)] + "…";
 
-    private static bool IsId(string column) => column is "id" or "name" || column.EndsWith("Id", StringComparison.Ordinal);
+    private static int GetWidth(TextWriter writer)
+    {
+        if (writer == Console.Error ? Console.IsErrorRedirected : Console.IsOutputRedirected)
+        {
+            return UnlimitedWidth;
+        }
 
-    // The API keeps the announcement's name for a run.
+        // A terminal of unknown size reports a width of 0.
+        return Console.WindowWidth > 0 ? Math.Max(MinWidth, Console.WindowWidth) : DefaultWidth;
+    }
+
+    // Turns PeerId into "peer ID" and StartedAt into "started".
     private static string GetName(PropertyInfo property) =>
-        property.Name == nameof(Run.TrajectoryId) ? "runId" : JsonNamingPolicy.CamelCase.ConvertName(property.Name);
+        JsonNamingPolicy.KebabCaseLower.ConvertName(property.Name).Split('-') switch
+        {
+            [.. var words, "id"] => string.Join(' ', [.. words, "ID"]),
+            [var verb, "at"] => verb,
+            var words => string.Join(' ', words),
+        };
 }
 
 /// <summary>A named value in a command's output.</summary>

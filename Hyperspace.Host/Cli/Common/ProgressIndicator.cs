@@ -18,7 +18,10 @@ internal sealed class ProgressIndicator : IDisposable
 
     private ProgressIndicator(string message, TextWriter terminal, TimeProvider time)
     {
-        (Message, _terminal, _time, _startedAt) = (message, terminal, time, time.GetTimestamp());
+        Message = message;
+        _terminal = terminal;
+        _time = time;
+        _startedAt = time.GetTimestamp();
         _timer = time.CreateTimer(_ => Show(), null, InitialDelay, RefreshInterval);
     }
 

@@ -80,7 +80,8 @@ internal static class Values
     /// <summary>Parses <c>NAME:VALUE</c> words for <c>--header</c>, and otherwise <c>NAME=VALUE</c>. Errors omit the word, which may hold a secret.</summary>
     public static Dictionary<string, string> Pairs(IEnumerable<string> words, string option)
     {
-        var (pairs, separator) = (new Dictionary<string, string>(), option == "--header" ? ':' : '=');
+        var pairs = new Dictionary<string, string>();
+        var separator = option == "--header" ? ':' : '=';
         foreach (var pair in words.Select(word => word.Split(separator, 2, StringSplitOptions.TrimEntries)))
         {
             pairs[pair[0]] = pair is [[_, ..], var value]

@@ -54,11 +54,12 @@ internal static class HelpText
             text.AppendLine().AppendLine($"Run '{command.GetFullName()} <command> --help' for details.");
         }
 
-        var omitted =
-            options.Count < command.Options.Count ? "options"
-            : command is CommandRoot && !showsAll ? "commands"
-            : null;
-        return (omitted is null ? text : text.AppendLine().AppendLine($"Run '{command.GetFullName()} --help-all' to list all {omitted}.")).ToString();
+        if (!showsAll && (command is CommandRoot || options.Count < command.Options.Count))
+        {
+            text.AppendLine().AppendLine($"Run '{command.GetFullName()} --help-all' to list all {(command is CommandRoot ? "commands" : "options")}.");
+        }
+
+        return text.ToString();
     }
 
     /// <summary>Returns the first sentence of a command's description, for display in a list of commands.</summary>
@@ -74,10 +75,12 @@ internal static class HelpText
 
     private static string FormatUsage(Command command)
     {
-        var subcommand =
-            command.Subcommands.Count == 0 ? ""
-            : command.Action is null ? " <command>"
-            : " [<command>]";
+        var subcommand = command switch
+        {
+            { Subcommands.Count: 0 } => "",
+            { Action: null } => " <command>",
+            _ => " [<command>]",
+        };
         return $"{command.GetFullName()}{subcommand}{FormatArguments(command)} [options]";
     }
 

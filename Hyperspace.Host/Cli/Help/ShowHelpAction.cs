@@ -10,8 +10,6 @@ namespace Hyperspace.Host.Cli.Help;
 /// </summary>
 internal sealed class ShowHelpAction(bool showsAll) : SynchronousCommandLineAction
 {
-    private const int MinWidth = 60;
-
     public override bool ClearsParseErrors => true;
 
     /// <summary>Makes <c>--help</c> use this action for the root command and all its subcommands.</summary>
@@ -29,9 +27,7 @@ internal sealed class ShowHelpAction(bool showsAll) : SynchronousCommandLineActi
 
     public override int Invoke(ParseResult parseResult)
     {
-        // A terminal of unknown size reports a width of 0.
-        var width = Console.IsOutputRedirected || Console.WindowWidth == 0 ? Print.UnlimitedWidth : Math.Max(MinWidth, Console.WindowWidth - 1);
-        parseResult.InvocationConfiguration.Output.Write(HelpText.Format(parseResult.CommandResult.Command, width, showsAll));
+        parseResult.InvocationConfiguration.Output.Write(HelpText.Format(parseResult.CommandResult.Command, Print.Width, showsAll));
         return 0;
     }
 }

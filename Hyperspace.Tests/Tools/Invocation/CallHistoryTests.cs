@@ -63,7 +63,7 @@ public sealed class CallHistoryTests : RealTimeTest
 
         await ada.RestartAsync();
         var listed = await Cli.RunAsync(null, "tools", "calls", "--tool", "db", "--caller", eve.Id, "--data", ada.DataDirectory);
-        Assert.Matches($@"db for {eve.Id} \(stranger\), 0 USDC.*\s+{Arguments}", listed.Output);
+        Assert.Matches($@"{eve.Id} +db .* 0 USDC +{Arguments}.* stranger", listed.Output);
         Assert.Empty((await ada.CallAsync("tool.calls", new { caller = ada.Id })).AsArray());
     }
 
