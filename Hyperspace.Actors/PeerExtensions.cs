@@ -76,6 +76,8 @@ public static class PeerExtensions
         services.AddSingleton<Learning.Observations.ErrorLog>();
         services.AddSingleton<Learning.Observations.DeliveryLog>();
         services.AddSingleton<Learning.Retrieval.RecallSearch>();
+        services.AddSingleton<Learning.Delivery.LessonSelector>();
+        services.AddSingleton<Learning.Hooks.HookAdvisor>();
         if (options.Learning.Embedder is { } model)
         {
             services.AddSingleton(s =>

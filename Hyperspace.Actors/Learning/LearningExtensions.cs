@@ -8,6 +8,7 @@ using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Exchange;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Retrieval;
@@ -76,13 +77,14 @@ public static class LearningExtensions
                     );
                     system.CloseAfterTermination(lessons.Dispose);
                     var runEntries = new RunEntries(trajectories, catalog, log);
-                    catalog.SetUpdater(() => Task.WhenAll(lessons.WaitAsync(), runEntries.UpdateAsync()));
+                    catalog.SetUpdaters(lessons.WaitAsync, () => runEntries.UpdateAsync());
                     var workingSets = system.ActorOf(ActorProps.Create(() => new MemoryBudgetActor(options.Learning.MemoryBudgetBytes)), "working-sets");
                     var ranker = new BulletRanker(trajectories.Vectors);
                     services = new LearningServices(
                         trajectories,
                         options.Learning,
                         lessons,
+                        resolver.GetService<LessonSelector>(),
                         resolver.GetService<OutcomeLog>(),
                         runEntries,
                         workingSets,

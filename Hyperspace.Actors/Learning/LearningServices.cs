@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Trajectories;
@@ -13,6 +14,7 @@ namespace Hyperspace.Actors.Learning;
 /// <param name="Trajectories">The dependencies of the actors that store and exchange runs.</param>
 /// <param name="Options">The peer's learning options.</param>
 /// <param name="Lessons">The view of all lessons.</param>
+/// <param name="Selector">Decides which lessons a reader receives.</param>
 /// <param name="Outcomes">The outcomes of lessons and examples.</param>
 /// <param name="RunEntries">The source of the catalog's example runs.</param>
 /// <param name="MemoryBudget">The <see cref="MemoryBudgetActor"/> of this process.</param>
@@ -22,6 +24,7 @@ internal sealed record LearningServices(
     TrajectoryServices Trajectories,
     LearningOptions Options,
     LessonView Lessons,
+    LessonSelector Selector,
     OutcomeLog Outcomes,
     RunEntries RunEntries,
     IActorRef MemoryBudget,

@@ -53,6 +53,7 @@ public static class RecallModes
 /// <param name="Author">Selects the lessons of the author with this name or peer ID.</param>
 /// <param name="Evidence">Selects the lessons with mostly good or mostly bad evidence, with no delivery in 90 days, or with unresolved conflicts.</param>
 /// <param name="Sort">The order: best or worst evidence first, most deliveries first, or by name. The default is newest first.</param>
+/// <param name="ForExport">Selects the lessons that may be given to agents without a peer. An unapproved lesson's text then starts with a label.</param>
 [Method("lessons.list"), Repeatable]
 public sealed record LessonsList(
     string? TaskType = null,
@@ -63,7 +64,8 @@ public sealed record LessonsList(
     [MaxLength(64)] string? Audience = null,
     [MaxLength(128)] string? Author = null,
     [AllowedValues("helpful", "failing", "unused", "conflicting")] string? Evidence = null,
-    [AllowedValues("useful", "failing", "shown", "author", "audience")] string? Sort = null
+    [AllowedValues("useful", "failing", "shown", "author", "audience")] string? Sort = null,
+    bool ForExport = false
 ) : IRequest<LessonPage>;
 
 /// <summary>Returns a lesson.</summary>

@@ -358,12 +358,7 @@ internal sealed partial class PeerProcess : IAsyncDisposable
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(15));
         PeerLifetime.AddTo(builder.Services, services => services.AddHyperspacePeer(options, () => PeerStores.All).AddPeerHealth(options));
         builder.Services.AddSingleton<InterruptedCalls>();
-        builder
-            .Services.AddSingleton<PeerActors>()
-            .AddSingleton<OutsideText>()
-            .AddSingleton<LessonResults>()
-            .AddSingleton<ProjectLessons>()
-            .AddSingleton<UnapprovedText>();
+        builder.Services.AddSingleton<PeerActors>().AddSingleton<OutsideText>().AddSingleton<LessonResults>().AddSingleton<UnapprovedText>();
         builder.Services.AddSingleton<NetworkMonitor>();
         builder.Services.AddSingleton<StorageReport>();
         builder.Services.AddSingleton(_ => PeerStores.All).AddSingleton<PeerDiagnosis>();

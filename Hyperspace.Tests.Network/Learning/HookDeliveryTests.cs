@@ -3,6 +3,7 @@ using System.Text.Json;
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Hooks;
@@ -41,7 +42,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
         var prompt = new { prompt = "hi", cwd = api };
         var opening = await HookAsync(_bob, "UserPromptSubmit", prompt);
         Assert.EndsWith("Amounts are cents.", opening.Split('\n')[1], StringComparison.Ordinal);
-        Assert.InRange(TokenCounter.Count(opening), 350, HookLimits.OpeningTokens);
+        Assert.InRange(TokenCounter.Count(opening), 300, DeliveryLimits.OpeningTokens);
         Assert.Empty(await HookAsync(_bob, "UserPromptSubmit", prompt));
         Assert.Equal(opening, await HookAsync(_bob, "SessionStart", new { source = "compact", cwd = api }));
         Assert.Equal(opening, await HookAsync(_bob, "SubagentStart", new { agent_id = "sub", cwd = api }));
@@ -88,7 +89,7 @@ public sealed class HookDeliveryTests : VirtualTimeTest, IDisposable
     public async Task Lesson_of_a_project_denies_only_inside_that_project()
     {
         var cwd = _project.Parent!.FullName;
-        await _ada.CallAsync(new LessonsAdd($"Never use `npm`. Never edit `{_project.Parent.Name}/`.", Folder: _project.FullName));
+        await _ada.CallAsync(new LessonsAdd("Use pnpm.", Folder: _project.FullName, Before: [new("npm"), new(Edit: $"{_project.Parent.Name}/")]));
         Assert.Empty(
             await HookAsync(
                 _bob,

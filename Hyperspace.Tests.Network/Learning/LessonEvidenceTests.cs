@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Tests.Network;
@@ -139,21 +140,6 @@ public sealed class LessonEvidenceTests : VirtualTimeTest
         Assert.Empty((await peers[1].CallAsync(new LessonsStats())).Failures);
         await AddAsync(peers[1], Useless);
         Assert.Empty((await peers[0].CallAsync(new LessonsStats())).Failures);
-    }
-
-    [Fact]
-    public async Task Changed_action_counts_as_stopped_and_repeated_actions_do_not_withhold_the_warning()
-    {
-        var peer = await Network.StartAsync("ada");
-        await peer.CallAsync(new LessonsAdd("Never run `supabase db reset`."));
-        foreach (var next in Enumerable.Repeat("supabase db reset", 4).Append("supabase migration up"))
-        {
-            var session = Guid.NewGuid();
-            Assert.NotEmpty(await HookAsync(peer, session, new HookEvent.ToolRequested(ToolAttempt.FromCommand("supabase db reset"), [])));
-            await HookAsync(peer, session, new HookEvent.ToolRequested(ToolAttempt.FromCommand(next), []));
-        }
-
-        Assert.True((await peer.CallAsync(new LessonsStats())).Total is { Shown: 5, Stopped: 5, Changed: 1, Recurred: 0, Tokens: > 0 });
     }
 
     [Theory]

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Endpoints.Hooks;

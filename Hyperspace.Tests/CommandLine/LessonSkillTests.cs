@@ -25,7 +25,7 @@ public sealed class LessonSkillTests
     }
 
     [Fact]
-    public void Lessons_are_ranked_by_evidence_then_source_then_date()
+    public void Lessons_are_ranked_by_evidence_then_date()
     {
         Lesson[] expected =
         [
@@ -38,14 +38,7 @@ public sealed class LessonSkillTests
             CreateLesson("Older."),
             CreateLesson("Wrong.", wrong: 1),
         ];
-        Assert.Equal(expected, LessonSkill.Rank(Enumerable.Reverse(expected).Append(CreateLesson("Generated.") with { Generated = true })));
-    }
-
-    [Fact]
-    public void Unapproved_lessons_are_omitted_or_labelled()
-    {
-        var lessons = "agent web stranger".Split(' ').Select(origin => CreateLesson("Wait.") with { Origin = origin });
-        Assert.Equal(["Wait.", "(unapproved: written after reading a web page) Wait."], LessonSkill.ApplyOrigins(lessons).Select(lesson => lesson.Text));
+        Assert.Equal(expected, LessonSkill.Rank(Enumerable.Reverse(expected)));
     }
 
     [Fact]

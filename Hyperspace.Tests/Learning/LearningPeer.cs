@@ -86,6 +86,8 @@ internal sealed class LearningPeer : IAsyncDisposable
                     .AddSingleton<IPeerDirectory>(peer.Directory)
                     .AddSingleton<PublicTools>()
                     .AddSingleton<Hyperspace.Actors.Learning.Catalog.LessonCatalog>()
+                    .AddSingleton<Hyperspace.Actors.Learning.Retrieval.RecallSearch>()
+                    .AddSingleton<Hyperspace.Actors.Learning.Delivery.LessonSelector>()
                     .AddSingleton(new HybridClock(peer.Time))
                     .AddSingleton<TimeProvider>(peer.Time)
                     .AddSingleton<IIndex>(peer.Index)

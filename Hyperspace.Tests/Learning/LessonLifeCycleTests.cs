@@ -4,6 +4,7 @@ using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Configuration;
 using Hyperspace.Actors.Identity;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Persistence.Sqlite;
@@ -79,7 +80,7 @@ public sealed class LessonLifeCycleTests : IDisposable
 
         Assert.All(_members, member => Assert.Equal([new LessonRating(_bob.Id, 0, 1)], member.Get(adas).Ratings));
         Assert.All(_members, member => Assert.Equal([new LessonRating(_laptop.Id, 1, 0)], member.Get(bobs).Ratings));
-        Assert.Equal(["Retry.", Old], _admin.View.GetPlaybook(Tag).Select(lesson => lesson.Text));
+        Assert.Equal(["Retry.", Old], await _admin.GetPlaybookAsync());
         Assert.Equal(2, _sent.Count(record => record.Type == EnvelopeTypes.Lesson));
     }
 
@@ -366,7 +367,20 @@ public sealed class LessonLifeCycleTests : IDisposable
         public CircleModeration Moderation => new(Id, Store, Records);
 
         /// <summary>The texts that this member's agents receive.</summary>
-        public List<string> Texts => [.. View.GetPlaybook(Tag).Select(lesson => lesson.Text).Order(StringComparer.Ordinal)];
+        public List<string> Texts =>
+            [
+                .. Catalog
+                    .GetAll(Tag)
+                    .Where(entry => entry is LessonEntry { Lesson.IsDelivered: true })
+                    .Select(entry => entry.Text)
+                    .Order(StringComparer.Ordinal),
+            ];
+
+        public async Task<IEnumerable<string>> GetPlaybookAsync()
+        {
+            var selector = new LessonSelector(Catalog, new(Catalog, Directory, _team._time), Directory);
+            return (await selector.SelectAsync(new(ProjectScope.Unrestricted), new Occasion.Context(Tag))).Select(lesson => lesson.Text);
+        }
 
         public BulletView Get(string id) => ((LessonEntry)Catalog.Find(id).Single()).Lesson;
 

@@ -15,11 +15,16 @@ public sealed class LessonCatalog
     private readonly Dictionary<string, Dictionary<string, CatalogEntry>> _byTaskType = new(StringComparer.Ordinal);
     private readonly Dictionary<string, CatalogEntry> _byId = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _ids = new(StringComparer.Ordinal);
-    private volatile Func<Task> _update = () => Task.CompletedTask;
+    private volatile Func<Task> _updateLessons = () => Task.CompletedTask;
+    private volatile Func<Task> _updateRuns = () => Task.CompletedTask;
     private Action<CatalogChange>? _observers;
 
     /// <summary>Waits until the catalog reflects all earlier writes and trust changes. Call this method before every read.</summary>
-    public Task WaitUntilCurrentAsync(CancellationToken cancellationToken = default) => _update().WaitAsync(cancellationToken);
+    public Task WaitUntilCurrentAsync(CancellationToken cancellationToken = default) =>
+        Task.WhenAll(_updateLessons(), _updateRuns()).WaitAsync(cancellationToken);
+
+    /// <summary>Waits until the lessons are current. The example runs may still be outdated.</summary>
+    public Task WaitForLessonsAsync(CancellationToken cancellationToken) => _updateLessons().WaitAsync(cancellationToken);
 
     /// <summary>Returns the task types that have entries.</summary>
     public IReadOnlyList<string> GetTaskTypes()
@@ -86,8 +91,12 @@ public sealed class LessonCatalog
         }
     }
 
-    /// <summary>Sets the function that brings the catalog up to date.</summary>
-    internal void SetUpdater(Func<Task> update) => _update = update;
+    /// <summary>Sets the functions that bring the catalog up to date.</summary>
+    internal void SetUpdaters(Func<Task> updateLessons, Func<Task> updateRuns)
+    {
+        _updateLessons = updateLessons;
+        _updateRuns = updateRuns;
+    }
 
     private Dictionary<string, CatalogEntry> GetEntries(string taskType) => _byTaskType.GetValueOrDefault(taskType) ?? [];
 }

@@ -21,10 +21,15 @@ public static class LessonLabels
     public static string DescribeStops(BulletView lesson)
     {
         var actions = string.Join(", or ", lesson.Before.Select(TriggerRules.Describe));
+        var caveats = DeliveryRule.GetCaveats(lesson, lesson.Project);
         return lesson switch
         {
             { Before.Count: 0 } => "It stops nothing, because it has no trigger.",
-            { Origin: >= TextOrigin.Web } => $"It stops nothing until a person approves it. Its trigger is {actions}.",
+            { IsGenerated: true } => $"It stops nothing, because it was derived from runs. It is advice about {actions}.",
+            _ when (caveats & (Caveats.Held | Caveats.Web)) != 0 => $"It stops nothing until a person approves it. Its trigger is {actions}.",
+            { IsDelivered: false } or { IsDisputed: true } => $"It stops nothing, because it is out of use or rated wrong. Its trigger is {actions}.",
+            _ when caveats.HasFlag(Caveats.Overridden) =>
+                $"It stops nothing until a person confirms it, because agents mostly overrode it. It is advice after {actions}.",
             _ => $"It stops an agent once before {actions}.",
         };
     }

@@ -4,7 +4,6 @@ using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Records;
-using Hyperspace.Contracts.SelfImproving;
 using Microsoft.Extensions.Logging;
 
 namespace Hyperspace.Actors.Learning.Playbooks;
@@ -50,16 +49,6 @@ internal sealed class LessonView : IDisposable
         {
             return read(_state);
         }
-    }
-
-    /// <summary>Returns the lessons of a task type that this peer's agents receive, best first.</summary>
-    public IEnumerable<BulletView> GetPlaybook(string taskType)
-    {
-        var lessons = _catalog.GetAll(taskType).OfType<LessonEntry>().Select(entry => entry.Lesson);
-        return lessons
-            .Where(lesson => lesson.IsDelivered)
-            .OrderByDescending(lesson => (!lesson.IsDisputed, lesson.Score, lesson.Helpful, lesson.Confirmations, lesson.LearntAt))
-            .ThenBy(lesson => lesson.Id, StringComparer.Ordinal);
     }
 
     /// <summary>Accepts verified public lessons and votes. Only those of trusted authors are written to disk.</summary>

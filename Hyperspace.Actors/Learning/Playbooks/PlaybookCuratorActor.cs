@@ -1,9 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
-using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Trajectories;
 using Hyperspace.Actors.Records;
 using Hyperspace.Contracts;
@@ -132,10 +132,11 @@ internal sealed class PlaybookCuratorActor : HandlerActor
 
     private async Task<PlaybookView> GetPlaybookAsync(ProjectScope scope)
     {
-        await View.WaitAsync().ConfigureAwait(false);
-        var lessons = View.GetPlaybook(_taskType).Select(lesson => lesson.In(scope)).OfType<BulletView>().Where(lesson => lesson.InCheckout(scope).IsDelivered);
-        var trusted = lessons.ToLookup(lesson => !lesson.Audience.IsPublic || Access.Directory.In(scope).IsTrusted(lesson.Author, lesson.Audience));
-        return new PlaybookView(_taskType, _services.Ranker.RemoveDuplicates(trusted[true])) { PublicBullets = [.. trusted[false], .. GetStrangersLessons()] };
+        var selected = await _services.Selector.SelectAsync(new(scope), new Occasion.Context(_taskType)).ConfigureAwait(false);
+        return new PlaybookView(_taskType, _services.Ranker.RemoveDuplicates(selected.Select(lesson => lesson.Lesson)))
+        {
+            PublicBullets = [.. _services.Selector.GetUntrusted(_taskType, scope), .. GetStrangersLessons()],
+        };
     }
 
     private List<BulletView> GetStrangersLessons()

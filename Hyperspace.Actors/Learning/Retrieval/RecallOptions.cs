@@ -1,4 +1,5 @@
 using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
 
 namespace Hyperspace.Actors.Learning.Retrieval;
 
@@ -28,6 +29,9 @@ public sealed record RecallOptions(string? TaskType = null, string? Project = nu
 
     /// <summary>The tools whose lessons are returned even if they do not match.</summary>
     public IReadOnlyList<string> Tools { get; init; } = [];
+
+    /// <summary>Returns whether the reader may receive a lesson of its scope. The lesson selector sets it.</summary>
+    internal Func<BulletView, bool> Admits { get; init; } = _ => true;
 
     /// <summary>Whether to return lessons.</summary>
     public bool IncludesLessons { get; init; } = true;

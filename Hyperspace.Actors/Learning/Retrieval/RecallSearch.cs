@@ -45,7 +45,11 @@ public sealed class RecallSearch
     /// <param name="text">A task, a prompt or a failed call's output.</param>
     /// <param name="options">The preferences.</param>
     /// <param name="findNotes">Returns the candidate notes for a query, each replacement before the note that it replaces.</param>
-    public async Task<IReadOnlyList<RecallHit>> SearchAsync(string text, RecallOptions options, Func<string, Task<IReadOnlyList<MemoryNote>>>? findNotes = null)
+    internal async Task<IReadOnlyList<RecallHit>> SearchAsync(
+        string text,
+        RecallOptions options,
+        Func<string, Task<IReadOnlyList<MemoryNote>>>? findNotes = null
+    )
     {
         var (isHook, isLong) = (options.Mode != RecallMode.Recall, text.Length > FailureText.MaxWholeLength);
         var isFailure = options.Mode == RecallMode.Failure || (!isHook && FailureText.HasErrorWord(text));
@@ -157,7 +161,7 @@ public sealed class RecallSearch
     }
 
     private bool IsVisible(CatalogEntry entry, RecallOptions options) =>
-        entry.In(options.Scope, _directory) is RunEntry or LessonEntry { Lesson.IsDelivered: true };
+        entry.In(options.Scope, _directory) is { } visible && (visible is not LessonEntry { Lesson: var lesson } || options.Admits(lesson));
 
     // Runs under the catalog's lock, so it only records the change.
     private void OnChange(CatalogChange change)

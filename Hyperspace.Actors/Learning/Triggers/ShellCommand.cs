@@ -19,6 +19,10 @@ public sealed partial record ShellCommand(IReadOnlyList<string> Variables, IRead
         .Split(' ')
         .ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
+    private static readonly string[] Launchers = "sudo env time timeout nice nohup watch xargs ssh sh bash node python npx bunx uvx pnpm yarn run exec".Split(
+        ' '
+    );
+
     /// <summary>The program's name, without its directory.</summary>
     public string Program => Path.GetFileName(Words[0]);
 
@@ -28,35 +32,29 @@ public sealed partial record ShellCommand(IReadOnlyList<string> Variables, IRead
     /// <summary>Whether the command only reads, filters or edits.</summary>
     public bool IsRoutine => RoutineNames.Contains(Program) || Viewer().IsMatch(string.Join(' ', Words));
 
-    /// <summary>Splits a command line into its simple commands, including those of <c>sh -c</c>. Here-documents and comments are skipped.</summary>
-    public static List<ShellCommand> Parse(string line)
-    {
-        var (commands, words, before) = (new List<ShellCommand>(), new List<string>(), "");
-        foreach (Match token in Token().Matches(HereDocument().Replace(line, "$2") + "\n"))
-        {
-            if (token.Groups["word"].Success && (words.Count > 0 || token.Value is not ("if" or "then" or "else" or "do" or "while" or "!" or "{" or "}")))
-            {
-                words.Add(Quoted().Replace(token.Value, "$2"));
-            }
-            else if (token.Groups["operator"].Success)
-            {
-                var start = words.FindIndex(word => !Assignment().IsMatch(word));
-                commands.AddRange(
-                    words is [.., var shell, "-c" or "-lc" or "-ec", var script] && shell.EndsWith("sh", StringComparison.Ordinal) ? Parse(script)
-                    : start < 0 ? []
-                    : [new(words[..start], words[start..], before)]
-                );
-                (words, before) = ([], token.Value is "(" or ")" || (words.Count == 0 && token.Value == "\n") ? before : token.Value);
-            }
-        }
+    /// <summary>The files to which the standard output is redirected.</summary>
+    public IReadOnlyList<string> Outputs { get; init; } = [];
 
-        return commands;
-    }
+    /// <summary>The command's here-document, or an empty string.</summary>
+    public string Input { get; init; } = "";
+
+    /// <summary>The variables, the words and the here-document as one string.</summary>
+    public string Text => string.Join(' ', Variables.Concat(Words).Append(Input));
+
+    /// <summary>Splits a command line into its simple commands, including those of <c>sh -c</c> and <c>ssh</c>. Comments are skipped.</summary>
+    public static List<ShellCommand> Parse(string line) => new ShellParser(line).Parse();
+
+    /// <summary>Returns whether the word at an index is the program, or follows a launcher such as <c>sudo</c> or <c>uv run</c>.</summary>
+    public bool Launches(int index) => index == 0 || Words.Take(index).Any(word => Launchers.Contains(CommandPattern.GetFamily(word)));
 
     /// <summary>Returns the arguments with which the command runs a program, directly or through a wrapper such as <c>uv run</c>. Otherwise null.</summary>
     public List<string>? GetArguments(Func<string, bool> isProgram) =>
         Words
-            .Take(IsRoutine || Program is "git" or "rm" or "cp" or "mv" or "mkdir" or "chmod" or "touch" or "pkill" ? 1 : Words.Count)
+            .Take(
+                (IsFileTool && !Words.Contains("-exec")) || Program is "git" or "rm" or "cp" or "mv" or "mkdir" or "chmod" or "touch" or "pkill"
+                    ? 1
+                    : Words.Count
+            )
             .TakeWhile((word, i) => i == 0 || word is not ("install" or "i" or "add" or "remove" or "uninstall" or "show" or "info" or "list" or "help"))
             .ToList()
             .FindIndex(word => isProgram(Path.GetFileName(word)))
@@ -71,16 +69,4 @@ public sealed partial record ShellCommand(IReadOnlyList<string> Variables, IRead
             + @"| --(?:help|version)$"
     )]
     private static partial Regex Viewer();
-
-    [GeneratedRegex("""(?<!<)<<-?\s*['"]?(\w+)['"]?([^\n]*)\n(?s:.*?)(?:^\s*\1$|\z)""", RegexOptions.Multiline)]
-    private static partial Regex HereDocument();
-
-    [GeneratedRegex("""#.*|\\\n|[\d&]?[<>]+&? *[^\s;&|()]*|(?<operator>&&|\|[|&]?|[;&\n()])|(?<word>(?>"(?:\\.|\\\n|[^"\\])*"|'[^']*'|\\.|[^\s;&|()<>])+)""")]
-    private static partial Regex Token();
-
-    [GeneratedRegex("""(["'])(.*?)\1""", RegexOptions.Singleline)]
-    private static partial Regex Quoted();
-
-    [GeneratedRegex(@"^\w+=")]
-    private static partial Regex Assignment();
 }

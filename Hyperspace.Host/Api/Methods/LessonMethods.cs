@@ -1,7 +1,9 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Actors.Records;
+using Hyperspace.Contracts.Circles;
 using Hyperspace.Contracts.Records;
 using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Contracts.Tasks;
@@ -18,7 +20,7 @@ internal sealed class LessonMethods(
     IPeerDirectory directory,
     ToolHashes tools,
     OutcomeLog outcomes,
-    ProjectLessons project
+    HookAdvisor hooks
 )
 {
     public IEnumerable<ApiMethod> All() =>
@@ -101,5 +103,8 @@ internal sealed class LessonMethods(
         );
 
     private Task<T> AskAsync<T>(ILessonCommand command, CancellationToken cancellationToken) =>
-        actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken, scope: actors.Scope with { Location = project.GetLocation() });
+        actors.AskAsync<ActorKeys.Learning, T>(command, cancellationToken: cancellationToken, scope: GetScope());
+
+    private ProjectScope GetScope() =>
+        actors.Scope.Origin == Contracts.Wire.TextOrigin.Person ? actors.Scope : actors.Scope with { Location = hooks.LocateCaller(actors.Scope) };
 }

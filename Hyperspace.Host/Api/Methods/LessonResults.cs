@@ -11,7 +11,14 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Looks up lessons in the catalog and converts them to API results. Implements <c>lessons.list</c> and <c>lessons.get</c>.</summary>
-internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory directory, ToolHashes tools, LessonOutcomes outcomes, LessonConflicts conflicts)
+internal sealed class LessonResults(
+    LessonCatalog catalog,
+    LessonSelector selector,
+    IPeerDirectory directory,
+    ToolHashes tools,
+    LessonOutcomes outcomes,
+    LessonConflicts conflicts
+)
 {
     private const int MinPrefixLength = 6;
     private const int MaxListedMatches = 5;
@@ -154,11 +161,17 @@ internal sealed class LessonResults(LessonCatalog catalog, IPeerDirectory direct
             _ => 0,
         };
 
+    private async Task<List<LessonEntry>> SelectForExportAsync(string? taskType, CancellationToken cancellationToken)
+    {
+        var selected = await selector.SelectAsync(new(directory.GetRequestScope()), new Occasion.Export(taskType), cancellationToken);
+        return [.. selected.Select(lesson => lesson.Entry with { Text = lesson.Text })];
+    }
+
     private async Task<Dto.LessonPage> ListAsync(Dto.LessonsList request, CancellationToken cancellationToken)
     {
         var audience = request.Audience is null or "public" ? request.Audience : directory.GetAudienceName(directory.ResolveAudience(request.Audience));
-        var matches = (await GetAllAsync(request.TaskType, cancellationToken))
-            .Where(entry =>
+        var all = request.ForExport ? await SelectForExportAsync(request.TaskType, cancellationToken) : await GetAllAsync(request.TaskType, cancellationToken);
+        var matches = all.Where(entry =>
                 audience is null || entry.Lesson.Origins.Select(o => o.Audience).Append(entry.Audience).Any(a => directory.GetAudienceName(a) == audience)
             )
             .Where(entry => request.Author is null || request.Author == entry.Author || request.Author == directory.GetDisplayName(entry.Author))

@@ -3,6 +3,7 @@ using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Engine;
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Playbooks;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Contracts;
@@ -16,7 +17,7 @@ using Dto = Hyperspace.Client.Api;
 namespace Hyperspace.Host.Api.Methods;
 
 /// <summary>Implements the <c>learning.recall</c> API method.</summary>
-internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory, LessonCatalog catalog, RecallSearch search, LessonResults lessons)
+internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory, LessonSelector selector, LessonResults lessons)
 {
     private const string LessonKind = "lesson";
     private const string RunKind = "run";
@@ -47,8 +48,7 @@ internal sealed class RecallMethods(PeerActors actors, IPeerDirectory directory,
             IncludesLessons = kinds.Contains(LessonKind),
             IncludesRuns = kinds.Contains(RunKind),
         };
-        await catalog.WaitUntilCurrentAsync(cancellationToken);
-        var hits = await search.SearchAsync(request.Query, options, kinds.Contains(NoteKind) ? FindNotesAsync : null);
+        var hits = await selector.RecallAsync(request.Query, options, kinds.Contains(NoteKind) ? FindNotesAsync : null, cancellationToken);
 
         var (items, remaining) = (new List<Dto.RecalledItem>(), request.TokenBudget);
         foreach (var hit in hits.TakeWhile(_ => remaining > HeaderTokens))

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Hyperspace.Actors.Learning.Contexts;
 using Hyperspace.Client.Api;
-using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Common;
 using Hyperspace.Host.Common;
 
@@ -41,19 +40,9 @@ internal static partial class LessonSkill
                     + "hyphens. Pass a folder such as .claude/skills/team-lessons."
             );
 
-    /// <summary>Omits the lessons that were written after a stranger's text, and labels those that were written after a web page.</summary>
-    public static IEnumerable<Lesson> ApplyOrigins(IEnumerable<Lesson> lessons) =>
-        from lesson in lessons
-        where lesson.Origin != OutsideText.Stranger
-        select OutsideText.GetLabel(lesson.Origin) is { } label ? lesson with { Text = $"({label}) {lesson.Text}" } : lesson;
-
-    /// <summary>
-    /// Orders lessons by their fraction of helpful ratings, then newest first. Omits generated lessons, because they are about tools that cannot be called
-    /// without a peer.
-    /// </summary>
+    /// <summary>Orders lessons by their fraction of helpful ratings, then newest first.</summary>
     public static IEnumerable<Lesson> Rank(IEnumerable<Lesson> lessons) =>
         lessons
-            .Where(lesson => !lesson.Generated)
             .OrderByDescending(lesson =>
                 (LessonFormatter.CountHelpful(lesson) + 1) / (LessonFormatter.CountHelpful(lesson) + LessonFormatter.CountWrong(lesson) + 2)
             )

@@ -30,13 +30,13 @@ internal static class LessonsExportCommand
     {
         target ??= new DirectoryInfo(Path.Combine(".agents", "skills", LessonSkill.GetDefaultName(filter.Project, filter.TaskType)));
         var (name, active) = (LessonSkill.GetName(target), new List<Lesson>());
-        while (await cli.CallAsync(filter with { Status = "active", Limit = PageSize, Offset = active.Count }) is { Lessons.Count: > 0 } page)
+        while (await cli.CallAsync(filter with { ForExport = true, Limit = PageSize, Offset = active.Count }) is { Lessons.Count: > 0 } page)
         {
             active.AddRange(page.Lessons);
         }
 
         // A lesson that arrives between two requests shifts the pages.
-        var selected = LessonSkill.ApplyOrigins(active.DistinctBy(lesson => lesson.Id)).ToList();
+        var selected = active.DistinctBy(lesson => lesson.Id).ToList();
         var lessons =
             selected.Count > 0
                 ? LessonSkill.Rank(selected).Take(limit).ToList()

@@ -1,10 +1,10 @@
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Cli.Setup;
 using Hyperspace.Host.Common;
-using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Libp2p;
 
 namespace Hyperspace.Host.Cli.Demo;
@@ -89,7 +89,7 @@ internal sealed class DemoScenario(string directory, Action<DemoStep> onStep, Ca
             ["tool_name"] = "Bash",
             ["tool_input"] = new { command = Mistake },
         };
-        var isStopped = await SetupDiagnosis.ReachesHookAsync(data, call, HookResponder.DenialHeading, cancellationToken);
+        var isStopped = await SetupDiagnosis.ReachesHookAsync(data, call, HookText.DenialHeading, cancellationToken);
         Report("stopped", $"C's agent is about to run `{Mistake}`; its hook stops the command and shows A's lesson", isStopped);
     }
 

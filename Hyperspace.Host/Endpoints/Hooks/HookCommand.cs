@@ -1,4 +1,5 @@
 using System.Globalization;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client;
 
 namespace Hyperspace.Host.Endpoints.Hooks;

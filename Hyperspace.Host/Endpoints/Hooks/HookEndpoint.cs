@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Hyperspace.Actors.Configuration;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Api.Health;
 using Hyperspace.Host.Api.JsonRpc;

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Host.Api.JsonRpc;
 using Hyperspace.Host.Common;
 
@@ -52,7 +53,7 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     public HookEvent? ReadEvent() =>
         EventName switch
         {
-            _ when Json.FindString("error")?.Contains(HookResponder.DenialHeading, StringComparison.Ordinal) == true => null,
+            _ when Json.FindString("error")?.Contains(HookText.DenialHeading, StringComparison.Ordinal) == true => null,
             _ when Context.Length is 0 or > MaxIdCharacters || Json.IsTrue("is_interrupt") => null,
             "UserPromptSubmit" or "BeforeAgent" => new HookEvent.PromptSubmitted(Json.FindString("prompt") ?? ""),
             "SubagentStart" or "SessionStart" when Json.FindString("source") is null or "compact" or "clear" => new HookEvent.ContextStarted(),
@@ -69,24 +70,11 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
             {
                 AcceptsContext = false,
             },
-            "PreToolUse" or "BeforeTool" => new HookEvent.ToolRequested(Attempt, GetEditedFiles()) { AcceptsContext = false },
+            "PreToolUse" or "BeforeTool" => new HookEvent.ToolRequested(Attempt, ActionReader.Read(Tool, Arguments, Command)) { AcceptsContext = false },
             "AfterTool" when Tool == "invoke_agent" => new HookEvent.Returned { AcceptsContext = false },
             "PostToolUse" or "PostToolUseFailure" or "AfterTool" => ReadResult(),
             _ => null,
         };
-
-    private List<string> GetEditedFiles() =>
-        Tool.ToLowerInvariant() is "edit" or "multiedit" or "notebookedit" or "write" or "write_file" or "replace" && FilePath is { } file
-            ? [file]
-            :
-            [
-                .. WrittenFile()
-                    .Matches(Arguments.FindString("command") ?? Arguments.FindString("patchText") ?? "")
-                    .Select(match => match.Groups["file"].Value),
-                .. Attempt
-                    .Commands.Where(command => command.Program == "tee" || command.Words is ["sed" or "perl", ['-', 'i', ..] or "-pi", ..])
-                    .Select(command => command.Words[^1]),
-            ];
 
     private HookEvent ReadResult()
     {
@@ -146,12 +134,6 @@ internal sealed partial record HookInput(string Client, JsonElement Json)
     // The text that Claude Code and Gemini CLI put before a command's output.
     [GeneratedRegex(@"\A(?:Exit code \d+|(?:<untrusted_context>\n)?Output: (?:\(empty\))?)")]
     private static partial Regex Header();
-
-    [GeneratedRegex(
-        @"^\*\*\* (?:Add|Update|Delete) File: (?<file>.+)|(?:^|&& )(?:cat|echo|printf) [^>\n]*(?<!\d)>>? *(?<file>[\w./-]+)",
-        RegexOptions.Multiline
-    )]
-    private static partial Regex WrittenFile();
 
     [GeneratedRegex(
         @"(?<!\b(?:install|add|which|grep|rg|command -v) [\w -]*)\b(?:curl(?:\.exe)?|wget|lynx|w3m|Invoke-WebRequest|Invoke-RestMethod) (?!--version)"

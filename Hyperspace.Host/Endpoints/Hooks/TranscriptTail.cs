@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Contracts;
 using Hyperspace.Host.Common;
 

@@ -34,9 +34,6 @@ internal sealed record AgentCaller(
     /// <summary>The scope of the agent's project.</summary>
     public ProjectScope Scope { get; init; } = ProjectScope.Unrestricted;
 
-    /// <summary>The lessons of the agent's project.</summary>
-    public required Api.Methods.ProjectLessons Project { get; init; }
-
     /// <summary>The tracker of the outside text that the agent has read.</summary>
     public required OutsideText Outside { get; init; }
 }

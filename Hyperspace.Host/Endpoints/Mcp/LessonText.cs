@@ -1,5 +1,6 @@
 using System.Globalization;
 using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Api.JsonRpc;
 
@@ -35,9 +36,8 @@ internal static class LessonText
             : [];
 
     /// <summary>Formats a lesson of the agent's own project, without its date and ratings.</summary>
-    public static string FormatBrief(Lesson lesson) =>
-        $"- lesson {Shorten(lesson.Id)} (by {ToLabel(lesson.AuthorName ?? lesson.Author)}{OutsideText.GetLabel(lesson.Origin)?.Insert(0, ", ")}): "
-        + lesson.Text;
+    public static string FormatBrief(SelectedLesson lesson, string? authorName) =>
+        $"- lesson {Shorten(lesson.Entry.Id)} (by {ToLabel(authorName ?? lesson.Entry.Author)}{lesson.Label?.Insert(0, ", ")}): {lesson.Entry.Text}";
 
     /// <summary>Returns the short form of a lesson or note ID that is shown to models.</summary>
     public static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];

@@ -101,7 +101,6 @@ internal static class McpEndpoint
         )
         {
             Scope = scope,
-            Project = services.GetRequiredService<Api.Methods.ProjectLessons>(),
             Outside = services.GetRequiredService<OutsideText>(),
             Client = IdentifyClient(context),
         };

@@ -56,10 +56,9 @@ internal sealed class Recall(AgentCaller caller) : AgentTool(Definition, caller)
 
         // The place of work is evidence too: a project's conventions rarely share words with a task.
         var free = TokenBudgetWithProject - items.Sum(item => TokenCounter.Count(LessonText.Format(item)));
-        var others = (await Caller.Project.ListAsync(lesson => run.WasShown(lesson.Id) ? -1 : 0, cancellationToken))
+        var others = (await Caller.Lessons.FindOpeningAsync(run.WasShown, cancellationToken))
             .ExceptBy(items.Select(item => item.Text), lesson => lesson.Text)
             .Take(RecallLimits.MaxRecalledLessons - items.Count(item => item.Lesson is not null))
-            .Select(lesson => LessonText.ToItem(lesson, Caller.Scope.Project))
             .TakeWhile(item => (free -= TokenCounter.Count(LessonText.Format(item))) >= 0);
         writer.WriteLessons("Other lessons of this project:", Caller.Lessons.Analyze(others));
         foreach (var line in await DescribePublicAsync(run, args, query, cancellationToken))

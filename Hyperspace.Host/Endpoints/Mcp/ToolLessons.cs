@@ -1,12 +1,14 @@
 using Hyperspace.Actors.Access;
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Triggers;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Contracts;
-using Hyperspace.Contracts.SelfImproving;
 using Hyperspace.Host.Api.JsonRpc;
+using Hyperspace.Host.Api.Methods;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -26,35 +28,25 @@ internal sealed record ToolLesson(RecalledItem Item, ToolMentions Mentions)
 /// <summary>
 /// Finds the lessons about network tools. A lesson is about a tool if the tool is attached to the lesson or named in its text. This type is thread-safe.
 /// </summary>
-internal sealed class ToolLessons
+internal sealed class ToolLessons(
+    IHyperspaceApi api,
+    LessonSelector selector,
+    LessonResults results,
+    CachedTools tools,
+    IPeerDirectory directory,
+    LessonOutcomes outcomes
+)
 {
     private const int MaxAttachedTools = 32;
     private const int MaxLessonsPerTool = 8;
     private const int MaxQueryLength = 4096;
     private const int TokenBudget = 800;
 
-    private readonly IHyperspaceApi _api;
-    private readonly LessonCatalog _catalog;
-    private readonly CachedTools _tools;
-    private readonly IPeerDirectory _directory;
-    private long _version;
-
-    /// <summary>Creates the service.</summary>
-    public ToolLessons(IHyperspaceApi api, LessonCatalog catalog, CachedTools tools, IPeerDirectory directory, LessonOutcomes outcomes)
-    {
-        (_api, _catalog, _tools, _directory, Outcomes) = (api, catalog, tools, directory, outcomes);
-        catalog.Observe(change => Interlocked.Add(ref _version, change.Upserted.Any(entry => entry is LessonEntry) ? 1 : 0));
-    }
-
     /// <summary>The observations about lessons.</summary>
-    public LessonOutcomes Outcomes { get; }
+    public LessonOutcomes Outcomes => outcomes;
 
     /// <summary>Returns a counter that increases whenever a lesson is added or changed.</summary>
-    public async Task<long> GetVersionAsync(CancellationToken cancellationToken)
-    {
-        await _catalog.WaitUntilCurrentAsync(cancellationToken);
-        return Interlocked.Read(ref _version);
-    }
+    public Task<long> GetVersionAsync(CancellationToken cancellationToken) => selector.GetVersionAsync(cancellationToken);
 
     /// <summary>
     /// Returns the IDs of the tools to attach to a new lesson. These are the tools that the lesson names and that are either trusted or were used by its
@@ -74,32 +66,34 @@ internal sealed class ToolLessons
     public async Task<IReadOnlyList<ToolLesson>> SearchAsync(string query, string mode, CancellationToken cancellationToken)
     {
         var request = new LearningRecall(Truncation.ToBytes(query, MaxQueryLength), TokenBudget: TokenBudget, Mode: mode);
-        return Analyze(await _api.CallAsync(request, cancellationToken));
+        return Analyze(await api.CallAsync(request, cancellationToken));
     }
 
     /// <summary>Returns the active lessons about tools. The lessons about each tool are ordered by evidence, then newest first.</summary>
     public async Task<IReadOnlyList<ToolLesson>> FindAsync(IEnumerable<string> toolIds, CancellationToken cancellationToken)
     {
-        await _catalog.WaitUntilCurrentAsync(cancellationToken);
         var parser = new Lazy<ToolMentionParser>(CreateParser);
-        var scope = _directory.GetRequestScope();
-        var active = _catalog
-            .GetAll()
-            .Select(entry => entry.In(scope, _directory))
-            .OfType<LessonEntry>()
-            .Select(entry => entry.Lesson)
-            .Where(lesson => lesson.Status == LessonStatus.Active)
-            .ToList();
         var found = new List<ToolLesson>();
-        foreach (var (id, mentions) in toolIds.SelectMany(toolId => Select(active, toolId, parser)).DistinctBy(match => match.Id))
+        foreach (var toolId in toolIds)
         {
-            if (await GetAsync(id, cancellationToken) is { } lesson)
-            {
-                found.Add(new ToolLesson(LessonText.ToItem(lesson, scope.Project), mentions));
-            }
+            var occasion = new Occasion.NetworkTool(toolId, ToolMentionParser.CreateFilter(toolId));
+            var matches =
+                from selected in await selector.SelectAsync(new(directory.GetRequestScope()), occasion, cancellationToken)
+                let attached = selected.Lesson.Tools.Select(tool => tool.Id).Union(selected.Lesson.Before.Any(trigger => trigger.Names(toolId)) ? [toolId] : [])
+                let mentions = Parse(parser.Value, selected.Entry.Text, [.. attached])
+                where mentions.Tools.Contains(toolId)
+                select new ToolLesson(ToItem(selected), mentions);
+            found.AddRange(matches.Take(MaxLessonsPerTool));
         }
 
-        return found;
+        return [.. found.DistinctBy(lesson => lesson.Item.Id)];
+    }
+
+    /// <summary>Returns the opening lessons of the agent's project, except those that the agent has.</summary>
+    public async Task<IEnumerable<RecalledItem>> FindOpeningAsync(Func<string, bool> has, CancellationToken cancellationToken)
+    {
+        var reader = new LessonReader(directory.GetRequestScope()) { Has = lesson => has(lesson.Id) };
+        return (await selector.SelectAsync(reader, new Occasion.Opening(Task: null), cancellationToken)).Select(ToItem);
     }
 
     /// <summary>Returns the lesson with an ID or a short ID, or null if there is none.</summary>
@@ -107,7 +101,7 @@ internal sealed class ToolLessons
     {
         try
         {
-            return await _api.CallAsync(new LessonsGet(id), cancellationToken);
+            return await api.CallAsync(new LessonsGet(id), cancellationToken);
         }
         catch (HyperspaceException e) when (e.Code == ErrorCodes.NotFound)
         {
@@ -115,23 +109,7 @@ internal sealed class ToolLessons
         }
     }
 
-    private static IEnumerable<(string Id, ToolMentions Mentions)> Select(List<BulletView> lessons, string toolId, Lazy<ToolMentionParser> parser)
-    {
-        var mayName = ToolMentionParser.CreateFilter(toolId);
-        var matches = lessons
-            .Where(lesson => lesson.Tools.Any(tool => tool.Id == toolId) || mayName(lesson.Text))
-            .OrderBy(lesson => lesson.IsGenerated)
-            .ThenByDescending(lesson => lesson.Score)
-            .ThenByDescending(lesson => lesson.LearntAt)
-            .DistinctBy(lesson => lesson.Text)
-            .Select(lesson => (lesson.Id, lesson.IsGenerated, Mentions: Parse(parser.Value, lesson.Text, [.. lesson.Tools.Select(tool => tool.Id)])))
-            .Where(match => match.Mentions.Tools.Contains(toolId))
-            .Take(MaxLessonsPerTool)
-            .ToList();
-
-        // A generated lesson only guesses at a cause, which a reported lesson states.
-        return matches.TakeWhile(match => match.IsGenerated == matches[0].IsGenerated).Select(match => (match.Id, match.Mentions));
-    }
+    private RecalledItem ToItem(SelectedLesson selected) => LessonText.ToItem(results.ToApi(selected.Entry), directory.GetRequestScope().Project);
 
     private static ToolMentions Parse(ToolMentionParser parser, string text, IReadOnlyList<string> attachedIds)
     {
@@ -139,5 +117,5 @@ internal sealed class ToolLessons
         return named with { Tools = [.. named.Tools.Union(attachedIds)] };
     }
 
-    private ToolMentionParser CreateParser() => new([.. _tools.ListTrusted(_directory.GetRequestScope()).Select(tool => tool.Id.Value)]);
+    private ToolMentionParser CreateParser() => new([.. tools.ListTrusted(directory.GetRequestScope()).Select(tool => tool.Id.Value)]);
 }

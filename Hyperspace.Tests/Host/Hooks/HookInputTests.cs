@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Hyperspace.Actors.Learning.Hooks;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Hooks;
 using Hyperspace.Host.Endpoints.Mcp;

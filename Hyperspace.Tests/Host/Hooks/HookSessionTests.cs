@@ -1,5 +1,5 @@
 using System.Globalization;
-using Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Actors.Learning.Hooks;
 
 namespace Hyperspace.Tests.Host.Hooks;
 

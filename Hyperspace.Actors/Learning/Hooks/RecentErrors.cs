@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Learning.Observations;
 
-namespace Hyperspace.Host.Endpoints.Hooks;
+namespace Hyperspace.Actors.Learning.Hooks;
 
 /// <summary>Follows a context's errors until the agent gets past them. After an edit or five calls, a success no longer shows how an error was avoided.</summary>
-internal sealed record RecentErrors
+public sealed record RecentErrors
 {
     private const int MaxCalls = 5;
 

@@ -1,18 +1,24 @@
 using System.Collections.Immutable;
 using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Delivery;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Triggers;
-using Hyperspace.Client.Api;
 using Hyperspace.Contracts.Records;
-using Hyperspace.Host.Common.Instructions;
 
-namespace Hyperspace.Host.Endpoints.Hooks;
+namespace Hyperspace.Actors.Learning.Hooks;
 
 /// <summary>A search for lessons.</summary>
 /// <param name="Text">A prompt, or a failed call's output.</param>
 /// <param name="Failure">The failed call, or null for a prompt.</param>
-internal sealed record HookQuery(string Text, ToolAttempt? Failure = null);
+internal sealed record HookQuery(string Text, ToolAttempt? Failure = null)
+{
+    /// <summary>The occasion's name among the <see cref="DeliveryOccasions"/>.</summary>
+    public string Kind => Failure is null ? DeliveryOccasions.Prompt : DeliveryOccasions.Failure;
+
+    /// <summary>Returns the occasion of the search.</summary>
+    public Occasion ToOccasion() => Failure is null ? new Occasion.Prompt(Text) : new Occasion.Failure(Text, Failure.Name);
+}
 
 /// <summary>An observed use or result of the lesson whose ID is the subject.</summary>
 internal sealed record LessonObservation(OutcomeResult Result, string Subject, int Tokens = 0, string Occasion = "");
@@ -24,9 +30,19 @@ internal sealed record HookSession
 {
     private const int MinPromptLength = 10;
     private const int MaxQueries = 3;
+    private const int ShortIdLength = 8;
 
-    /// <summary>The instructions that the client has loaded by itself, or null if they are unknown.</summary>
-    public LoadedInstructions? Loaded { get; init; }
+    /// <summary>Returns whether the client loaded a text by itself when the context started. Null before the context's first event.</summary>
+    public Func<string, bool>? IsLoaded { get; init; }
+
+    /// <summary>The triggers that have stopped an action.</summary>
+    public TriggerWatch Stops { get; private init; } = new();
+
+    /// <summary>The lessons that a running action has triggered, to be delivered with its result.</summary>
+    public ImmutableList<SelectedLesson> Advice { get; init; } = [];
+
+    /// <summary>Whether the latest event announced a call of this peer.</summary>
+    public bool IsCallingPeer { get; init; }
 
     /// <summary>The searches whose lessons have not been delivered. They outlast a hook that times out or cannot add context.</summary>
     public ImmutableList<HookQuery> Queries { get; init; } = [];
@@ -40,8 +56,8 @@ internal sealed record HookSession
     /// <summary>The tasks of the latest subagents that started together. A subagent's events do not say which task it has.</summary>
     public ImmutableList<(int Calls, string Prompt)> Subtasks { get; init; } = [];
 
-    /// <summary>The folder in which the agent last worked on the current prompt, relative to its working directory or absolute.</summary>
-    public string WorkFolder { get; init; } = "";
+    /// <summary>The folder in which the agent last worked on the current prompt, or null if it is unknown.</summary>
+    public string? WorkFolder { get; init; }
 
     /// <summary>The number of tool results in this context.</summary>
     public int Calls { get; init; }
@@ -53,7 +69,9 @@ internal sealed record HookSession
 
     private ImmutableList<HookQuery> Prompts { get; init; } = [];
 
-    private ImmutableList<Lesson> Denials { get; init; } = [];
+    private TriggerWatch Advised { get; init; } = new();
+
+    private ToolAttempt? Denied { get; init; }
 
     private HookSession? Parent { get; init; }
 
@@ -62,8 +80,10 @@ internal sealed record HookSession
     {
         return observed switch
         {
-            HookEvent.PromptSubmitted submitted => (Parent ?? this).SettleDenials([], []).OnPrompt(submitted.Prompt.Trim()),
-            HookEvent.ContextStarted => this with { Shown = [], Opened = [], Calls = 0, Queries = Prompts, Loaded = null },
+            HookEvent.PromptSubmitted submitted => (Parent ?? this)
+                .Judge(stops => stops.Observe(action: null, isLookUp: false))
+                .OnPrompt(submitted.Prompt.Trim()),
+            HookEvent.ContextStarted => this with { Shown = [], Opened = [], Calls = 0, Queries = Prompts, IsLoaded = null, Stops = new(), Advised = new() },
             HookEvent.Delegated { SharesId: true } task => new HookSession { Parent = Parent ?? this }.OnPrompt(task.Prompt),
             HookEvent.Delegated task => this with
             {
@@ -74,13 +94,10 @@ internal sealed record HookSession
                 ),
             },
             HookEvent.Returned => Parent ?? this,
-            HookEvent.ToolRequested(var attempt, var files) when !attempt.IsRoutine || files.Count > 0 => SettleDenials(attempt.Commands, files) with
-            {
-                WorkFolder =
-                    files is [var file, ..] ? Path.GetDirectoryName(file) ?? ""
-                    : attempt.Commands is [{ Words: ["cd", var folder] }, ..] ? folder
-                    : WorkFolder,
-            },
+            HookEvent.ToolRequested(var attempt, var action) => Judge(stops => stops.Observe(action, attempt.IsRoutine && action.Edits.Count == 0)),
+
+            // A recorded session, or a client that ignores denials, runs the command anyway.
+            HookEvent.ToolFinished { Attempt.IsShell: true } finished when finished.Attempt == Denied => Judge(stops => stops.Override()).OnResult(finished),
             HookEvent.ToolFinished finished => OnResult(finished),
             HookEvent.LessonsReceived { IsReport: true } => this with { Errors = new() },
             HookEvent.LessonsReceived received => this with { Shown = Append(Shown, received.ShortIds, HookLimits.MaxShownLessons) },
@@ -92,13 +109,13 @@ internal sealed record HookSession
     public HookSession CatchUp(IEnumerable<string> prompts) => prompts.Aggregate(this, (session, prompt) => session.OnPrompt(prompt.Trim()));
 
     /// <summary>Returns whether the context has a lesson.</summary>
-    public bool HasSeen(string id) => Shown.Contains(Mcp.LessonText.Shorten(id));
+    public bool HasSeen(string id) => Shown.Contains(Shorten(id));
 
     /// <summary>Returns the state after a lesson's delivery.</summary>
     public HookSession Show(string id, int tokens, string occasion) =>
         this with
         {
-            Shown = Append(Shown, [Mcp.LessonText.Shorten(id)], HookLimits.MaxShownLessons),
+            Shown = Append(Shown, [Shorten(id)], HookLimits.MaxShownLessons),
             Observations = Observations.Add(new(OutcomeResult.Used, id, tokens, occasion)),
         };
 
@@ -110,36 +127,46 @@ internal sealed record HookSession
             Errors = query.Failure is null || ids.Count == 0 ? Errors : Errors.Without(query.Failure),
         };
 
-    /// <summary>Returns the state after a denial. The omitted lessons count as seen, so that a repeat passes.</summary>
-    public HookSession Deny(IReadOnlyList<Lesson> reasons, IEnumerable<Lesson> omitted) =>
-        Note(OutcomeResult.Denied, reasons.Select(lesson => lesson.Id)) with
+    /// <summary>Returns the state after a project's opening.</summary>
+    public HookSession Open(string project) => this with { Opened = Append(Opened, [project], HookLimits.MaxProjects) };
+
+    /// <summary>Returns the state after lessons have stopped an action. Its repetition passes.</summary>
+    public HookSession Deny(IReadOnlyList<SelectedLesson> reasons, ToolAttempt attempt, AgentAction action) =>
+        this with
         {
-            Denials = Append(Denials, reasons, HookLimits.MaxFailures),
-            Shown = Append(Shown, omitted.Select(lesson => Mcp.LessonText.Shorten(lesson.Id)), HookLimits.MaxShownLessons),
+            Stops = Stops.Fire(reasons.Select(reason => reason.Lesson), action),
+            Denied = attempt,
+            Observations = Observations.AddRange(reasons.Select(reason => new LessonObservation(OutcomeResult.Denied, reason.Entry.Id))),
         };
+
+    /// <summary>Returns the state after an action has triggered lessons that do not stop it. Each trigger advises once.</summary>
+    public HookSession Advise(IEnumerable<SelectedLesson> triggered, AgentAction action)
+    {
+        var fired = triggered.Where(advice => Advised.IsNew(advice.Lesson, action) && Stops.IsNew(advice.Lesson, action)).ToList();
+        return this with
+        {
+            Advised = Advised.Fire(fired.Select(advice => advice.Lesson), action),
+            Advice = Append(Advice, fired, DeliveryLimits.MaxTriggeredLessons),
+        };
+    }
+
+    // The results of the peer's tools name lessons only by their short IDs.
+    private static string Shorten(string id) => id[..Math.Min(id.Length, ShortIdLength)];
 
     private static ImmutableList<T> Append<T>(ImmutableList<T> list, IEnumerable<T> items, int maxCount) => [.. list.Union(items).TakeLast(maxCount)];
 
-    private HookSession Note(OutcomeResult result, IEnumerable<string> subjects) =>
-        this with
-        {
-            Observations = Observations.AddRange(subjects.Select(subject => new LessonObservation(result, subject))),
-        };
-
-    private HookSession SettleDenials(IReadOnlyList<ShellCommand> commands, IReadOnlyList<string> files) =>
-        Note(
-            OutcomeResult.Stopped,
-            Denials.Where(lesson => !ActionWarning.Find(lesson.Text).Exists(w => w.Matches(commands, files))).Select(lesson => lesson.Id)
-        ) with
-        {
-            Denials = [],
-        };
+    private HookSession Judge(Func<TriggerWatch, TriggerWatch> transition)
+    {
+        var next = transition(Stops);
+        var results = next.GetResultsSince(Stops).Select(judged => new LessonObservation(judged.Result, judged.LessonId));
+        return this with { Stops = next, Observations = Observations.AddRange(results) };
+    }
 
     private HookSession OnPrompt(string prompt)
     {
         // A prompt such as "continue" describes no task, but would match any lesson with that word.
         ImmutableList<HookQuery> queries = prompt.Length < MinPromptLength ? [] : [new(Truncation.ToBytes(prompt, HookLimits.MaxQueryBytes))];
-        return this with { Queries = Append(Queries, queries, MaxQueries), Prompts = Append(Prompts, queries, MaxQueries), WorkFolder = "" };
+        return this with { Queries = Append(Queries, queries, MaxQueries), Prompts = Append(Prompts, queries, MaxQueries), WorkFolder = null };
     }
 
     private HookSession OnResult(HookEvent.ToolFinished call)

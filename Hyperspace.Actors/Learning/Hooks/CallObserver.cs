@@ -1,7 +1,7 @@
 using Hyperspace.Actors.Learning.Catalog;
 using Hyperspace.Actors.Learning.Observations;
 
-namespace Hyperspace.Host.Endpoints.Hooks;
+namespace Hyperspace.Actors.Learning.Hooks;
 
 /// <summary>Counts the errors of one session's tool calls, and asks the agent for a lesson when it gets past an error that has returned.</summary>
 internal sealed class CallObserver(LessonOutcomes outcomes, ObservedSession session)
@@ -14,7 +14,7 @@ internal sealed class CallObserver(LessonOutcomes outcomes, ObservedSession sess
         observed is HookEvent.ToolFinished { IsError: false } call && call.Attempt.GetUncheckedLines(call.Output) is [_, ..] lines
             ? call with
             {
-                KnownLine = await outcomes.FindKnownLineAsync(lines, session.Scope, CancellationToken.None),
+                KnownLine = await outcomes.FindKnownLineAsync(lines, session.Scope, CancellationToken.None).ConfigureAwait(false),
             }
             : observed;
 

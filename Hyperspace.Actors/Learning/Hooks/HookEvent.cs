@@ -1,7 +1,9 @@
-namespace Hyperspace.Host.Endpoints.Hooks;
+using Hyperspace.Actors.Learning.Triggers;
+
+namespace Hyperspace.Actors.Learning.Hooks;
 
 /// <summary>An event in a coding agent's session, independent of the client that reported it.</summary>
-internal abstract record HookEvent
+public abstract record HookEvent
 {
     /// <summary>Whether the client passes the hook's context to the model before the model's next action.</summary>
     public bool AcceptsContext { get; init; } = true;
@@ -20,8 +22,8 @@ internal abstract record HookEvent
     /// <summary>A subagent has finished.</summary>
     public sealed record Returned : HookEvent;
 
-    /// <summary>A tool is about to run, and to edit the listed files.</summary>
-    public sealed record ToolRequested(ToolAttempt Attempt, IReadOnlyList<string> Files) : HookEvent;
+    /// <summary>A tool is about to run.</summary>
+    public sealed record ToolRequested(ToolAttempt Attempt, AgentAction Action) : HookEvent;
 
     /// <summary>One of the agent's own tools has run. <c>IsError</c> is the client's opinion.</summary>
     public sealed record ToolFinished(ToolAttempt Attempt, string Output, bool IsError) : HookEvent

@@ -1,14 +1,8 @@
-namespace Hyperspace.Host.Endpoints.Hooks;
+namespace Hyperspace.Actors.Learning.Hooks;
 
 /// <summary>Limits of the hooks that add lessons to a coding agent's context.</summary>
-internal static class HookLimits
+public static class HookLimits
 {
-    /// <summary>The token budget for the lessons about one prompt or failure.</summary>
-    public const int TokenBudget = 600;
-
-    /// <summary>The token budget for a project's opening lessons, including their heading.</summary>
-    public const int OpeningTokens = 400;
-
     /// <summary>The number of tool calls after which Gemini CLI receives lessons again. It does not report automatic compaction.</summary>
     public const int GeminiContextCalls = 100;
 
@@ -21,8 +15,8 @@ internal static class HookLimits
     /// <summary>The maximum number of shown lessons that a session tracks. The oldest lesson is evicted first.</summary>
     public const int MaxShownLessons = 512;
 
-    /// <summary>The maximum number of stopped actions, and of projects, that a session tracks. The oldest is evicted first.</summary>
-    public const int MaxFailures = 16;
+    /// <summary>The maximum number of projects whose opening a context remembers. The oldest project is evicted first.</summary>
+    public const int MaxProjects = 16;
 
     /// <summary>The maximum number of bytes at the end of a transcript that are searched for an exit code or a missed prompt.</summary>
     public const int MaxTranscriptBytes = 4 * 1024 * 1024;

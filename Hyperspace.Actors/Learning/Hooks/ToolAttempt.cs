@@ -4,12 +4,12 @@ using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Actors.Learning.Retrieval;
 using Hyperspace.Actors.Learning.Triggers;
 
-namespace Hyperspace.Host.Endpoints.Hooks;
+namespace Hyperspace.Actors.Learning.Hooks;
 
 /// <summary>A coding agent's tool call.</summary>
 /// <param name="Text">A shell command line, or else the tool's name.</param>
 /// <param name="IsShell">Whether the call is a shell command line.</param>
-internal sealed partial record ToolAttempt(string Text, bool IsShell)
+public sealed partial record ToolAttempt(string Text, bool IsShell)
 {
     private const int MaxBytes = 16_384;
     private const int MaxLineLength = 200;

@@ -1,0 +1,17 @@
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>Limits of the lessons that a reader receives without asking for them.</summary>
+public static class DeliveryLimits
+{
+    /// <summary>The token budget for the lessons about one prompt or failure.</summary>
+    public const int MatchTokens = 600;
+
+    /// <summary>The token budget for a project's opening lessons.</summary>
+    public const int OpeningTokens = 400;
+
+    /// <summary>The token budget for the lessons about the tools that a model is offered.</summary>
+    public const int OfferedToolTokens = 1500;
+
+    /// <summary>The maximum number of lessons that one action triggers.</summary>
+    public const int MaxTriggeredLessons = 32;
+}

@@ -1,0 +1,83 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Contracts.SelfImproving;
+using Hyperspace.Contracts.Wire;
+using static Hyperspace.Actors.Learning.Delivery.Caveats;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>The reasons that an occasion may have to omit a lesson.</summary>
+[Flags]
+internal enum Caveats
+{
+    None = 0,
+
+    /// <summary>The lesson awaits a person's approval, or its writer had read a stranger's text.</summary>
+    Held = 1,
+
+    /// <summary>The lesson's writer had read a web page.</summary>
+    Web = 2,
+
+    /// <summary>The lesson awaits an admin's review, so only its author has it.</summary>
+    Unreviewed = 4,
+
+    /// <summary>The lesson was rated wrong more often than helpful.</summary>
+    Disputed = 8,
+
+    /// <summary>The lesson was derived from runs.</summary>
+    Generated = 16,
+
+    /// <summary>The lesson belongs to a project in which the reader does not work.</summary>
+    OtherProject = 32,
+
+    /// <summary>Agents mostly repeat the actions that the lesson stops, and no person wrote or confirmed it.</summary>
+    Overridden = 64,
+}
+
+/// <summary>The lessons that an occasion may deliver. No occasion delivers a replaced, demoted or withheld lesson.</summary>
+/// <param name="Accepted">The caveats that a delivered lesson may have.</param>
+/// <param name="MaxLessons">The maximum number of lessons.</param>
+/// <param name="MaxTokens">The maximum size of the lessons with their headers.</param>
+internal sealed record DeliveryRule(Caveats Accepted, int MaxLessons = int.MaxValue, int MaxTokens = int.MaxValue)
+{
+    private const Caveats AnyAdvice = Web | Unreviewed | Disputed | Generated | OtherProject | Overridden;
+
+    /// <summary>Returns the rule of an occasion.</summary>
+    public static DeliveryRule For(Occasion occasion) =>
+        occasion switch
+        {
+            Occasion.Denial => new(Unreviewed, DeliveryLimits.MaxTriggeredLessons),
+            Occasion.Triggered => new(Web | Unreviewed | Generated | Overridden, DeliveryLimits.MaxTriggeredLessons),
+            Occasion.Opening => new(Web | Unreviewed | Overridden, MaxTokens: DeliveryLimits.OpeningTokens),
+            Occasion.Prompt or Occasion.Failure => new(AnyAdvice, RecallLimits.MaxHookLessons, DeliveryLimits.MatchTokens),
+            Occasion.OfferedTools => new(AnyAdvice & ~Disputed, MaxTokens: DeliveryLimits.OfferedToolTokens),
+            Occasion.NetworkTool or Occasion.Context => new(AnyAdvice),
+            Occasion.Recall => new(AnyAdvice | Held),
+
+            // The text of these occasions can leave the peer, so it must not bypass a circle's review.
+            Occasion.WorkerTask => new(Web | Generated | OtherProject | Overridden, RecallLimits.MaxRecalledLessons),
+            Occasion.Export => new(Web | Disputed | OtherProject | Overridden),
+            _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
+        };
+
+    /// <summary>Returns the caveats of a lesson for a reader in a project.</summary>
+    public static Caveats GetCaveats(BulletView lesson, string? project)
+    {
+        var isVouchedFor = lesson.Origin == TextOrigin.Person || lesson.IsConfirmedByPerson;
+        return When(lesson is { Origin: >= TextOrigin.Stranger } or { HeldFor: not null, Audience.IsPrivate: true }, Held)
+            | When(lesson.Origin == TextOrigin.Web, Web)
+            | When(lesson.Status == LessonStatus.Pending, Unreviewed)
+            | When(lesson.IsDisputed, Disputed)
+            | When(lesson.IsGenerated, Generated)
+            | When(lesson.Project is not null && !GitRepository.Matches(project, lesson.Project), OtherProject)
+            | When(lesson.Observed.IsOverridden && !isVouchedFor, Overridden);
+
+        static Caveats When(bool applies, Caveats caveat) => applies ? caveat : None;
+    }
+
+    /// <summary>Returns whether a reader may receive a lesson that is in its scope.</summary>
+    public bool Admits(BulletView lesson, LessonReader reader) =>
+        lesson.IsDelivered
+        && (GetCaveats(lesson, reader.Scope.Project) & ~Accepted) == None
+        && (reader.AnswersTo.IsPrivate || lesson.Audience.IsPublic || lesson.Audience == reader.AnswersTo);
+}

@@ -1,0 +1,29 @@
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>The agent or program that receives lessons.</summary>
+/// <param name="Scope">The part of the peer's data that the reader may see.</param>
+public sealed record LessonReader(ProjectScope Scope)
+{
+    /// <summary>The peers that receive the reader's answers. An answer can repeat a lesson, so all of them must be in the lesson's audience.</summary>
+    public Audience AnswersTo { get; init; } = Audience.Private;
+
+    /// <summary>Returns whether the reader already has a lesson, which then takes no part of the budget.</summary>
+    public Func<BulletView, bool> Has { get; init; } = _ => false;
+}
+
+/// <summary>A lesson as its reader may see it.</summary>
+public sealed record SelectedLesson(LessonEntry Entry)
+{
+    /// <summary>The lesson.</summary>
+    public BulletView Lesson => Entry.Lesson;
+
+    /// <summary>The caveat that the reader must see, or null if there is none.</summary>
+    public string? Label => LessonLabels.Get(Lesson);
+
+    /// <summary>The lesson's text after its label.</summary>
+    public string Text => Label is { } label ? $"({label}) {Lesson.Text}" : Lesson.Text;
+}

@@ -1,0 +1,194 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Common;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Contexts;
+using Hyperspace.Actors.Learning.Retrieval;
+using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Memory;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>
+/// Decides which lessons a reader receives. It finds an occasion's candidates, and applies the reader's scope and the occasion's <see cref="DeliveryRule"/>.
+/// Results reflect all earlier writes. This type is thread-safe.
+/// </summary>
+public sealed class LessonSelector
+{
+    // Reserved for the ID and the author that are shown with a lesson.
+    private const int HeaderTokens = 14;
+    private const int MaxTaskLength = 2000;
+    private const int MaxRelatedLessons = 16;
+
+    // A long lesson must not keep shorter ones out, and a full budget must not cause a scan of all lessons.
+    private const int MaxSkippedLessons = 4;
+
+    private readonly LessonCatalog _catalog;
+    private readonly RecallSearch _search;
+    private readonly IPeerDirectory _directory;
+    private readonly LessonIndex _index;
+
+    /// <summary>Creates a selector that stays up to date with the catalog.</summary>
+    public LessonSelector(LessonCatalog catalog, RecallSearch search, IPeerDirectory directory)
+    {
+        _catalog = catalog;
+        _search = search;
+        _directory = directory;
+        _index = new LessonIndex(catalog);
+    }
+
+    /// <summary>Returns the lessons for an occasion, best first and within the occasion's budget.</summary>
+    public async Task<IReadOnlyList<SelectedLesson>> SelectAsync(LessonReader reader, Occasion occasion, CancellationToken cancellationToken = default)
+    {
+        await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
+        var rule = DeliveryRule.For(occasion);
+        var lessons = occasion switch
+        {
+            Occasion.Opening opening => await FindOpeningAsync(opening.Task, reader, rule).ConfigureAwait(false),
+            Occasion.Prompt prompt => await FindAsync(prompt.Text, new() { Mode = RecallMode.Prompt }, reader, rule).ConfigureAwait(false),
+            Occasion.Failure failure => await FindAsync(failure.Output, new() { Mode = RecallMode.Failure, Command = failure.Command }, reader, rule)
+                .ConfigureAwait(false),
+            Occasion.Recall recall => await FindAsync(recall.Query, new(), reader, rule).ConfigureAwait(false),
+            Occasion.WorkerTask task => await FindForWorkerAsync(task, reader, rule).ConfigureAwait(false),
+            Occasion.Denial denial => FindTriggered(denial.Action, reader, rule),
+            Occasion.Triggered triggered => FindTriggered(triggered.Action, reader, rule),
+            Occasion.OfferedTools offer => FindForTools(offer, reader, rule),
+            Occasion.NetworkTool tool => Admit(
+                BestFirst(_index.FindAbout(tool.Id).Concat(GetAll().Where(entry => tool.MayBeNamedIn(entry.Text)))),
+                reader,
+                rule
+            ),
+            Occasion.Context context => Admit(BestFirst(GetAll(context.TaskType)), reader, rule),
+            Occasion.Export export => Admit(BestFirst(GetAll(export.TaskType)), reader, rule),
+            _ => throw new ArgumentOutOfRangeException(nameof(occasion)),
+        };
+        return Fit(lessons.Where(entry => !reader.Has(entry.Lesson)).DistinctBy(entry => entry.Text), rule);
+    }
+
+    /// <summary>Searches lessons together with runs and notes. The mode of the options is the occasion.</summary>
+    /// <inheritdoc cref="RecallSearch.SearchAsync" path="/param"/>
+    public async Task<IReadOnlyList<RecallHit>> RecallAsync(
+        string text,
+        RecallOptions options,
+        Func<string, Task<IReadOnlyList<MemoryNote>>>? findNotes,
+        CancellationToken cancellationToken
+    )
+    {
+        await _catalog.WaitUntilCurrentAsync(cancellationToken).ConfigureAwait(false);
+        Occasion occasion = options.Mode switch
+        {
+            RecallMode.Prompt => new Occasion.Prompt(text),
+            RecallMode.Failure => new Occasion.Failure(text, options.Command),
+            _ => new Occasion.Recall(text),
+        };
+        return await _search.SearchAsync(text, Restrict(options, new(options.Scope), DeliveryRule.For(occasion)), findNotes).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns a counter that increases whenever a lesson is added or changed.</summary>
+    public async Task<long> GetVersionAsync(CancellationToken cancellationToken)
+    {
+        await _catalog.WaitForLessonsAsync(cancellationToken).ConfigureAwait(false);
+        return _index.Version;
+    }
+
+    /// <summary>Returns the public lessons whose authors only another scope trusts. In this scope, they are strangers' lessons.</summary>
+    internal IEnumerable<BulletView> GetUntrusted(string taskType, ProjectScope scope) =>
+        from entry in BestFirst(GetAll(taskType))
+        let lesson = entry.Lesson.In(scope)
+        where lesson is { IsDelivered: true, Audience.IsPublic: true } && entry.In(scope, _directory) is null
+        select lesson;
+
+    private static RecallOptions Restrict(RecallOptions options, LessonReader reader, DeliveryRule rule) =>
+        options with
+        {
+            Scope = reader.Scope,
+            Project = reader.Scope.Project,
+            Admits = lesson => rule.Admits(lesson, reader),
+        };
+
+    private static IEnumerable<LessonEntry> BestFirst(IEnumerable<LessonEntry> lessons) =>
+        lessons
+            .OrderByDescending(entry =>
+                (!entry.Lesson.IsDisputed, !entry.Lesson.IsGenerated, entry.Lesson.Score, entry.Lesson.Helpful, entry.Lesson.Confirmations, entry.CreatedAt)
+            )
+            .ThenBy(entry => entry.Id, StringComparer.Ordinal);
+
+    private static int CountTokens(LessonEntry entry) => HeaderTokens + TokenCounter.Count(new SelectedLesson(entry).Text);
+
+    private static List<SelectedLesson> Fit(IEnumerable<LessonEntry> lessons, DeliveryRule rule)
+    {
+        var selected = new List<SelectedLesson>();
+        var remaining = rule.MaxTokens;
+        foreach (var entry in lessons.TakeWhile((_, seen) => selected.Count < rule.MaxLessons && seen - selected.Count < MaxSkippedLessons))
+        {
+            var tokens = rule.MaxTokens == int.MaxValue ? 0 : CountTokens(entry);
+            if (tokens <= remaining)
+            {
+                selected.Add(new(entry));
+                remaining -= tokens;
+            }
+        }
+
+        return selected;
+    }
+
+    private IEnumerable<LessonEntry> GetAll(string? taskType = null) => _catalog.GetAll(taskType).OfType<LessonEntry>();
+
+    private IEnumerable<LessonEntry> Admit(IEnumerable<LessonEntry> stored, LessonReader reader, DeliveryRule rule) =>
+        stored.Select(entry => entry.In(reader.Scope, _directory)).OfType<LessonEntry>().Where(entry => rule.Admits(entry.Lesson, reader));
+
+    private async Task<IEnumerable<LessonEntry>> FindAsync(string text, RecallOptions options, LessonReader reader, DeliveryRule rule)
+    {
+        // A search also finds a lesson through the run in which it was learned.
+        await _catalog.WaitUntilCurrentAsync().ConfigureAwait(false);
+        var hits = await _search.SearchAsync(text, Restrict(options with { IncludesRuns = false }, reader, rule)).ConfigureAwait(false);
+        return from hit in hits let entry = (LessonEntry)hit.Entry! select entry with { Lesson = entry.Lesson with { Confirmations = hit.Confirmations } };
+    }
+
+    // The index also has the triggers that other circles gave the same text.
+    private IEnumerable<LessonEntry> FindTriggered(AgentAction action, LessonReader reader, DeliveryRule rule) =>
+        Admit(BestFirst(_index.FindTriggered(action)), reader, rule).Where(entry => entry.Lesson.Before.Any(trigger => trigger.Matches(action)));
+
+    private async Task<IEnumerable<LessonEntry>> FindForWorkerAsync(Occasion.WorkerTask task, LessonReader reader, DeliveryRule rule)
+    {
+        var matches = await FindAsync(Truncation.ToLength(task.Message, MaxTaskLength), new(task.TaskType), reader, rule).ConfigureAwait(false);
+        return matches.Concat(Admit(BestFirst(GetAll(task.TaskType)), reader, rule));
+    }
+
+    private IEnumerable<LessonEntry> FindForTools(Occasion.OfferedTools offer, LessonReader reader, DeliveryRule rule)
+    {
+        // The tools take turns, so that one tool's lessons cannot fill the budget.
+        var lists = offer.Tools.Select(tool => BestFirst(_index.FindAbout(tool))).Append(FindGeneral(offer));
+        return Admit(lists.SelectMany(list => list.Index()).OrderBy(ranked => ranked.Index).Select(ranked => ranked.Item), reader, rule);
+    }
+
+    /// <summary>Returns the lessons of a task type that are about no particular tool or action.</summary>
+    private IEnumerable<LessonEntry> FindGeneral(Occasion.OfferedTools offer)
+    {
+        var lessons = offer.TaskType is null ? [] : GetAll(offer.TaskType).Where(IsGeneral).ToList();
+        var related =
+            lessons.Count > MaxRelatedLessons && offer.Task is { } task
+                ? _search.FindSimilar(Truncation.ToLength(task, MaxTaskLength), IsGeneral, MaxRelatedLessons)
+                : [];
+        return related.OfType<LessonEntry>().Concat(BestFirst(lessons));
+
+        bool IsGeneral(LessonEntry entry) => entry.TaskType == offer.TaskType && entry.Lesson is { Tools.Count: 0, Before.Count: 0 };
+    }
+
+    private async Task<IEnumerable<LessonEntry>> FindOpeningAsync(string? task, LessonReader reader, DeliveryRule rule)
+    {
+        if (reader.Scope.Project is null)
+        {
+            return [];
+        }
+
+        var related = task is null ? [] : await FindAsync(task, new(), reader, rule).ConfigureAwait(false);
+        var ranking = new OpeningRanking(reader.Scope, related.Select(entry => entry.Id).ToHashSet());
+        var stored = GetAll()
+            .Where(entry => entry.Lesson.Project is { } project && (entry.Lesson.Origins.Count > 0 || GitRepository.Matches(reader.Scope.Project, project)))
+            .ToList();
+        var allFit = Admit(stored, reader, rule).Take(rule.MaxTokens / HeaderTokens).Sum(CountTokens) <= rule.MaxTokens;
+        return Admit(ranking.Order(stored), reader, rule).Where(entry => allFit || ranking.DeservesPlace(entry.Lesson));
+    }
+}

@@ -1,0 +1,45 @@
+using Hyperspace.Actors.Learning.Triggers;
+
+namespace Hyperspace.Actors.Learning.Delivery;
+
+/// <summary>A moment at which a reader receives lessons. <see cref="DeliveryRule"/> has one row for each.</summary>
+public abstract record Occasion
+{
+    private Occasion() { }
+
+    /// <summary>A context starts to work in a project, on a task that may be unknown.</summary>
+    public sealed record Opening(string? Task) : Occasion;
+
+    /// <summary>The user has submitted a prompt.</summary>
+    public sealed record Prompt(string Text) : Occasion;
+
+    /// <summary>A command or tool has failed.</summary>
+    public sealed record Failure(string Output, string? Command) : Occasion;
+
+    /// <summary>An action is about to run. Selects the lessons that stop it.</summary>
+    public sealed record Denial(AgentAction Action) : Occasion;
+
+    /// <summary>An action runs. Selects all lessons whose triggers it fires, as advice.</summary>
+    public sealed record Triggered(AgentAction Action) : Occasion;
+
+    /// <summary>A model is offered tools. Selects the lessons about them, then those of the task type. It uses only indexes, and no embedding.</summary>
+    /// <param name="Tools">The tools' names, or the IDs of network tools.</param>
+    /// <param name="TaskType">The normalized task type, or null to select only by the tools.</param>
+    /// <param name="Task">The task, whose words choose among the task type's lessons if there are many.</param>
+    public sealed record OfferedTools(IReadOnlyList<string> Tools, string? TaskType = null, string? Task = null) : Occasion;
+
+    /// <summary>An MCP client finds or calls a network tool. Selects the lessons that list the tool, or whose text passes a test.</summary>
+    public sealed record NetworkTool(string Id, Func<string, bool> MayBeNamedIn) : Occasion;
+
+    /// <summary>A worker receives a task.</summary>
+    public sealed record WorkerTask(string TaskType, string Message) : Occasion;
+
+    /// <summary>A program asks for the playbook or the context of a task type.</summary>
+    public sealed record Context(string TaskType) : Occasion;
+
+    /// <summary>An agent or a person searches.</summary>
+    public sealed record Recall(string Query) : Occasion;
+
+    /// <summary>Lessons are written to a skill, for agents that have no peer.</summary>
+    public sealed record Export(string? TaskType) : Occasion;
+}

@@ -1,0 +1,196 @@
+using Hyperspace.Actors.Access;
+using Hyperspace.Actors.Learning.Catalog;
+using Hyperspace.Actors.Learning.Delivery;
+using Hyperspace.Actors.Learning.Observations;
+using Hyperspace.Actors.Learning.Triggers;
+using Hyperspace.Contracts.Circles;
+using Hyperspace.Contracts.Records;
+
+namespace Hyperspace.Actors.Learning.Hooks;
+
+/// <summary>Follows the contexts of coding agents, and turns their events into occasions for the <see cref="LessonSelector"/>. This type is thread-safe.</summary>
+public sealed class HookAdvisor(LessonSelector selector, LessonOutcomes outcomes, IPeerDirectory directory, TimeProvider time)
+{
+    private const int MaxReasons = 5;
+
+    private readonly HookSessionCache _sessions = new(time);
+
+    /// <summary>Returns the reason to deny a requested tool, or the context to add after any other event. An empty string means no action.</summary>
+    /// <param name="context">The agent's context.</param>
+    /// <param name="observed">The event.</param>
+    /// <param name="format">Formats the lessons.</param>
+    /// <param name="cancellationToken">Canceled when the hook has timed out. The lessons are then delivered with the next event.</param>
+    public async Task<string> RespondAsync(HookContext context, HookEvent observed, LessonFormat format, CancellationToken cancellationToken)
+    {
+        var text = new HookText(format);
+        if (observed is HookEvent.ToolRequested call)
+        {
+            await CheckAsync(context, call, text, cancellationToken).ConfigureAwait(false);
+            return text.ToString();
+        }
+
+        var calls = new CallObserver(outcomes, context.Observed);
+        var session = Observe(context, await calls.RecognizeAsync(observed).ConfigureAwait(false));
+        var isResult = observed is HookEvent.ToolFinished && !context.IsProbe;
+        if (isResult)
+        {
+            await calls.RecordAsync(session.Errors).ConfigureAwait(false);
+        }
+
+        if (observed.AcceptsContext)
+        {
+            await AdviseAsync(context, session, text, cancellationToken).ConfigureAwait(false);
+            text.Write(isResult ? calls.TakeRequest(session.Errors) : null);
+        }
+
+        return text.ToString();
+    }
+
+    /// <summary>
+    /// Returns where in its project the agent works that is calling this peer. An MCP server stays in the folder in which it started, so hooks know better.
+    /// If agents are calling from several folders, the scope's own location is returned.
+    /// </summary>
+    public string LocateCaller(ProjectScope scope)
+    {
+        var locations =
+            from session in scope.Location.Length == 0 ? _sessions.ListCallingPeer() : []
+            let place = Locate(session.WorkFolder)
+            where place.Project == scope.Project
+            select place.Location;
+        return locations.Distinct().ToList() is [var only] ? only : scope.Location;
+    }
+
+    private ProjectScope Locate(string? folder) => directory.Projects.Resolve(folder is not null && Path.IsPathFullyQualified(folder) ? folder : null);
+
+    private HookSession Observe(HookContext context, HookEvent observed)
+    {
+        var missed = observed is HookEvent.PromptSubmitted ? [] : FindMissedPrompts(context);
+        return Update(context, known =>
+        {
+            var current = known.Calls >= context.CallsPerContext ? known.Observe(new HookEvent.ContextStarted()) : known;
+            var next = current.CatchUp(missed).Observe(observed);
+            return next with
+            {
+                IsLoaded = next.IsLoaded ?? context.IsLoaded,
+                IsCallingPeer = context.CallsPeer && observed is HookEvent.ToolRequested,
+                WorkFolder = (observed as HookEvent.ToolRequested)?.Action.FindFolder(context.Folder) ?? next.WorkFolder ?? context.Folder,
+            };
+        });
+    }
+
+    // A subagent starts without a prompt event, and a prompt can arrive before the peer listens.
+    private List<string> FindMissedPrompts(HookContext context)
+    {
+        if (_sessions.Find(context.Id) is not null)
+        {
+            return [];
+        }
+
+        if (_sessions.Find(context.Session)?.Subtasks is [_, ..] tasks)
+        {
+            return [.. tasks.Select(task => task.Prompt)];
+        }
+
+        return context.FindPrompt() is { } prompt ? [prompt] : [];
+    }
+
+    private async Task CheckAsync(HookContext context, HookEvent.ToolRequested call, HookText text, CancellationToken cancellationToken)
+    {
+        var reader = new LessonReader(GetPlace(context, call.Action));
+        var action = call.Action.In(context.Folder, reader.Scope.Checkout);
+        Observe(context, call with { Action = action });
+        var triggered = await selector.SelectAsync(reader, new Occasion.Triggered(action), cancellationToken).ConfigureAwait(false);
+        if (triggered.Count == 0)
+        {
+            return;
+        }
+
+        var stopping = context.MayDeny ? await selector.SelectAsync(reader, new Occasion.Denial(action), cancellationToken).ConfigureAwait(false) : [];
+        cancellationToken.ThrowIfCancellationRequested();
+        Update(context, session =>
+        {
+            var fired = stopping.Where(selected => session.Stops.IsNew(selected.Lesson, action)).ToList();
+            return fired.Count == 0
+                ? session.Advise(triggered.ExceptBy(stopping.Select(stop => stop.Entry.Id), advice => advice.Entry.Id), action)
+                : text.Write(session, HookText.DenialHeading, fired.Take(MaxReasons).Select(reason => (reason, DeliveryOccasions.Action)), int.MaxValue)
+                    .Deny(fired, call.Attempt, action);
+        });
+    }
+
+    // An agent that starts above its repositories enters one with each call.
+    private ProjectScope GetPlace(HookContext context, AgentAction action)
+    {
+        if (context.Scope.Project is not null)
+        {
+            return context.Scope;
+        }
+
+        var place = Locate(action.FindFolder(context.Folder) ?? _sessions.Find(context.Id)?.WorkFolder);
+        return context.Scope with { Project = place.Project, Checkout = place.Checkout };
+    }
+
+    private async Task AdviseAsync(HookContext context, HookSession before, HookText text, CancellationToken cancellationToken)
+    {
+        var reader = new LessonReader(context.Scope) { Has = lesson => before.IsLoaded!(lesson.Text) };
+        var answers = new List<(HookQuery Query, IReadOnlyList<SelectedLesson> Lessons)>();
+        foreach (var query in before.Queries)
+        {
+            answers.Add((query, await selector.SelectAsync(reader, query.ToOccasion(), cancellationToken).ConfigureAwait(false)));
+        }
+
+        var project = context.Scope.Project ?? "";
+        var matches = answers.SelectMany(answer => answer.Lessons, (answer, lesson) => (Lesson: lesson, answer.Query.Kind)).ToList();
+        var informed = reader with
+        {
+            Has = lesson => reader.Has(lesson) || before.HasSeen(lesson.Id) || matches.Exists(match => match.Lesson.Entry.Id == lesson.Id),
+        };
+        var opening = before.Opened.Contains(project) ? [] : await SelectOpeningAsync(informed, before, cancellationToken).ConfigureAwait(false);
+
+        // Lessons must not count as shown if the hook has timed out.
+        cancellationToken.ThrowIfCancellationRequested();
+        Update(context, session =>
+        {
+            var advice = session
+                .Advice.Select(lesson => (lesson, DeliveryOccasions.Action))
+                .Concat(matches.Where(match => !session.HasSeen(match.Lesson.Entry.Id)));
+            var next = text.Write(session with { Advice = [] }, HookText.LessonsHeading, advice, DeliveryLimits.MatchTokens);
+            if (!next.Opened.Contains(project))
+            {
+                text.Write(context.Notice);
+                next = text.Write(
+                    next.Open(project),
+                    HookText.OpeningHeading,
+                    opening.Select(lesson => (lesson, DeliveryOccasions.Opening)),
+                    DeliveryLimits.OpeningTokens
+                );
+            }
+
+            return answers.Aggregate(next, (state, answer) => state.Answer(answer.Query, [.. answer.Lessons.Select(lesson => lesson.Entry.Id)]));
+        });
+    }
+
+    private async Task<IReadOnlyList<SelectedLesson>> SelectOpeningAsync(LessonReader reader, HookSession session, CancellationToken cancellationToken)
+    {
+        await outcomes.MeasureRecurringAsync(new(reader.Scope), cancellationToken).ConfigureAwait(false);
+        var task = session.Queries.FindLast(query => query.Failure is null)?.Text;
+        return await selector.SelectAsync(reader, new Occasion.Opening(task), cancellationToken).ConfigureAwait(false);
+    }
+
+    private HookSession Update(HookContext context, Func<HookSession, HookSession> transition)
+    {
+        var session = _sessions.Update(context.Id, transition);
+        foreach (var observation in context.IsProbe ? [] : session.Observations)
+        {
+            if (observation.Result == OutcomeResult.Used)
+            {
+                outcomes.RecordDelivery(observation.Subject, context.Observed, observation.Occasion, observation.Tokens);
+            }
+            else
+            {
+                outcomes.RecordAction(observation.Subject, context.Observed, observation.Result);
+            }
+        }
+
+        return session;
+    }
+}

@@ -1,0 +1,84 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Hyperspace.Actors.Learning.Triggers;
+
+/// <summary>A change that an agent is about to make to a file.</summary>
+/// <param name="Path">The file's path.</param>
+/// <param name="Added">The new text, as far as it is known.</param>
+/// <param name="Removed">The text that the new text replaces.</param>
+public sealed record PlannedEdit(string Path, string Added, string Removed = "");
+
+/// <summary>A tool call that an agent is about to make, in the terms of triggers.</summary>
+/// <param name="Tool">The tool's name, as the agent's client spells it.</param>
+/// <param name="Arguments">A shell command line, or else one line of <c>name=value</c> for each argument.</param>
+public sealed record AgentAction(string Tool, string Arguments)
+{
+    /// <summary>The simple commands of a shell command line. Empty for any other tool.</summary>
+    public IReadOnlyList<ShellCommand> Commands { get; init; } = [];
+
+    /// <summary>The changes to files.</summary>
+    public IReadOnlyList<PlannedEdit> Edits { get; init; } = [];
+
+    /// <summary>The path of the project's working tree, to which globs are relative, or null if it is unknown.</summary>
+    public string? Checkout { get; init; }
+
+    /// <summary>Describes a shell command line, including the files that it visibly writes.</summary>
+    public static AgentAction FromCommand(string line)
+    {
+        var commands = ShellCommand.Parse(line);
+        return new("bash", line) { Commands = commands, Edits = [.. EditParser.ReadCommands(commands), .. EditParser.ReadPatch(line)] };
+    }
+
+    /// <summary>Describes a call of a tool other than the shell.</summary>
+    public static AgentAction FromTool(string name, JsonElement arguments)
+    {
+        var lines = new StringBuilder();
+        Flatten("", arguments, lines);
+        return new(name, lines.ToString());
+    }
+
+    /// <summary>Returns the action as it applies in a working directory inside a working tree. Either can be unknown.</summary>
+    public AgentAction In(string? folder, string? checkout) =>
+        this with
+        {
+            Checkout = checkout,
+            Edits = [.. Edits.Select(edit => edit with { Path = Path.Combine(folder ?? "", edit.Path) })],
+        };
+
+    /// <summary>Returns the folder in which the action edits a file or to which it changes, or null if it stays in the working directory.</summary>
+    public string? FindFolder(string? workingDirectory) =>
+        this switch
+        {
+            { Edits: [var edit, ..] } => Path.GetDirectoryName(Path.Combine(workingDirectory ?? "", edit.Path)),
+            { Commands: [{ Words: ["cd", var folder] }, ..] } => Path.Combine(workingDirectory ?? "", folder),
+            _ => null,
+        };
+
+    private static void Flatten(string name, JsonElement value, StringBuilder lines)
+    {
+        // A name is repeated for each value below it, so only a bounded name keeps the text linear in the size of the arguments.
+        const int MaxNameLength = 64;
+        name = name[Math.Max(0, name.Length - MaxNameLength)..];
+        switch (value.ValueKind)
+        {
+            case JsonValueKind.Object when value.GetPropertyCount() > 0:
+                foreach (var member in value.EnumerateObject())
+                {
+                    Flatten(name.Length == 0 ? member.Name : $"{name}.{member.Name}", member.Value, lines);
+                }
+
+                break;
+            case JsonValueKind.Array when value.GetArrayLength() > 0:
+                foreach (var item in value.EnumerateArray())
+                {
+                    Flatten(name, item, lines);
+                }
+
+                break;
+            case not JsonValueKind.Undefined:
+                lines.Append(name).Append('=').Append(value.ValueKind == JsonValueKind.String ? value.GetString() : value.GetRawText()).Append('\n');
+                break;
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using System.IO.Enumeration;
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Triggers;
+
+/// <summary>Matches a shell command line against a trigger that has a command.</summary>
+internal static class CommandPattern
+{
+    private static readonly string[] HarmlessOptions = ["--help", "--dry-run", "--dryrun"];
+
+    /// <summary>Returns whether one of an action's commands fires a trigger. If the trigger is a pipeline, the line must have its other commands too.</summary>
+    public static bool Matches(LessonTrigger trigger, AgentAction action)
+    {
+        var patterns = ShellCommand.Parse(trigger.Command!);
+        if (!patterns.TrueForAll(pattern => action.Commands.Any(command => HasWords(command, pattern))))
+        {
+            return false;
+        }
+
+        // Text such as "| head" belongs to the line, and not to one of its commands.
+        var isExcused = trigger.Unless.Any(IsInLine);
+        var hasText = trigger.Contains is null || IsInLine(trigger.Contains);
+        foreach (var command in action.Commands.TakeWhile(_ => !isExcused))
+        {
+            if (!HasWords(command, patterns[^1]))
+            {
+                // An earlier command can prepare a later one, as in "export TZ=UTC && jest" and "echo 'DROP TABLE a' | psql".
+                isExcused = trigger.Unless.Any(text => Provides(command, text));
+                hasText = hasText || (command.IsRoutine && Provides(command, trigger.Contains!));
+            }
+            else if ((hasText || Mentions(command, trigger.Contains!)) && !IsFine(command, trigger))
+            {
+                return true;
+            }
+        }
+
+        return false;
+
+        bool IsInLine(string text) => text.AsSpan().ContainsAny("|&<>") && TextPattern.IsInArguments(text, action.Arguments);
+    }
+
+    /// <summary>Returns a program's name without its folder and version, such as <c>python</c> for <c>/bin/python3.12</c>.</summary>
+    public static string GetFamily(string program) => Path.GetFileName(program).Split('@')[0].AsSpan().TrimEnd("0123456789.").ToString();
+
+    private static bool IsFine(ShellCommand command, LessonTrigger trigger) =>
+        trigger.Unless.Any(text => Mentions(command, text))
+        || HarmlessOptions.Any(option => command.Words.Contains(option) && !$"{trigger.Command} {trigger.Contains}".Contains(option, StringComparison.Ordinal));
+
+    private static bool Provides(ShellCommand earlier, string text) => !text.StartsWith('-') && Mentions(earlier, text);
+
+    private static bool Mentions(ShellCommand command, string text)
+    {
+        // Case distinguishes short options, as in "git branch -d" and "-D".
+        if (text is ['-', _])
+        {
+            return Normalize(command.Words).Any(word => word.StartsWith(text, StringComparison.Ordinal));
+        }
+
+        return TextPattern.IsInArguments(text, command.Text) || (text.StartsWith('-') && !text.AsSpan().ContainsAny(' ', '=') && HasAll(command.Words, [text]));
+    }
+
+    private static bool HasWords(ShellCommand command, ShellCommand pattern)
+    {
+        // A trigger of one word may be about the exact name, as in "python, not python3". It is also too common among other programs' arguments.
+        var isAlone = pattern.Words.Count == 1;
+        var arguments = command.GetArguments(name => IsMatch(pattern.Program, name.Split('@')[0]) || name == pattern.Program || (!isAlone && IsVersion(name)));
+        return arguments is not null
+            && (!isAlone || command.Launches(command.Words.Count - arguments.Count - 1))
+            && HasAll(command.Variables.Concat(arguments), pattern.Words.Skip(1))
+            && HasAll(command.Variables.Concat(command.Words), pattern.Variables);
+
+        bool IsVersion(string name) => GetFamily(name) == pattern.Program;
+    }
+
+    private static bool HasAll(IEnumerable<string> words, IEnumerable<string> patterns)
+    {
+        var present = Normalize(words).ToList();
+        return Normalize(patterns).All(pattern => pattern == "*" || present.Exists(word => IsSameWord(pattern, word)));
+    }
+
+    // "data" also names "data/old", "react" names "react@19", and "manage.py" names "src/manage.py".
+    private static bool IsSameWord(string pattern, string word) =>
+        IsMatch(pattern, word)
+        || IsMatch($"{pattern}/*", word)
+        || IsMatch($"{pattern}@*", word)
+        || (pattern.AsSpan().ContainsAny('.', '/') && IsMatch($"*/{pattern}", word))
+        || (pattern.Contains(' ', StringComparison.Ordinal) && TextPattern.IsInArguments(pattern, word));
+
+    private static bool IsMatch(string pattern, string word) => pattern == word || FileSystemName.MatchesSimpleExpression(pattern, word, ignoreCase: false);
+
+    // "--db=local" equals "--db local", and "-rf" equals "-f -r".
+    private static IEnumerable<string> Normalize(IEnumerable<string> words) =>
+        words
+            .SelectMany(word => word.Split('=', StringSplitOptions.RemoveEmptyEntries))
+            .SelectMany(word =>
+                word switch
+                {
+                    "--force" => ["-f"],
+                    ['-', _, ..] and { Length: <= 5 } when word.Skip(1).All(char.IsAsciiLetter) => word.Skip(1).Select(letter => $"-{letter}"),
+                    ['.', '/', _, ..] => [word[2..].TrimEnd('/')],
+                    [_, .., '/'] => [word[..^1]],
+                    _ => [word],
+                }
+            );
+}

@@ -1,0 +1,43 @@
+using System.Text.RegularExpressions;
+
+namespace Hyperspace.Actors.Learning.Triggers;
+
+/// <summary>Searches for a trigger's text, in which <c>*</c> stands for any characters. The search ignores case and never backtracks.</summary>
+internal static partial class TextPattern
+{
+    /// <summary>Returns whether arguments contain a pattern. <c>a=b</c>, <c>a b</c> and <c>"a": "b"</c> are equal, and an option must start a word.</summary>
+    public static bool IsInArguments(string pattern, string arguments)
+    {
+        var wanted = Separators().Replace(pattern.StartsWith('-') ? $" {pattern}" : pattern, " ");
+        return Count(wanted, Separators().Replace($" {arguments} ", " ")) > 0;
+    }
+
+    /// <summary>Counts the occurrences of a pattern in source text. The amount of white space and the kind of quotation marks are ignored.</summary>
+    public static int CountInSource(string pattern, string source) => Count(NormalizeSource(pattern), NormalizeSource(source));
+
+    private static string NormalizeSource(string text) => Spacing().Replace(text, " ").Replace('\'', '"');
+
+    private static int Count(string pattern, ReadOnlySpan<char> text)
+    {
+        var parts = pattern.Split('*', StringSplitOptions.RemoveEmptyEntries);
+        if (parts.All(string.IsNullOrWhiteSpace))
+        {
+            return 0;
+        }
+
+        var found = 0;
+        while (text.IndexOf(parts[found % parts.Length], StringComparison.OrdinalIgnoreCase) is >= 0 and var index)
+        {
+            text = text[(index + parts[found % parts.Length].Length)..];
+            found++;
+        }
+
+        return found / parts.Length;
+    }
+
+    [GeneratedRegex("""[\s=:"']+""")]
+    private static partial Regex Separators();
+
+    [GeneratedRegex(@"\s+")]
+    private static partial Regex Spacing();
+}

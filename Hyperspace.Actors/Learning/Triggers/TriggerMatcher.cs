@@ -1,0 +1,68 @@
+using Hyperspace.Contracts.SelfImproving;
+
+namespace Hyperspace.Actors.Learning.Triggers;
+
+/// <summary>Matches actions against valid triggers, in time that is linear in the size of the action. It prevents accidents, and is no sandbox.</summary>
+public static class TriggerMatcher
+{
+    private const string Any = "*";
+
+    /// <summary>Returns whether an action fires a trigger.</summary>
+    public static bool Matches(this LessonTrigger trigger, AgentAction action) =>
+        trigger switch
+        {
+            { Command: not null } => CommandPattern.Matches(trigger, action),
+            { Tool: not null } => trigger.Names(action.Tool) && MatchesArguments(trigger, action),
+            { Edit: null } when action.Edits.Count == 0 => !IsLookUp(action) && MatchesArguments(trigger, action),
+            _ => MatchesEdits(trigger, action),
+        };
+
+    /// <summary>Returns whether a trigger is about a tool, with any arguments.</summary>
+    public static bool Names(this LessonTrigger trigger, string tool) => trigger.Tool is { } pattern && (pattern == tool || ToolPattern.Matches(pattern, tool));
+
+    /// <summary>Returns the keys under which to index a trigger. Every action that fires the trigger has one of them.</summary>
+    internal static IEnumerable<string> GetKeys(LessonTrigger trigger) =>
+        trigger switch
+        {
+            { Command: { } command } => [ToKey("run", CommandPattern.GetFamily(ShellCommand.Parse(command)[0].Program))],
+            { Edit: { } glob } => PathPattern.Expand(glob).Select(variant => ToKey("edit", PathPattern.Split(variant).FindLast(IsLiteral) ?? Any)),
+            { Tool: { } tool } => [GetToolKey(tool)],
+            _ => [Any],
+        };
+
+    /// <summary>Returns the keys of the triggers that an action may fire.</summary>
+    internal static IEnumerable<string> GetKeys(AgentAction action) =>
+        [
+            Any,
+            .. action.Commands.SelectMany(command => command.Words.Append(Any)).Select(word => ToKey("run", CommandPattern.GetFamily(word))),
+            .. action.Edits.SelectMany(edit => PathPattern.Split(edit.Path).Append(Any)).Select(name => ToKey("edit", name)),
+            .. ToolPattern.GetPossibleNames(action.Tool).Append(Any).Select(name => ToKey("call", name)),
+        ];
+
+    /// <summary>Returns the key of the triggers that name a tool.</summary>
+    internal static string GetToolKey(string tool) => ToKey("call", ToolPattern.GetName(tool));
+
+    private static string ToKey(string kind, string name) => $"{kind} {(IsLiteral(name) ? name.ToLowerInvariant() : Any)}";
+
+    private static bool IsLiteral(string name) => !name.AsSpan().ContainsAny('*', '?');
+
+    private static bool IsLookUp(AgentAction action) => action.Commands.DefaultIfEmpty(new([], [action.Tool], "")).All(command => command.IsRoutine);
+
+    private static bool MatchesArguments(LessonTrigger trigger, AgentAction action) =>
+        (trigger.Contains is null || TextPattern.IsInArguments(trigger.Contains, action.Arguments))
+        && !trigger.Unless.Any(text => TextPattern.IsInArguments(text, action.Arguments));
+
+    // One command can write the same text to many files, and that text is searched only once.
+    private static bool MatchesEdits(LessonTrigger trigger, AgentAction action) =>
+        action
+            .Edits.Where(edit => trigger.Edit is null || PathPattern.Matches(trigger.Edit, edit.Path, action.Checkout))
+            .Where(edit => !trigger.Unless.Any(text => PathPattern.Matches(ToGlob(text), edit.Path, action.Checkout)))
+            .DistinctBy<PlannedEdit, object>(edit => edit.Added, ReferenceEqualityComparer.Instance)
+            .Any(edit => Adds(edit, trigger.Contains) && !trigger.Unless.Any(text => TextPattern.CountInSource(text, edit.Added) > 0));
+
+    // An exception such as "_test.go" is part of a file's name.
+    private static string ToGlob(string exception) => exception.Contains('.', StringComparison.Ordinal) ? $"*{exception.Trim('*')}*" : exception;
+
+    private static bool Adds(PlannedEdit edit, string? text) =>
+        text is null || TextPattern.CountInSource(text, edit.Added) > TextPattern.CountInSource(text, edit.Removed);
+}
