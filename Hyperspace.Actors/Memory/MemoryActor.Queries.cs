@@ -118,7 +118,7 @@ internal sealed partial class MemoryActor
         var notes = NoteOrder.PutReplacementsFirst(LoadRankedNotes(result, query.CandidateCount), id => ReadMatching(id, query.Filter));
         if (query.Vectors is not { } vectors)
         {
-            Sender.Tell(new MemoriesFound([.. notes.Take(query.Limit)]));
+            ReplyWithNotes(query, notes);
             return;
         }
 
@@ -148,6 +148,12 @@ internal sealed partial class MemoryActor
             .Select(note => ReadMatching(note.Key, query.Filter));
         List<MemoryNote> notes = [.. found.UnionBy(nearest.OfType<MemoryNote>().Take(query.Limit), note => note.Id)];
         var ordered = NoteSimilarity.Rerank(notes, notes.ConvertAll(note => cosines.TryGetValue(note.Id, out var cosine) ? cosine : (double?)null));
+        ReplyWithNotes(query, ordered);
+    }
+
+    private void ReplyWithNotes(RecallQuery query, IReadOnlyList<MemoryNote> ranked)
+    {
+        var ordered = NoteVersions.PutNewerFirst(ranked, query.Terms);
         Sender.Tell(new MemoriesFound([.. NoteOrder.PutReplacementsFirst(ordered, id => ReadMatching(id, query.Filter)).Take(query.Limit)]));
     }
 
@@ -288,7 +294,7 @@ internal sealed partial class MemoryActor
         /// The number of notes to retrieve with the keyword search. If the results will be reranked, this can be more than the number of notes that the caller
         /// requested.
         /// </summary>
-        public int CandidateCount => Vectors is null ? Limit : Math.Max(Limit, NoteSimilarity.CandidateCount);
+        public int CandidateCount => Math.Max(Limit, Vectors is null ? NoteVersions.MaxCompared : NoteSimilarity.CandidateCount);
     }
 
     private sealed record Recalled(RecallQuery RecallQuery, NetworkRecall.Result Result);

@@ -51,6 +51,9 @@ internal sealed class SearchQuery(string text)
     /// <summary>Terms that the query may have meant. They count half.</summary>
     public IReadOnlyList<uint> Guesses { get; init; } = [];
 
+    /// <summary>Returns whether a term occurs in texts on any subject.</summary>
+    public static bool IsCommon(uint term) => CommonTerms.Contains(term);
+
     /// <summary>Returns a term's inverse document frequency relative to that of a term that occurs in one text, from 0 to 1.</summary>
     public static double GetWeight(uint term, int textsWithTerm, int texts)
     {

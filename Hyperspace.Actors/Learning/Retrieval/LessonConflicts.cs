@@ -16,30 +16,111 @@ public sealed partial class LessonConflicts
     // Each lesson costs one search.
     private const int MaxCheckedLessons = 1_000;
 
-    private readonly RecallSearch _search;
-    private readonly IPeerDirectory _directory;
-    private volatile ConcurrentDictionary<string, List<CatalogEntry>> _close = [];
+    // Beyond this number, searching again costs less than comparing each changed lesson with the checked ones.
+    private const int MaxPendingChanges = 32;
 
-    /// <summary>Creates an instance whose results are cached until the catalog changes.</summary>
+    private readonly Lock _gate = new();
+    private readonly RecallSearch _search;
+    private readonly LessonCatalog _catalog;
+    private readonly IPeerDirectory _directory;
+    private readonly Dictionary<string, (LessonEntry Entry, List<string> CloseIds)> _checked = [];
+    private readonly ConcurrentQueue<LessonEntry> _changed = new();
+
+    // Guarded by the catalog's lock.
+    private readonly Dictionary<string, LessonEntry> _known = [];
+
+    /// <summary>Creates an instance that caches each lesson's result until a change affects it.</summary>
     public LessonConflicts(RecallSearch search, LessonCatalog catalog, IPeerDirectory directory)
     {
-        (_search, _directory) = (search, directory);
-        catalog.Observe(_ => _close = []);
+        _search = search;
+        _catalog = catalog;
+        _directory = directory;
+        catalog.Observe(OnChange);
     }
 
     /// <summary>Returns the earlier lessons that a scope's agents receive and that are close to a lesson, unless it was confirmed.</summary>
     public List<CatalogEntry> Find(LessonEntry entry, ProjectScope scope) =>
         entry.Lesson is { IsDelivered: true, IsGenerated: false, IsCompatible: false }
-            ? _close
-                .GetOrAdd(entry.Id, _ =>
-                    _search.FindSimilar(entry.Text, old => Precedes(old, entry), MaxCandidates).FindAll(old => AreClose(entry.Text, old.Text))
-                )
-                .FindAll(old => old.In(scope, _directory) is LessonEntry { Lesson.IsDelivered: true })
+            ? [.. GetCloseIds(entry).SelectMany(_catalog.Find).Where(old => old.In(scope, _directory) is LessonEntry { Lesson.IsDelivered: true })]
             : [];
 
     /// <summary>Returns the lessons that have conflicts, among the newest 1,000 of a list.</summary>
     public List<LessonEntry> Select(IEnumerable<LessonEntry> lessons, ProjectScope scope) =>
         [.. lessons.OrderByDescending(entry => entry.CreatedAt).Take(MaxCheckedLessons).Where(entry => Find(entry, scope).Count > 0)];
+
+    private List<string> GetCloseIds(LessonEntry entry)
+    {
+        lock (_gate)
+        {
+            ForgetAffected();
+            if (!_checked.TryGetValue(entry.Id, out var result))
+            {
+                var similar = _search.FindSimilar(entry.Text, old => Precedes(old, entry), MaxCandidates);
+                result = (entry, [.. similar.Where(old => AreClose(entry.Text, old.Text)).Select(old => old.Id)]);
+                _checked[entry.Id] = result;
+            }
+
+            return result.CloseIds;
+        }
+    }
+
+    private void ForgetAffected()
+    {
+        for (var count = 1; _changed.TryDequeue(out var changed); count++)
+        {
+            // A full queue has dropped changes.
+            if (count + _changed.Count >= MaxPendingChanges)
+            {
+                _checked.Clear();
+            }
+
+            _checked.Remove(changed.Id);
+            foreach (var (id, (entry, closeIds)) in _checked)
+            {
+                if (closeIds.Contains(changed.Id) || (Precedes(changed, entry) && AreClose(entry.Text, changed.Text)))
+                {
+                    _checked.Remove(id);
+                }
+            }
+        }
+    }
+
+    private void OnChange(CatalogChange change)
+    {
+        foreach (var id in change.Removed)
+        {
+            if (_known.Remove(id, out var removed))
+            {
+                Enqueue(removed);
+            }
+        }
+
+        foreach (var entry in change.Upserted.OfType<LessonEntry>())
+        {
+            if (!_known.TryGetValue(entry.Id, out var old) || !HasSameReach(old, entry))
+            {
+                Enqueue(entry);
+            }
+
+            _known[entry.Id] = entry;
+        }
+    }
+
+    private void Enqueue(LessonEntry changed)
+    {
+        if (_changed.Count < MaxPendingChanges)
+        {
+            _changed.Enqueue(changed);
+        }
+    }
+
+    // Most changes are ratings and counts, which affect no conflict.
+    private static bool HasSameReach(LessonEntry one, LessonEntry other) =>
+        one.CreatedAt == other.CreatedAt
+        && one.Audience == other.Audience
+        && one.Lesson.Project == other.Lesson.Project
+        && one.Lesson.Origin == other.Lesson.Origin
+        && one.Lesson.IsDelivered == other.Lesson.IsDelivered;
 
     /// <summary>Returns whether two texts share most words without being duplicates, or one forbids a flag or command that the other advises.</summary>
     private static bool AreClose(string one, string other)

@@ -69,7 +69,7 @@ public sealed class RecallSearch
                 .Concat(options.IncludesRuns && !isHook ? runs : [])
                 .Select(hit => hit with { Entry = hit.Entry!.In(options.Scope, _directory) })
                 .Where(hit => hit.Entry is not null)
-                .Concat(ScoreNotes(request, notes));
+                .Concat(PreferNewer([.. ScoreNotes(request, notes)], request.Query));
             var (lessonCount, runCount, noteCount) = (0, 0, 0);
             var ranked = RecallRanking.Rank(hits, options, _time.GetUtcNow());
             return ranked.FindAll(hit =>
@@ -138,6 +138,13 @@ public sealed class RecallSearch
             select new RecallHit(entry, null, entry.Text) { Score = run?.Score ?? 0, Significance = run?.Significance ?? 0 };
         var hits = Find(_lessons, VectorKind.Lesson, request).Concat(linked.Take(RecallLimits.MaxLessons));
         return [.. hits.OrderByDescending(hit => hit.Score).DistinctBy(hit => hit.Id)];
+    }
+
+    // With equal scores, the ranking puts the newer note first.
+    private static IEnumerable<RecallHit> PreferNewer(List<RecallHit> hits, SearchQuery query)
+    {
+        var ranked = hits.OrderByDescending(hit => hit.Score).Select(hit => hit.Note! with { Score = hit.Score }).ToList();
+        return NoteVersions.PutNewerFirst(ranked, query.Terms).Join(hits, note => note.Id, hit => hit.Id, (note, hit) => hit with { Score = note.Score });
     }
 
     /// <summary>Scores the notes. A replaced note is omitted, and its replacement gets the better of the two matches.</summary>

@@ -5,6 +5,8 @@ using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Mcp;
 using Hyperspace.Tests.Loop;
 using Hyperspace.Tests.Network;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using ModelContextProtocol.Client;
 using ModelContextProtocol.Protocol;
 
@@ -230,6 +232,26 @@ public sealed partial class McpLessonTests : RealTimeTest
             await CallAsync(agent, "call_tool", new { tool, arguments = new { } });
             await CallAsync(agent, "report_outcome", new { score = 1 });
         }
+    }
+
+    [Theory]
+    [InlineData("If the customer lookup returns 404, pad the ID to eight digits.")]
+    [InlineData("404 no such customer means that you must pad the ID to eight digits.")]
+    [InlineData("The CRM answers \"no such customer\" unless you pad the ID to eight digits.")]
+    public async Task Short_error_of_a_network_tool_brings_its_lesson(string lesson)
+    {
+        var site = await Network.StartSiteAsync(app => app.MapPost("/", () => Results.Text("no such customer", statusCode: 404)));
+        var peer = await Network.StartAsync("ada");
+        var register = new ToolRegister("crm.customer_lookup", "Finds a buyer.", JsonElement.Parse("""{"type":"object"}"""), new("http", site.Urls.First()));
+        var tool = (await SendAsync(peer, register)).ToolId;
+        await SendAsync(peer, new LessonsAdd(lesson));
+        await SendAsync(peer, new LessonsAdd("The docs site returns 404 until its cache is purged."));
+        await using var agent = await ConnectAsync(peer);
+
+        var reply = await CallAsync(agent, "call_tool", new { tool, arguments = new { } });
+
+        Assert.True(reply.Contains(lesson, StringComparison.Ordinal), reply);
+        Assert.DoesNotContain("docs site", reply, StringComparison.Ordinal);
     }
 
     private static List<string> GetIds(string text) => [.. ShortId().Matches(text).Select(match => match.Value)];
