@@ -192,6 +192,7 @@ public sealed record LessonPage(IReadOnlyList<Lesson> Lessons, int Total);
 /// <param name="AppliesWhen">The lesson's search phrases. Absent if it has none.</param>
 /// <param name="Evidence">The observations of about the last 90 days, on this peer and in the lesson's circle.</param>
 /// <param name="Trend">The frequency of the error that the lesson quotes. Absent if no session has met it.</param>
+/// <param name="Sources">The IDs of the runs in which the lesson was learned, or else of its reports. Present only in the result of lessons.get.</param>
 /// <param name="WithheldReason">The reason for the status "withheld", or null.</param>
 /// <param name="Conflicts">The unresolved conflicts. Replace the earlier lesson, or confirm or delete this one. Null in search results.</param>
 /// <param name="Origin">"person" (written or approved), "agent", or the outside text that the agent had read: "web" or "stranger".</param>
@@ -222,6 +223,7 @@ public sealed record Lesson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? AppliesWhen = null,
     EvidenceCounts? Evidence = null,
     ErrorTrend? Trend = null,
+    IReadOnlyList<string>? Sources = null,
     string? WithheldReason = null,
     IReadOnlyList<LessonConflict>? Conflicts = null,
     string Origin = "agent",

@@ -27,12 +27,14 @@ public class ErrorComparisonTests
     public void Placebo_rarely_earns_a_gain_although_it_is_judged_after_every_session()
     {
         var random = new Random(1);
-        var gains = Enumerable.Range(0, 500).Count(_ =>
-        {
-            var rate = random.NextDouble();
-            var sessions = string.Concat(Enumerable.Range(0, 80).Select(_ => random.NextDouble() < rate ? 'x' : '.'));
-            return Enumerable.Range(21, 60).Any(end => Compare(sessions[..20] + "xx", sessions[20..end], warned: true).IsRarer);
-        });
+        var gains = Enumerable
+            .Range(0, 500)
+            .Count(_ =>
+            {
+                var rate = random.NextDouble();
+                var sessions = string.Concat(Enumerable.Range(0, 80).Select(_ => random.NextDouble() < rate ? 'x' : '.'));
+                return Enumerable.Range(21, 60).Any(end => Compare(sessions[..20] + "xx", sessions[20..end], warned: true).IsRarer);
+            });
         Assert.InRange(gains, 0, 10);
     }
 

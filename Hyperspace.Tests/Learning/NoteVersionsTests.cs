@@ -10,10 +10,22 @@ public sealed class NoteVersionsTests : RealTimeTest
 {
     private static readonly (string Query, string Old, string New)[] Pairs =
     [
-        ("staging database port", "The staging database listens on port 5432.", "After the move to the pooler last week, the staging database listens on port 6543 instead."),
-        ("which package manager do we use", "We use npm as the package manager.", "The package manager is now pnpm, because installs in the monorepo were too slow."),
+        (
+            "staging database port",
+            "The staging database listens on port 5432.",
+            "After the move to the pooler last week, the staging database listens on port 6543 instead."
+        ),
+        (
+            "which package manager do we use",
+            "We use npm as the package manager.",
+            "The package manager is now pnpm, because installs in the monorepo were too slow."
+        ),
         ("when are releases cut", "Releases are cut on Fridays.", "Releases are no longer cut on Fridays, but on Tuesday mornings."),
-        ("who owns the billing service", "Maria owns the billing service.", "Since the reorganization, the billing service is owned by Tom and the platform group."),
+        (
+            "who owns the billing service",
+            "Maria owns the billing service.",
+            "Since the reorganization, the billing service is owned by Tom and the platform group."
+        ),
         ("API rate limit", "The API rate limit is 100 requests per minute.", "We raised the rate limit of the API to 500 requests per minute for all plans."),
         ("default branch", "The default branch is master.", "The default branch was renamed to main in every repository."),
         ("how long are logs retained", "Logs are retained for 30 days.", "Legal requires that logs are retained for 400 days from now on."),

@@ -10,7 +10,7 @@ namespace Hyperspace.Actors.Learning.Observations;
 /// <param name="HasRecurred">Whether the session met the error after it had received the lesson.</param>
 internal readonly record struct SessionSample(DateTimeOffset Start, bool HasError, bool HasLesson = false, bool WasWarned = false, bool HasRecurred = false);
 
-/// <summary>Compares how often sessions met an error before and after its lesson. ADR-0085 explains the rules.</summary>
+/// <summary>Compares how often sessions met an error before and after its lesson. ADR-0083 explains the rules.</summary>
 internal static class ErrorComparison
 {
     // A lesson is written because its error has just occurred and returned, so those occurrences overstate the usual rate.

@@ -37,13 +37,13 @@ public sealed partial record ErrorSignature(string Text)
         return VaryingValue().Replace(FilePath().Replace(text, "PATH"), "N");
     }
 
-    // A position in a file, a compiler's code, a failed test, or an exception that indicates a bug.
+    // A position in a file, a compiler's code, a failed test, a row of a report, or an exception that indicates a bug.
     [GeneratedRegex(
         """
             \w\.[A-Za-z]{1,6}(?::\d+:|\(\d+,\d+\)|:\d+\ +(?:error|MD\d))|^\d+:\d+\ |\b(?:TS|CS|MD|E)\d{3,5}\b(?<!\bE[45]\d\d)
             |(?i:\bassert|\bexpect\()|^(?:---\ )?FAIL(?:ED)?\b|^not\ ok\ |^\(fail\)|^[✗✘×●]|\ panicked\ at\b|(?i:syntax\ error|parse\ error)
             |(?:\b(?:Type|Reference|Syntax|Range|Name|Attribute|Key|Index|Value|Indentation|UnboundLocal|ZeroDivision|JSONDecode)Error
-              |Null(?:Pointer|Reference)Exception)\b|cannot\ import\ name
+              |Null(?:Pointer|Reference)Exception)\b|cannot\ import\ name|\S\t\S
             """,
         RegexOptions.IgnorePatternWhitespace
     )]

@@ -124,7 +124,8 @@ internal sealed class LessonResults(
     {
         // The measurement can change the lesson's verdict and status.
         outcomes.Measure(await ResolveAsync(id, cancellationToken), directory.GetRequestScope());
-        return ToDetails(await ResolveAsync(id, cancellationToken));
+        var entry = await ResolveAsync(id, cancellationToken);
+        return ToDetails(entry) with { Sources = entry.Lesson.Sources };
     }
 
     private Dto.ErrorTrend? GetTrend(LessonEntry entry)

@@ -1,6 +1,7 @@
 using Hyperspace.Actors.Common;
 using Hyperspace.Actors.Learning.Observations;
 using Hyperspace.Client.Api;
+using Hyperspace.Contracts;
 
 namespace Hyperspace.Host.Endpoints.Mcp;
 
@@ -44,22 +45,23 @@ internal sealed class CallAdvice(AgentCaller caller, AgentRun run, string toolId
     /// </summary>
     public async Task<string> DescribeFailureAsync(string error, CancellationToken cancellationToken)
     {
+        // A short error needs the tool's name to match, and the peer's own words would dilute it.
+        var name = ToolMentionParser.GetName(toolId);
+        var message = error.Replace($"{ErrorCodes.ToolFailed}: ", "", StringComparison.Ordinal);
+        var failure = $"{name.Replace('.', ' ').Replace('_', ' ')}: {message.Replace("The endpoint returned ", "", StringComparison.Ordinal)}";
+
         // A stranger's error text is never stored.
-        var named = $"{ToolMentionParser.GetName(toolId)}: {error}";
-        await RecordAsync(caller.Directory.IsStrangerTool(toolId) ? null : ErrorSignature.From(named), cancellationToken);
+        await RecordAsync(caller.Directory.IsStrangerTool(toolId) ? null : ErrorSignature.From($"{name}: {message}"), cancellationToken);
 
         var search = run.GetSearch(toolId);
         var writer = new AdviceWriter(caller, run, search?.MaxPrice) { Occasion = DeliveryOccasions.Failure };
-        var matches = await caller.Lessons.SearchAsync(named, RecallModes.Failure, cancellationToken);
+        var matches = await caller.Lessons.SearchAsync(failure, RecallModes.Failure, cancellationToken);
         await writer.LoadAsync([toolId], matches, cancellationToken);
         var about = writer.Lessons.Where(lesson => lesson.Mentions.Tools.Contains(toolId));
         writer.WriteLessons("Lessons about this tool or error:", about.Union(matches));
 
         // The agent's own search is left out: it may cover several tasks, and would then suggest a tool for another task.
-        var query = Truncation.ToBytes(
-            $"{ToolMentionParser.GetName(toolId)} {caller.Tools.Find(toolId, caller.Scope)?.Definition.Description}",
-            MaxQueryLength
-        );
+        var query = Truncation.ToBytes($"{name} {caller.Tools.Find(toolId, caller.Scope)?.Definition.Description}", MaxQueryLength);
         var similar = caller.Tools.SearchTrusted(query, MinAlternativeScore, caller.Scope).Select(tool => tool.Id.Value);
         foreach (var id in writer.GetSubstitutes(toolId).ToList().Concat(similar).Where(id => id != toolId && writer.MaySuggest(id)).Take(MaxCandidates))
         {

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Hyperspace.Actors.Configuration;
 using Hyperspace.Client;
 using Hyperspace.Client.Api;
 using Hyperspace.Host.Endpoints.Mcp;
@@ -241,7 +242,7 @@ public sealed partial class McpLessonTests : RealTimeTest
     public async Task Short_error_of_a_network_tool_brings_its_lesson(string lesson)
     {
         var site = await Network.StartSiteAsync(app => app.MapPost("/", () => Results.Text("no such customer", statusCode: 404)));
-        var peer = await Network.StartAsync("ada");
+        var peer = await Network.StartAsync("ada", options => options with { Learning = options.Learning with { Embedder = OnnxModel.Default } });
         var register = new ToolRegister("crm.customer_lookup", "Finds a buyer.", JsonElement.Parse("""{"type":"object"}"""), new("http", site.Urls.First()));
         var tool = (await SendAsync(peer, register)).ToolId;
         await SendAsync(peer, new LessonsAdd(lesson));

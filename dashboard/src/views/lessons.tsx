@@ -4,7 +4,7 @@ import { Audience, Card, Confirm, Dialog, type DialogProps, Empty, Field, Form, 
 import { names, useQuery } from '../data'
 import { count, number, toolName } from '../format'
 import { peer } from '../peer'
-import { Counts } from './evidence'
+import { Counts, describeTrend } from './evidence'
 
 interface Filter {
   query: string
@@ -36,7 +36,7 @@ const presets: Record<string, Partial<Filter>> = { helpful: { evidence: 'helpful
 
 const origins: Record<string, string> = { person: 'written or approved by a person', agent: 'by an agent', web: 'by an agent that read a web page', stranger: 'by an agent that read a stranger’s text' }
 const isOutside = (origin = '') => origin === 'web' || origin === 'stranger'
-const Origin = ({ of = 'agent' }: { of: string | undefined }) => <span class={isOutside(of) ? 'status warn' : ''}>{origins[of]}</span>
+export const Origin = ({ of = 'agent' }: { of: string | undefined }) => <span class={isOutside(of) ? 'status warn' : ''}>{origins[of]}</span>
 
 const shortId = (id: string) => id.slice(0, 8)
 const isCircle = (audience: string) => !['private', 'public', 'a former circle'].includes(audience)
@@ -146,7 +146,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
       <div>
         <p class={lesson.status === 'replaced' ? 'muted' : ''}><LessonText of={lesson.text} /></p>
         <small>
-          <code title={lesson.id}>{shortId(lesson.id)}</code>
+          <a href={`#/lessons/show/${lesson.id}`} title="Show this lesson’s trigger, source and deliveries"><code>{shortId(lesson.id)}</code></a>
           <Peer id={lesson.author} />
           <When at={lesson.createdAt} />
           {lesson.project && <button class="plain" title="Show this project’s lessons" onClick={() => select({ project: lesson.project })}>{lesson.project}</button>}
@@ -160,7 +160,7 @@ function LessonItem(props: { lesson: Lesson; isOwn: boolean; canReview: boolean;
           {lesson.status === 'demoted' && <span class="status warn">demoted</span>}
           {lesson.toolChanged && <span class="status warn">tool changed</span>}
         </small>
-        {!!lesson.evidence?.shown && <small><Counts of={lesson.evidence} /></small>}
+        {!!lesson.evidence?.shown && <small><Counts of={lesson.evidence} /><a href={`#/lessons/show/${lesson.id}`}>{lesson.trend ? describeTrend(lesson.trend) : 'Show deliveries'}</a></small>}
         {lesson.tests.map(({ peerId, tasks, passedWith, passedWithout }) => (
           <small key={peerId}>
             <span class={passedWith > passedWithout ? 'good' : ''}>Tested by <Peer id={peerId} /> on {count(tasks, 'held-out task')}: {passedWith} passed with it, {passedWithout} without</span>
@@ -217,7 +217,7 @@ function ChangeDialog({ change, circles, self, ...dialog }: DialogProps & { chan
     case 'confirm':
       return (
         <Confirm {...dialog} title="Confirm that the lesson is right?" action="Confirm" subject={quote} submit={() => peer.lessons.confirm({ id })}>
-          {change.lesson.withheldReason ? 'Your earlier failures no longer count, and your agents receive the lesson again.' : 'Agents keep receiving this lesson and the similar ones.'}
+          {change.lesson.withheldReason ? 'Your agents receive the lesson again, even if its error persists.' : 'Agents keep receiving this lesson and the similar ones.'}
         </Confirm>
       )
     case 'replace': {

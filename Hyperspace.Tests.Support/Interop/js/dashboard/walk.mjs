@@ -194,7 +194,7 @@ try {
   await page.getByRole('region', { name: 'Funds on base-sepolia' }).getByText('Unknown').first().waitFor()
 
   seen.problems = []
-  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
+  for (const view of ['Overview', 'Tools', 'Wallet', 'Sessions', 'Tasks', 'Lessons', 'Runs', 'Skills', 'Memory', 'Circles', 'Shared', 'Health']) {
     await page.getByRole('link', { name: view }).click()
     await page.getByRole('heading', { level: 1, name: view }).waitFor()
     await page.waitForFunction(() => !document.querySelector('.waiting'))
