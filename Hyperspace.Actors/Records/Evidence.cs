@@ -47,10 +47,16 @@ public readonly record struct Evidence(double Successes, double Failures, string
         var against = all.Where(person => person.IsAgainst).Sum(person => person.Failures);
         var isOutweighed = against >= CircleWeight && against > all.Where(person => !person.IsAgainst).Sum(person => person.Successes);
         var own = people[GetPerson(self)];
-        var reason =
-            WeighPerson(own, today) is { IsAgainst: true, Failures: >= PersonWeight } ? "the same failure kept following it for your agents"
-            : isOutweighed && !isRestored && own.Max(GetConfirmation) is null ? "the same failure kept following it for several members"
-            : null;
+        string? reason = null;
+        if (WeighPerson(own, today) is { IsAgainst: true, Failures: >= PersonWeight })
+        {
+            reason = "the same failure kept following it for your agents";
+        }
+        else if (isOutweighed && !isRestored && own.Max(GetConfirmation) is null)
+        {
+            reason = "the same failure kept following it for several members";
+        }
+
         return new(all.Sum(person => person.Successes), all.Sum(person => person.Failures), reason);
 
         string GetPerson(string peerId) => audiences.Select(audience => directory.GetPerson(peerId, audience)).FirstOrDefault(id => id != peerId, peerId);

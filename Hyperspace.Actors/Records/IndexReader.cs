@@ -35,7 +35,11 @@ internal sealed class IndexReader(
     {
         lock (_gate)
         {
-            _subjects.Values.Where(subject => name is null || subject.Name == name).ToList().ForEach(subject => (subject.ReadAt, subject.Ids) = (default, []));
+            foreach (var subject in _subjects.Values.Where(subject => name is null || subject.Name == name))
+            {
+                subject.ReadAt = default;
+                subject.Ids = [];
+            }
         }
     }
 
@@ -74,24 +78,40 @@ internal sealed class IndexReader(
         );
 
     // Returns null if all remembered subjects are waiting for a read.
-    private Subject? GetSubject(string name) =>
-        _subjects.TryGetValue(name, out var known) ? known
-        : _subjects.Count < ExchangeLimits.MaxSubjects || _subjects.Remove(_subjects.Values.Where(s => s.Read is null).MinBy(s => s.ReadAt)?.Name ?? name)
-            ? _subjects[name] = new Subject(name)
-        : null;
+    private Subject? GetSubject(string name)
+    {
+        if (_subjects.TryGetValue(name, out var known))
+        {
+            return known;
+        }
+
+        if (_subjects.Count < ExchangeLimits.MaxSubjects || _subjects.Remove(_subjects.Values.Where(s => s.Read is null).MinBy(s => s.ReadAt)?.Name ?? name))
+        {
+            return _subjects[name] = new Subject(name);
+        }
+
+        return null;
+    }
 
     private bool IsDue(Subject subject, TimeSpan? maxAge)
     {
-        var (age, interval) = ((network.Now - subject.ReadAt).Duration(), _rules.Interval ?? network.Options.RefreshInterval);
-        return maxAge is null
-            ? age >= (subject.Failures == 0 ? interval : ExchangeBudget.GetBackoff(subject.Failures - 1, interval))
-            : age >= maxAge || (subject.Failures > 0 && !_rules.LimitsRequests);
+        var age = (network.Now - subject.ReadAt).Duration();
+        var interval = _rules.Interval ?? network.Options.RefreshInterval;
+        if (maxAge is not null)
+        {
+            return age >= maxAge || (subject.Failures > 0 && !_rules.LimitsRequests);
+        }
+
+        return age >= (subject.Failures == 0 ? interval : ExchangeBudget.GetBackoff(subject.Failures - 1, interval));
     }
 
     private async Task RunAsync(Subject[] batch, bool isBackground)
     {
-        var (slots, budget) = (isBackground ? _background : _requested, isBackground || _rules.LimitsRequests ? _budget : null);
-        var (admitted, found, isComplete) = (new List<Subject>(), new List<IndexEntry>(), false);
+        var slots = isBackground ? _background : _requested;
+        var budget = isBackground || _rules.LimitsRequests ? _budget : null;
+        var admitted = new List<Subject>();
+        var found = new List<IndexEntry>();
+        var isComplete = false;
         try
         {
             await slots.WaitAsync(stopping).ConfigureAwait(false);
@@ -107,7 +127,8 @@ internal sealed class IndexReader(
             entries.RemoveAll(entry => !admitted.Exists(subject => subject.Name == entry.Placement.Subject));
             (read.IsComplete ? admitted : []).ForEach(subject => writer.OnRead(subject.Name, entries));
             await deliverAsync(entries.ConvertAll(entry => entry.Envelope)).ConfigureAwait(false);
-            (found, isComplete) = (entries, read.IsComplete);
+            found = entries;
+            isComplete = read.IsComplete;
             lock (_gate)
             {
                 budget?.Spend(ExchangeLimits.FetchedCopies * (read.Items.Sum(record => (long)record.Bytes.Length) - query.MaxBytes), network.Now);
@@ -117,12 +138,19 @@ internal sealed class IndexReader(
         {
             lock (_gate)
             {
-                admitted.ForEach(s => (s.ReadAt, s.Failures, s.HasSucceeded) = (network.Now, isComplete ? 0 : s.Failures + 1, s.HasSucceeded || isComplete));
+                foreach (var subject in admitted)
+                {
+                    subject.ReadAt = network.Now;
+                    subject.Failures = isComplete ? 0 : subject.Failures + 1;
+                    subject.HasSucceeded |= isComplete;
+                }
+
                 foreach (var subject in batch)
                 {
                     var records = found.FindAll(entry => entry.Placement.Subject == subject.Name).ConvertAll(entry => entry.Envelope);
                     subject.Read!.SetResult(records);
-                    (subject.Read, subject.Ids) = (null, [.. subject.Ids.Union(records.Select(record => record.Id)).TakeLast(_rules.MaxKnownIds)]);
+                    subject.Read = null;
+                    subject.Ids = [.. subject.Ids.Union(records.Select(record => record.Id)).TakeLast(_rules.MaxKnownIds)];
                 }
             }
         }
@@ -131,7 +159,8 @@ internal sealed class IndexReader(
     // The largest possible response is reserved until the read ends.
     private List<Subject> Admit(Subject[] batch, ExchangeBudget? budget)
     {
-        var (admitted, bytes) = (new List<Subject>(), ExchangeBudget.GetRequestBytes(network.Switch) + (ExchangeLimits.FetchedCopies * _rules.MaxBytes));
+        var admitted = new List<Subject>();
+        var bytes = ExchangeBudget.GetRequestBytes(network.Switch) + (ExchangeLimits.FetchedCopies * _rules.MaxBytes);
         lock (_gate)
         {
             foreach (var subject in batch.Where(subject => budget?.Allows(subject.HasSucceeded, network.Now) != false))

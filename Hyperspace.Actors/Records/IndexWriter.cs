@@ -48,9 +48,13 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
         {
             foreach (var (rank, group) in entries.OrderByDescending(entry => entry.Envelope.Time).GroupBy(entry => entry.Placement.Subject).Index())
             {
-                var (subject, delay) = (GetSubject(group.Key), MaxBackoff * Math.Max(0, rank + 1 - ExchangeLimits.RepublishedSubjects));
-                subject.Hold =
-                    subject.Pending.Count == 0 ? (network.Now, group.First().Envelope.Time.WallMs >= unsentMs ? TimeSpan.Zero : delay, true) : subject.Hold;
+                var subject = GetSubject(group.Key);
+                var delay = MaxBackoff * Math.Max(0, rank + 1 - ExchangeLimits.RepublishedSubjects);
+                if (subject.Pending.Count == 0)
+                {
+                    subject.Hold = (network.Now, group.First().Envelope.Time.WallMs >= unsentMs ? TimeSpan.Zero : delay, true);
+                }
+
                 group.ToList().ForEach(entry => subject.Queue(entry, ExchangeLimits.MaxBatchRecords));
             }
         }
@@ -85,13 +89,16 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
 
     private void Flush()
     {
-        var (requestBytes, probes) = (ExchangeBudget.GetRequestBytes(network.Switch), new List<Subject>());
+        var requestBytes = ExchangeBudget.GetRequestBytes(network.Switch);
+        var probes = new List<Subject>();
         lock (_gate)
         {
-            var (now, waiting) = (network.Now, _subjects.Values.Where(subject => subject.Pending.Count > 0 && !subject.IsProbing));
+            var now = network.Now;
+            var waiting = _subjects.Values.Where(subject => subject.Pending.Count > 0 && !subject.IsProbing);
             while (!stopping.IsCancellationRequested && waiting.Where(s => GetWait(s, now) <= TimeSpan.Zero).MinBy(s => (s.Hold.IsBacklog, s.Last)) is { } due)
             {
-                (due.Count, due.Last) = (IsRepeat(due, now) ? due.Count + 1 : 1, now);
+                due.Count = IsRepeat(due, now) ? due.Count + 1 : 1;
+                due.Last = now;
                 _budget.Spend(requestBytes, now);
                 due.IsProbing = due.Pending.Exists(IsOptional) && (now - due.ReadAt).Duration() > ExchangeLimits.SaturationInterval;
                 if (due.IsProbing)
@@ -167,7 +174,12 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
         var doublings = subject.Count - ExchangeLimits.UndelayedPublications;
         var backoff = doublings < 0 ? TimeSpan.Zero : ExchangeBudget.GetBackoff(doublings, MaxBackoff) - (now - subject.Last).Duration();
         var hold = subject.Hold.Delay - (now - subject.Hold.Since).Duration();
-        return _budget.Allows(subject.Hold.IsBacklog || IsRepeat(subject, now), now) ? (hold > backoff ? hold : backoff) : BudgetRetryInterval;
+        if (!_budget.Allows(subject.Hold.IsBacklog || IsRepeat(subject, now), now))
+        {
+            return BudgetRetryInterval;
+        }
+
+        return hold > backoff ? hold : backoff;
     }
 
     private static bool IsOptional(IndexEntry entry) => entry.Placement.Urgency == Urgency.Optional;
@@ -206,7 +218,8 @@ internal sealed class IndexWriter(RecordKind kind, PublicNetwork network, Cancel
         {
             var all = _rivals.Concat(entries.Select(entry => (entry.Placement.Key, entry.Envelope.Author, entry.Placement.Priority)));
             var best = all.OrderByDescending(rival => rival.Priority).DistinctBy(rival => (rival.Key, rival.Author)).GroupBy(rival => rival.Key);
-            (_rivals, ReadAt) = ([.. best.SelectMany(ofKey => ofKey.Take(ExchangeLimits.SaturationAuthors))], now);
+            _rivals = [.. best.SelectMany(ofKey => ofKey.Take(ExchangeLimits.SaturationAuthors))];
+            ReadAt = now;
             Pending.RemoveAll(IsSaturated);
         }
 

@@ -16,7 +16,12 @@ public sealed class OutcomeHistory
 {
     private const int MaxCount = 1_000_000;
 
-    internal OutcomeHistory(string reporter, Audience audience, OutcomeCounts wire) => (Reporter, Audience, Wire) = (reporter, audience, wire);
+    internal OutcomeHistory(string reporter, Audience audience, OutcomeCounts wire)
+    {
+        Reporter = reporter;
+        Audience = audience;
+        Wire = wire;
+    }
 
     /// <summary>The ID of the peer that observed the outcomes.</summary>
     public string Reporter { get; }
@@ -61,8 +66,10 @@ public sealed class OutcomeHistory
     /// <summary>Returns the history with an outcome added.</summary>
     internal OutcomeHistory With(Outcome outcome, DateOnly today)
     {
-        var (day, result) = (today.DayNumber, (int)outcome.Result);
-        var (counts, latest) = (Wire.Counts.ToDictionary(c => (c.Day, c.Result)), outcome.Result == OutcomeResult.Confirmed ? [] : Wire.Latest.ToList());
+        var day = today.DayNumber;
+        var result = (int)outcome.Result;
+        var counts = Wire.Counts.ToDictionary(c => (c.Day, c.Result));
+        var latest = outcome.Result == OutcomeResult.Confirmed ? [] : Wire.Latest.ToList();
         var isJudged = outcome.Result is OutcomeResult.Succeeded or OutcomeResult.Failed or OutcomeResult.Stopped or OutcomeResult.Repeated;
         if (isJudged || outcome.Occasion is not null)
         {
@@ -111,7 +118,8 @@ public sealed class OutcomeHistory
         void Add((int Day, int Result) key, int times, int tokens)
         {
             var count = counts[key] = counts.GetValueOrDefault(key)?.Clone() ?? new() { Day = key.Day, Result = key.Result };
-            (count.Times, count.Tokens) = (Math.Min(count.Times + times, MaxCount), Math.Clamp(count.Tokens + tokens, 0, MaxCount));
+            count.Times = Math.Min(count.Times + times, MaxCount);
+            count.Tokens = Math.Clamp(count.Tokens + tokens, 0, MaxCount);
         }
     }
 

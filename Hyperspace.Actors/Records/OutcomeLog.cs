@@ -36,7 +36,10 @@ public sealed partial class OutcomeLog : IDisposable
 
     internal OutcomeLog(string self, RecordExchange records, TimeProvider time, ILogger logger)
     {
-        (Self, _records, _time, _logger) = (self, records, time, logger);
+        Self = self;
+        _records = records;
+        _time = time;
+        _logger = logger;
         _timer = time.CreateTimer(state => _ = SaveAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _feed = records.Subscribe([EnvelopeTypes.Outcomes], ApplyAsync);
     }
@@ -59,7 +62,9 @@ public sealed partial class OutcomeLog : IDisposable
     /// <summary>Returns the weighted sum and number of a subject's scores. Recent scores weigh more, and another peer cannot judge what it owns.</summary>
     public (double Sum, double Count) Weigh(OutcomeKind kind, string subject, string owner)
     {
-        var (sum, count, today) = (0.0, 0.0, Today.DayNumber);
+        var sum = 0.0;
+        var count = 0.0;
+        var today = Today.DayNumber;
         foreach (
             var reporter in Find(kind, subject).Where(history => history.Reporter == Self || history.Reporter != owner).GroupBy(history => history.Reporter)
         )
@@ -158,7 +163,8 @@ public sealed partial class OutcomeLog : IDisposable
     // Counts are totals, so those of a failed write are saved with the subject's next outcome.
     private async Task<Refusal?> PublishAsync()
     {
-        var (unsaved, lifetime) = (_unsaved.Values.ToList(), TimeSpan.FromDays(RecordLimits.OutcomeDays));
+        var unsaved = _unsaved.Values.ToList();
+        var lifetime = TimeSpan.FromDays(RecordLimits.OutcomeDays);
         _unsaved.Clear();
         var signed = unsaved.Select(history => _records.Sign(EnvelopeTypes.Outcomes, history.Wire.ToByteArray(), history.Audience, history.Slot, lifetime));
         var replies = await Task.WhenAll(signed.GroupBy(record => record.Audience).Select(same => _records.PublishAsync([.. same]))).ConfigureAwait(false);

@@ -19,13 +19,17 @@ internal static class SkillFolder
         }
 
         var root = FilePaths.ResolveLinks(Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)));
-        var (files, waiting, count, total) = (new List<SkillFile>(), new Queue<(string, string)>([("", root)]), 0, 0L);
+        var files = new List<SkillFile>();
+        var waiting = new Queue<(string, string)>([("", root)]);
+        var count = 0;
+        var total = 0L;
         while (waiting.TryDequeue(out var next))
         {
             var (prefix, parent) = next;
             foreach (var entry in Directory.EnumerateFileSystemEntries(parent).Where(e => Path.GetFileName(e) is not (".git" or ".DS_Store" or "__pycache__")))
             {
-                var (path, target) = (prefix + Path.GetFileName(entry), new FileInfo(FilePaths.ResolveLinks(entry)));
+                var path = prefix + Path.GetFileName(entry);
+                var target = new FileInfo(FilePaths.ResolveLinks(entry));
                 if (!FilePaths.IsInside(root, target.FullName) || target.LinkTarget is not null || FilePaths.IsInside(target.FullName, parent))
                 {
                     throw SkillFormat.Invalid($"the link {path} leaves the folder or forms a loop. Replace it with a copy.");
@@ -52,10 +56,15 @@ internal static class SkillFolder
     }
 
     /// <summary>Reads a file, or returns null if it is missing or too large. A pipe or device has no length, and is never opened.</summary>
-    public static SkillFile? ReadFile(string location, string path) =>
-        new FileInfo(location) is { Exists: true, LinkTarget: null, Length: <= SkillLimits.MaxFileBytes } file
-            ? new(path, file.Length == 0 ? [] : File.ReadAllBytes(location), !OperatingSystem.IsWindows() && (file.UnixFileMode & ExecuteBits) != 0)
-            : null;
+    public static SkillFile? ReadFile(string location, string path)
+    {
+        if (new FileInfo(location) is not { Exists: true, LinkTarget: null, Length: <= SkillLimits.MaxFileBytes } file)
+        {
+            return null;
+        }
+
+        return new(path, file.Length == 0 ? [] : File.ReadAllBytes(location), !OperatingSystem.IsWindows() && (file.UnixFileMode & ExecuteBits) != 0);
+    }
 
     /// <summary>Returns the folders of an installation. One client's folder may be a link to another's.</summary>
     public static List<string> GetFolders(SkillInstallation installation) =>
@@ -77,7 +86,9 @@ internal static class SkillFolder
     /// <summary>Replaces an installation's files, or deletes them if there are no new files. The user's files stay. A failure undoes all changes.</summary>
     public static void Write(SkillInstallation installed, IReadOnlyList<SkillFile> files)
     {
-        var (moves, done, temporary) = (new List<(string From, string To)>(), 0, new List<string>());
+        var moves = new List<(string From, string To)>();
+        var done = 0;
+        var temporary = new List<string>();
         try
         {
             foreach (var folder in GetFolders(installed).Where(folder => files.Count > 0 || Directory.Exists(folder)))

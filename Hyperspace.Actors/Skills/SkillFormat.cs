@@ -66,21 +66,48 @@ public static partial class SkillFormat
         // Some file systems ignore case.
         var paths = manifest.Files.ToLookup(file => file.Path, StringComparer.OrdinalIgnoreCase);
         bool Collides(string path) => paths[path].Count() > 1 || path.Index().Any(c => c.Item == '/' && paths.Contains(path[..c.Index]));
-        return !SafeName.IsMatch(manifest.Name) || !IsSafePath(manifest.Name) ? $"{MainFile} needs a 'name' of 1 to 64 letters, digits and hyphens."
-            : manifest.Description.Length is 0 or > SkillLimits.MaxDescriptionLength
-                ? $"{MainFile} needs a 'description' of 1 to {SkillLimits.MaxDescriptionLength} characters."
-            : manifest.Files.FirstOrDefault(file => !IsSafePath(file.Path) || file.Sha256.Length != SHA256.HashSizeInBytes) is { } unsafeFile
-                ? $"the path '{unsafeFile.Path}' leaves the folder, is too long or is not valid on every system. Rename the file."
-            : paths.FirstOrDefault(path => Collides(path.Key)) is { } twin ? $"'{twin.Key}' differs from another path only in case. Rename the file."
-            : manifest.Files.MaxBy(file => file.Size) is { } largest ? ValidateSize(largest.Path, largest.Size, manifest.Files.Sum(f => f.Size), paths.Count)
-            : "it has no files.";
+        if (!SafeName.IsMatch(manifest.Name) || !IsSafePath(manifest.Name))
+        {
+            return $"{MainFile} needs a 'name' of 1 to 64 letters, digits and hyphens.";
+        }
+
+        if (manifest.Description.Length is 0 or > SkillLimits.MaxDescriptionLength)
+        {
+            return $"{MainFile} needs a 'description' of 1 to {SkillLimits.MaxDescriptionLength} characters.";
+        }
+
+        if (manifest.Files.FirstOrDefault(file => !IsSafePath(file.Path) || file.Sha256.Length != SHA256.HashSizeInBytes) is { } unsafeFile)
+        {
+            return $"the path '{unsafeFile.Path}' leaves the folder, is too long or is not valid on every system. Rename the file.";
+        }
+
+        if (paths.FirstOrDefault(path => Collides(path.Key)) is { } twin)
+        {
+            return $"'{twin.Key}' differs from another path only in case. Rename the file.";
+        }
+
+        if (manifest.Files.MaxBy(file => file.Size) is { } largest)
+        {
+            return ValidateSize(largest.Path, largest.Size, manifest.Files.Sum(f => f.Size), paths.Count);
+        }
+
+        return "it has no files.";
     }
 
-    internal static string? ValidateSize(string path, long bytes, long totalBytes, int count) =>
-        bytes > SkillLimits.MaxFileBytes ? $"{path} has {bytes} bytes, and the maximum is {SkillLimits.MaxFileBytes}. Remove the file or link to it by URL."
-        : totalBytes > SkillLimits.MaxSkillBytes || count > SkillLimits.MaxFiles
-            ? $"it exceeds {SkillLimits.MaxSkillBytes} bytes or {SkillLimits.MaxFiles} files. Remove files."
-        : null;
+    internal static string? ValidateSize(string path, long bytes, long totalBytes, int count)
+    {
+        if (bytes > SkillLimits.MaxFileBytes)
+        {
+            return $"{path} has {bytes} bytes, and the maximum is {SkillLimits.MaxFileBytes}. Remove the file or link to it by URL.";
+        }
+
+        if (totalBytes > SkillLimits.MaxSkillBytes || count > SkillLimits.MaxFiles)
+        {
+            return $"it exceeds {SkillLimits.MaxSkillBytes} bytes or {SkillLimits.MaxFiles} files. Remove files.";
+        }
+
+        return null;
+    }
 
     /// <summary>Returns the locations and kinds of the credentials in some files, without their values.</summary>
     internal static IEnumerable<string> FindCredentials(IEnumerable<SkillFile> files) =>
@@ -139,7 +166,8 @@ public static partial class SkillFormat
     private static Dictionary<string, string> ReadFields(string text)
     {
         var header = FrontMatter.Match(text) is { Success: true } match ? match : throw Invalid($"{MainFile} must start with YAML between two '---' lines.");
-        var (parser, fields) = (new Parser(new StringReader(header.Groups[1].Value)), new Dictionary<string, string>());
+        var parser = new Parser(new StringReader(header.Groups[1].Value));
+        var fields = new Dictionary<string, string>();
         try
         {
             parser.Consume<StreamStart>();

@@ -122,30 +122,39 @@ internal sealed class SkillInstaller(SkillLibrary library)
                 var state in known.Concat(versions.ExceptBy(settled, named => named.Key).Select(named => new SkillInstallation(followed) { Name = named.Key }))
             )
             {
-                var released = versions[state.Name].Where(skill => skill.IsReleased).ToList();
-                var isKnown = versions[state.Name].Any(skill => skill.Version == state.Version || skill.Replaces(state.Version));
-                var isWithdrawn = state.Files.Count > 0 && (!isKnown || library.IsTakenDown(state));
-                try
+                await UpdateAsync(state, versions[state.Name]).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task UpdateAsync(SkillInstallation state, IEnumerable<Skill> versions)
+    {
+        var released = versions.Where(skill => skill.IsReleased).ToList();
+        var isKnown = versions.Any(skill => skill.Version == state.Version || skill.Replaces(state.Version));
+        var isWithdrawn = state.Files.Count > 0 && (!isKnown || library.IsTakenDown(state));
+        try
+        {
+            if (isWithdrawn)
+            {
+                await UninstallAsync(state, isDeclined: false).ConfigureAwait(false);
+            }
+
+            if (released is [var only] && (isWithdrawn || IsDue(state, only)))
+            {
+                var files = await library.ReadAsync(only, null, CancellationToken.None).ConfigureAwait(false);
+                if (await InstallAsync(only, files, state.Parents, isApproved: false).ConfigureAwait(false) is not null)
                 {
-                    await (isWithdrawn ? UninstallAsync(state, isDeclined: false) : Task.CompletedTask).ConfigureAwait(false);
-                    if (released is [var only] && (isWithdrawn || IsDue(state, only)))
-                    {
-                        var files = await library.ReadAsync(only, null, CancellationToken.None).ConfigureAwait(false);
-                        if (await InstallAsync(only, files, state.Parents, isApproved: false).ConfigureAwait(false) is not null)
-                        {
-                            _problems[state.Audience + GetKey(state)] = (
-                                only.Version,
-                                $"Its executable content needs your approval: hyperspace skills install {only.Version[..12]}",
-                                true
-                            );
-                        }
-                    }
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    _problems[state.Audience + GetKey(state)] = (released.FirstOrDefault()?.Version ?? state.Version, e.Message, false);
+                    _problems[state.Audience + GetKey(state)] = (
+                        only.Version,
+                        $"Its executable content needs your approval: hyperspace skills install {only.Version[..12]}",
+                        true
+                    );
                 }
             }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _problems[state.Audience + GetKey(state)] = (released.FirstOrDefault()?.Version ?? state.Version, e.Message, false);
         }
     }
 
@@ -157,12 +166,18 @@ internal sealed class SkillInstaller(SkillLibrary library)
     private static string Diff(SkillFile? old, SkillFile file)
     {
         var before = old?.Bytes.Length + file.Bytes.Length <= MaxComparedLength && old!.Entry.Sha256 != file.Entry.Sha256 ? old.ReadText() : null;
-        return $"=== {file.Path} ({file.Bytes.Length} bytes{(file.IsExecutable ? ", executable" : "")})\n"
-            + (
-                file.IsBinary ? $"Binary content with the SHA-256 hash {Convert.ToHexStringLower(file.Entry.Sha256.Span)}\n"
-                : before is null ? $"+{file.ReadText().TrimEnd().ReplaceLineEndings("\n+")}\n"
-                : UnidiffRenderer.GenerateUnidiff(before, file.ReadText(), "installed", "new", ignoreWhitespace: false)
-            );
+        var heading = $"=== {file.Path} ({file.Bytes.Length} bytes{(file.IsExecutable ? ", executable" : "")})\n";
+        if (file.IsBinary)
+        {
+            return $"{heading}Binary content with the SHA-256 hash {Convert.ToHexStringLower(file.Entry.Sha256.Span)}\n";
+        }
+
+        if (before is null)
+        {
+            return $"{heading}+{file.ReadText().TrimEnd().ReplaceLineEndings("\n+")}\n";
+        }
+
+        return heading + UnidiffRenderer.GenerateUnidiff(before, file.ReadText(), "installed", "new", ignoreWhitespace: false);
     }
 
     // A folder that the user has deleted stays deleted.

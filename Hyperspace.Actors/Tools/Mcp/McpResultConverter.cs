@@ -32,7 +32,12 @@ internal static class McpResultConverter
             return InvalidResult("the response is an asynchronous task, which the bridge does not support.");
         }
 
-        var parsedBlocks = content.ValueKind == JsonValueKind.Array ? content.EnumerateArray().Concat(linked).Select(ContentBlocks.Read).ToList() : [];
+        return ReadResult(result, content.ValueKind == JsonValueKind.Array ? content.EnumerateArray().Concat(linked) : []);
+    }
+
+    private static ToolRunResult ReadResult(JsonElement result, IEnumerable<JsonElement> content)
+    {
+        var parsedBlocks = content.Select(ContentBlocks.Read).ToList();
         var hasStructured = result.TryGetProperty("structuredContent", out var json) && json.ValueKind != JsonValueKind.Null;
         var structured = hasStructured ? UntrustedJson.Sanitize(json.GetRawText()) : null;
         IReadOnlyList<ContentBlock> blocks = [.. parsedBlocks.OfType<ContentBlock>()];

@@ -7,6 +7,7 @@ using Hyperspace.Actors.Tools.Common;
 using Hyperspace.Actors.Tools.Discovery;
 using Hyperspace.Contracts;
 using Hyperspace.Contracts.Inference;
+using Hyperspace.Contracts.Micropayments;
 using Hyperspace.Contracts.Money;
 using Hyperspace.Contracts.Tools;
 using Hyperspace.Contracts.Wire;
@@ -95,10 +96,8 @@ internal sealed class ToolRpc(Seller seller)
             yield break;
         }
 
-        // A call to a tool that is now free or removed may have been paid earlier.
         var voucher = request.Voucher is null ? null : new PeerPayment(seller, order, request);
-        var isPaid = voucher is not null && (!order.Price.IsZero || await voucher.WasAcceptedAsync().ConfigureAwait(false));
-        var payment = isPaid ? voucher! : new Payment(new(caller.ToString()), request.RequestId, order.Price);
+        var payment = await ChoosePaymentAsync(voucher, order, new(caller.ToString()), request.RequestId).ConfigureAwait(false);
         var progress = new ProgressReports(seller.Peer.Time);
         var sale = new Sale(seller, order, payment) { OnProgress = request.WantsProgress ? progress.Report : null };
         var refusal = await sale.StartAsync(stop).ConfigureAwait(false);
@@ -118,6 +117,17 @@ internal sealed class ToolRpc(Seller seller)
         var frame = result.IsRefused ? Refuse(result.Refusal, voucher?.Standing) : new ToolInvocationFrame { Outcome = result.Value }.ToByteArray();
         using var unsent = seller.Responses.Track(payment.Account, frame.Length);
         yield return frame;
+    }
+
+    private static async ValueTask<Payment> ChoosePaymentAsync(PeerPayment? voucher, ToolOrder order, PayerId buyer, string requestId)
+    {
+        // A call to a tool that is now free or removed may have been paid earlier.
+        if (voucher is not null && (!order.Price.IsZero || await voucher.WasAcceptedAsync().ConfigureAwait(false)))
+        {
+            return voucher;
+        }
+
+        return new Payment(buyer, requestId, order.Price);
     }
 
     /// <summary>Serves <c>tool.stream</c>.</summary>
