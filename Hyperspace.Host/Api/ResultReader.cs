@@ -34,14 +34,25 @@ internal static class ResultReader
             var type => json.Deserialize(type, ApiJson.Options),
         };
 
-    private static object? ReadMember(JsonElement json, ParameterInfo parameter) =>
-        json.TryGetProperty(JsonNamingPolicy.CamelCase.ConvertName(parameter.Name!), out var value) ? Read(value, parameter.ParameterType)
-        : parameter.HasDefaultValue ? parameter.DefaultValue
-        : null;
+    private static object? ReadMember(JsonElement json, ParameterInfo parameter)
+    {
+        if (json.TryGetProperty(JsonNamingPolicy.CamelCase.ConvertName(parameter.Name!), out var value))
+        {
+            return Read(value, parameter.ParameterType);
+        }
+
+        if (parameter.HasDefaultValue)
+        {
+            return parameter.DefaultValue;
+        }
+
+        return null;
+    }
 
     private static Array ReadList(JsonElement json, Type type)
     {
-        var (items, count) = (Array.CreateInstance(type, json.GetArrayLength()), 0);
+        var items = Array.CreateInstance(type, json.GetArrayLength());
+        var count = 0;
         foreach (var item in json.EnumerateArray())
         {
             items.SetValue(Read(item, type), count++);

@@ -34,12 +34,25 @@ internal static class ConnectivityFindings
     /// <summary>
     /// Returns a message that explains why no peers are connected. Returns null if a peer is connected or this peer does not join the network.
     /// </summary>
-    public static string? DescribeIsolation(NetworkSnapshot state) =>
-        !state.IsIsolated ? null
-        : new ConnectivityAdvice(state.Steps, state.Addresses).JoinFailure is { } failure
-            ? $"No peers are connected. Failing step: {ConnectivityAdvice.GetName(failure.Step)}. Run 'hyperspace doctor' for the remedy."
-        : state.Uptime < JoinGracePeriod ? "No peers are connected yet. The peer has just started and is still searching."
-        : "No peers are connected. Run 'hyperspace doctor' for the remedy.";
+    public static string? DescribeIsolation(NetworkSnapshot state)
+    {
+        if (!state.IsIsolated)
+        {
+            return null;
+        }
+
+        if (new ConnectivityAdvice(state.Steps, state.Addresses).JoinFailure is { } failure)
+        {
+            return $"No peers are connected. Failing step: {ConnectivityAdvice.GetName(failure.Step)}. Run 'hyperspace doctor' for the remedy.";
+        }
+
+        if (state.Uptime < JoinGracePeriod)
+        {
+            return "No peers are connected yet. The peer has just started and is still searching.";
+        }
+
+        return "No peers are connected. Run 'hyperspace doctor' for the remedy.";
+    }
 
     private static Finding? CheckJoin(NetworkSnapshot state, ConnectivityAdvice advice) =>
         state.Options.JoinsNetwork && advice.JoinFailure is { } failure
@@ -110,20 +123,28 @@ internal static class ConnectivityFindings
                 };
         }
 
-        // The NAT type affects every future connection. The other two steps matter only while a connection is relayed.
-        var punch =
-            state.RelayedPeers > 0 ? advice.PunchFailure
-            : options.JoinsNetwork ? advice.FindFailure(ConnectivityStep.NatType)
-            : null;
-        if (punch is not null)
+        if (FindPunchFailure(state, advice) is { } punch)
         {
             yield return Create(punch, advice, isBroken: false);
         }
     }
 
+    // The NAT type affects every future connection. The other two steps matter only while a connection is relayed.
+    private static ConnectivityResult? FindPunchFailure(NetworkSnapshot state, ConnectivityAdvice advice)
+    {
+        if (state.RelayedPeers > 0)
+        {
+            return advice.PunchFailure;
+        }
+
+        return state.Options.JoinsNetwork ? advice.FindFailure(ConnectivityStep.NatType) : null;
+    }
+
     private static Finding Create(ConnectivityResult failure, ConnectivityAdvice advice, bool isBroken)
     {
-        var (name, problem, remedy) = (ConnectivityAdvice.GetName(failure.Step), ConnectivityAdvice.GetProblem(failure), advice.GetRemedy(failure.Step));
+        var name = ConnectivityAdvice.GetName(failure.Step);
+        var problem = ConnectivityAdvice.GetProblem(failure);
+        var remedy = advice.GetRemedy(failure.Step);
         return isBroken ? Findings.Broken(name, problem, remedy) : Findings.Warning(name, problem, remedy);
     }
 }

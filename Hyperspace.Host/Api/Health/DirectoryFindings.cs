@@ -24,19 +24,28 @@ internal static class DirectoryFindings
     public static long GetFreeBytes(string directory) => new DriveInfo(Path.GetFullPath(directory)).AvailableFreeSpace;
 
     /// <summary>Returns a finding if free disk space is low, or null otherwise.</summary>
-    public static Finding? CheckDisk(string directory, long freeBytes) =>
-        freeBytes >= LowSpaceWarningBytes ? null
-        : freeBytes >= MinFreeBytes
-            ? Findings.Warning(
+    public static Finding? CheckDisk(string directory, long freeBytes)
+    {
+        if (freeBytes >= LowSpaceWarningBytes)
+        {
+            return null;
+        }
+
+        if (freeBytes >= MinFreeBytes)
+        {
+            return Findings.Warning(
                 "disk",
                 $"The disk that contains {directory} has only {freeBytes / Mebibyte} MiB free.",
                 "Free up disk space. If the disk fills up, the peer cannot write its journals."
-            )
-        : Findings.Broken(
+            );
+        }
+
+        return Findings.Broken(
             "disk",
             $"The disk that contains {directory} is full ({freeBytes / Mebibyte} MiB free). Requests that cannot be written to the journal are rejected.",
             "Free up disk space. The peer then recovers automatically."
         );
+    }
 
     /// <summary>Returns a finding if files cannot be created in a directory, or null otherwise.</summary>
     public static Finding? CheckWritable(string directory)

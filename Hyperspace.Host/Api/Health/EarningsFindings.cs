@@ -41,14 +41,13 @@ internal static class EarningsFindings
             var problem =
                 $"Earnings of {Sum(atRisk, c => c.UnclaimedMicro)} are not claimed yet. "
                 + (first.WithdrawableAt > 0 ? $"A buyer has started a withdrawal, and can complete it {when}." : $"A buyer could withdraw its part {when}.");
-            var remedy = !isRunning
-                ? "Start the peer, and keep it running until 'hyperspace wallet balance' shows nothing to claim."
-                : first.Error
-                    ?? (
-                        first.WithdrawableAt > 0
-                            ? "Keep the peer running until it has claimed them."
-                            : $"The peer has not read chain {first.Terms.ChainId} recently. Check rpcUrl in chains.json."
-                    );
+            var remedy = first switch
+            {
+                _ when !isRunning => "Start the peer, and keep it running until 'hyperspace wallet balance' shows nothing to claim.",
+                { Error: { } error } => error,
+                { WithdrawableAt: > 0 } => "Keep the peer running until it has claimed them.",
+                _ => $"The peer has not read chain {first.Terms.ChainId} recently. Check rpcUrl in chains.json.",
+            };
             var isUrgent = first is { WithdrawableAt: > 0, Error: not null } || GetDeadline(first) < seconds + (first.WithdrawDelaySeconds / 2);
             findings.Add(isUrgent ? Findings.Broken(Name, problem, remedy) : Findings.Warning(Name, problem, remedy));
         }

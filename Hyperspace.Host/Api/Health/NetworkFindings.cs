@@ -102,21 +102,36 @@ internal static class NetworkFindings
         }
     }
 
-    private static string FormatDuration(TimeSpan time) =>
-        time.TotalDays >= 2 ? $"{time.TotalDays:0} days"
-        : time.TotalHours >= 1 ? $"{(int)time.TotalHours} h {time.Minutes} min"
-        : $"{time.TotalMinutes:0} min";
+    private static string FormatDuration(TimeSpan time)
+    {
+        if (time.TotalDays >= 2)
+        {
+            return $"{time.TotalDays:0} days";
+        }
+
+        if (time.TotalHours >= 1)
+        {
+            return $"{(int)time.TotalHours} h {time.Minutes} min";
+        }
+
+        return $"{time.TotalMinutes:0} min";
+    }
 
     /// <summary>Returns a warning if the cap on background traffic is reached, or null.</summary>
-    public static Finding? CheckTraffic(BudgetState budget) =>
-        budget is { IsServingPaused: true, BytesPerDay: { } cap }
-            ? Findings.Warning(
-                "traffic",
-                $"Background traffic has reached the cap of {ByteSize.Format(cap)} per day. The peer has stopped serving the index and the DHT, forwarding "
-                    + $"gossip and relaying for strangers{(budget.IsOwnPaused ? ", and has paused its own background refreshes" : "")}. "
-                    + "Searches, calls, payments and circles still work.",
-                $"Wait at least {Math.Ceiling(budget.ResumesIn.TotalMinutes):0} minutes, or restart the peer with a higher --max-traffic. "
-                    + "Run 'hyperspace status' to see the bytes by protocol."
-            )
-            : null;
+    public static Finding? CheckTraffic(BudgetState budget)
+    {
+        if (budget is not { IsServingPaused: true, BytesPerDay: { } cap })
+        {
+            return null;
+        }
+
+        return Findings.Warning(
+            "traffic",
+            $"Background traffic has reached the cap of {ByteSize.Format(cap)} per day. The peer has stopped serving the index and the DHT, forwarding "
+                + $"gossip and relaying for strangers{(budget.IsOwnPaused ? ", and has paused its own background refreshes" : "")}. "
+                + "Searches, calls, payments and circles still work.",
+            $"Wait at least {Math.Ceiling(budget.ResumesIn.TotalMinutes):0} minutes, or restart the peer with a higher --max-traffic. "
+                + "Run 'hyperspace status' to see the bytes by protocol."
+        );
+    }
 }

@@ -36,7 +36,8 @@ internal sealed class StorageReport(PeerStorage storage, IReadOnlyActorRegistry 
     /// <summary>Formats one line with the total size, the disk limit and the sizes of the larger stores.</summary>
     public static string Describe(DiskUse disk)
     {
-        var limit = disk.MaxBytes is { } max ? $" of {ByteSize.Format(max)}{(disk.TotalBytes > max ? ", over the limit" : "")}" : "";
+        var excess = disk.TotalBytes > disk.MaxBytes ? ", over the limit" : "";
+        var limit = disk.MaxBytes is { } max ? $" of {ByteSize.Format(max)}{excess}" : "";
         var stores = string.Join(
             ", ",
             disk.Stores.Where(store => store.Bytes >= MinListedBytes).Select(store => $"{store.Name} {ByteSize.Format(store.Bytes)}")

@@ -85,12 +85,13 @@ internal static class ApiPage
         text.Append(isRequest ? "| parameter | type | | |\n|---|---|---|---|\n" : "| member | type | |\n|---|---|---|\n");
         foreach (var member in record.Members)
         {
+            var suffix = member.IsObject ? " object" : "";
+            var requiredCell = member.IsRequired ? "required | " : " | ";
             var type = member.AllowedValues is { } allowed
                 ? string.Join("\\|", allowed.Select(a => JsonSerializer.Serialize(a)))
-                : FormatType(member.Type) + (member.IsObject ? " object" : "");
+                : FormatType(member.Type) + suffix;
             text.Append(
-                $"| `{member.Name}` | {type}{(!isRequest && member.IsNullable ? "?" : "")} | "
-                    + $"{(isRequest ? (member.IsRequired ? "required | " : " | ") : "")}{Escape(member.Help)} |\n"
+                $"| `{member.Name}` | {type}{(!isRequest && member.IsNullable ? "?" : "")} | " + $"{(isRequest ? requiredCell : "")}{Escape(member.Help)} |\n"
             );
         }
 

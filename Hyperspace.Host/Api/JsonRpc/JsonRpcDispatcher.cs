@@ -104,7 +104,12 @@ internal sealed partial class JsonRpcDispatcher(IEnumerable<ApiMethod> methods, 
             using var trace = ContinueTrace(parameters, method.Name);
             RequestScope.Begin(method, parameters);
             var result = await method.CallAsync(parameters, client, cancellationToken);
-            return isNotification ? null : Reply("result"u8, RequestScope.IsUnbound ? [.. result, .. UnboundNotice] : result, id);
+            if (isNotification)
+            {
+                return null;
+            }
+
+            return Reply("result"u8, RequestScope.IsUnbound ? [.. result, .. UnboundNotice] : result, id);
         }
         catch (JsonRpcException e)
         {

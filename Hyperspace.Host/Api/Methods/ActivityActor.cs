@@ -27,7 +27,8 @@ internal sealed class ActivityActor : HandlerActor, IWithTimers
 
     public ActivityActor(ISwitch network, TimeProvider time)
     {
-        (_self, _time) = (network.LocalPeer.ToString(), time);
+        _self = network.LocalPeer.ToString();
+        _time = time;
         Receive<CallServed>(served =>
             Add("sale", served.Tool, served.Caller?.Value, e =>
                 e with

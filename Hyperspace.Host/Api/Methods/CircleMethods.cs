@@ -27,7 +27,8 @@ internal sealed class CircleMethods(PeerActors actors, IPeerDirectory directory,
             ApiMethod.Create(
                 async (Dto.CircleInvite r, CancellationToken ct) =>
                 {
-                    var (canWrite, stay) = (r.Role is null ? r.GuestSeconds is null : r.Role == "member", r.GuestSeconds * TimeSpan.FromSeconds(1));
+                    var canWrite = r.Role is null ? r.GuestSeconds is null : r.Role == "member";
+                    var stay = r.GuestSeconds * TimeSpan.FromSeconds(1);
                     var invite = new CircleCommands.Invite(r.Name, TimeSpan.FromSeconds(r.ExpiresInSeconds), r.Reusable, canWrite, stay, r.DeviceOf);
                     var issued = await AskAsync<TicketIssued>(invite, ct);
                     return new Dto.CircleInvitation(issued.Ticket, issued.ExpiresAt, issued.Id);

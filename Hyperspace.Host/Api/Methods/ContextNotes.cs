@@ -39,7 +39,8 @@ internal sealed record ContextNotes(IReadOnlyList<Dto.RecalledMemory> Notes, int
         var scope = Enum.Parse<MemoryScopes>(request.Notes, ignoreCase: true);
         var recall = new MemoryCommands.Recall(input, scope, Limit: scope == MemoryScopes.Network ? MaxNetworkCandidates : MaxNotes);
         var found = await actors.AskAsync<ActorKeys.Memory, MemoriesFound>(recall, cancellationToken: cancellationToken);
-        var (notes, tokens) = (new List<Dto.RecalledMemory>(), 0);
+        var notes = new List<Dto.RecalledMemory>();
+        var tokens = 0;
         foreach (var note in found.Notes.Where(note => note.IsTrusted && note.Score >= MinScore && note.ReplacedBy is null).Take(MaxNotes))
         {
             var size = TokenCounter.Count(note.Content);

@@ -46,21 +46,20 @@ internal static class FetchMethods
     {
         // Debts are stated in fiat currency, but prices are in the corresponding stablecoin.
         var max = request.Amount.ToAmount(request.Currency == "USD" ? Currency.Usdc.Code : request.Currency);
-        var (session, timeout) = (await actors.GetSessionAsync(request.SessionId, ct), ToTimeout(request.TimeoutMs));
+        var session = await actors.GetSessionAsync(request.SessionId, ct);
+        var timeout = ToTimeout(request.TimeoutMs);
         var key = request.IdempotencyKey ?? CreateIdempotencyKey();
         var debts = new SessionDebts(actors, session, key, ct);
-        await (request.Url is null ? debts.PayAsync(max) : Task.CompletedTask);
-        var (problems, started) = (debts.Problems.ConvertAll(problem => problem.Message), time.GetTimestamp());
+        if (request.Url is null)
+        {
+            await debts.PayAsync(max);
+        }
+
+        var problems = debts.Problems.ConvertAll(problem => problem.Message);
+        var started = time.GetTimestamp();
         while (request.Url is null && await debts.GetTransfersAsync() is [_, ..] transfers)
         {
-            var byStatus = transfers.ToLookup(t =>
-                t.Status switch
-                {
-                    TokenTransferStatus.Pending => "pending",
-                    TokenTransferStatus.Failed => "refused",
-                    _ => "paid",
-                }
-            );
+            var byStatus = transfers.ToLookup(transfer => ToPaymentStatus(transfer.Status));
             var status = ((string[])["pending", "refused", "paid"]).First(byStatus.Contains);
             if (status != "pending" || time.GetElapsedTime(started) >= timeout)
             {
@@ -82,6 +81,14 @@ internal static class FetchMethods
         var response = await FetchAsync(actors, fetch with { MaxPrice = max, Timeout = timeout, IsIdleTimeout = request.TimeoutMs is null }, ct);
         return new(response.Payment, response.Payment == "paid" ? response.Receipt!.Amount : 0, [], response, problems);
     }
+
+    private static string ToPaymentStatus(TokenTransferStatus status) =>
+        status switch
+        {
+            TokenTransferStatus.Pending => "pending",
+            TokenTransferStatus.Failed => "refused",
+            _ => "paid",
+        };
 
     private static async Task<Dto.Fetched> FetchAsync(PeerActors actors, FetchCommands.Fetch fetch, CancellationToken cancellationToken) =>
         ToApi(

@@ -158,10 +158,20 @@ internal static class LedgerMethods
 
     private static string? FormatCursor(long next) => next == 0 ? null : next.ToString(CultureInfo.InvariantCulture);
 
-    private static long ParseCursor(string? after) =>
-        after is null ? 0
-        : long.TryParse(after, NumberStyles.None, CultureInfo.InvariantCulture, out var cursor) ? cursor
-        : throw JsonRpcException.BadParams("'after' must be the 'next' cursor from a previous response.");
+    private static long ParseCursor(string? after)
+    {
+        if (after is null)
+        {
+            return 0;
+        }
+
+        if (!long.TryParse(after, NumberStyles.None, CultureInfo.InvariantCulture, out var cursor))
+        {
+            throw JsonRpcException.BadParams("'after' must be the 'next' cursor from a previous response.");
+        }
+
+        return cursor;
+    }
 
     /// <summary>
     /// Converts a ledger amount to an exact decimal number for the API. An amount that is in wei or is too large for a decimal is returned as a string instead.

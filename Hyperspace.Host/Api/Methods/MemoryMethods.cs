@@ -111,10 +111,9 @@ internal static class MemoryMethods
     {
         var audience = request.Shared || request.Audience is not null ? directory.ResolveAudience(request.Audience) : actors.Scope.Private;
         audience = audience.IsPrivate && request.Owner is { } owner && ApiCaller.Current.IsOwner ? Audience.PrivateTo(owner) : audience;
-        var (name, notice) = (
-            directory.GetAudienceName(audience),
-            request.Shared && request.Audience is null && audience.IsPrivate ? $"The note is private. {RequestScope.ExplainPrivate(actors.Scope)}" : null
-        );
+        var name = directory.GetAudienceName(audience);
+        var notice =
+            request.Shared && request.Audience is null && audience.IsPrivate ? $"The note is private. {RequestScope.ExplainPrivate(actors.Scope)}" : null;
         var content = request.Content.ValueKind == JsonValueKind.String ? request.Content.GetString()! : request.Content.GetRawText();
         var project = request.At is not null ? null : directory.GetProjectFor(request.Audience);
         var command = new MemoryCommands.Store(
@@ -129,7 +128,9 @@ internal static class MemoryMethods
         );
         if (actors.Scope.Limit(audience, actors.Outside.Origin) is var limited && limited != audience)
         {
-            (audience, name, notice) = (limited, PeerDirectoryExtensions.PrivateName, OutsideText.HeldNotice);
+            audience = limited;
+            name = PeerDirectoryExtensions.PrivateName;
+            notice = OutsideText.HeldNotice;
         }
 
         if (request.Preview)
@@ -153,11 +154,21 @@ internal static class MemoryMethods
         );
     }
 
-    private static string DescribeRecipients(IPeerDirectory directory, Audience audience) =>
-        directory.FindCircle(audience) is { } circle
-            ? $"The members of the circle '{circle.Name}': {string.Join(", ", circle.Members.Select(peer => directory.GetDisplayName(peer) ?? peer).Order())}."
-        : audience.IsPublic ? "Every peer, including strangers."
-        : "Only this peer. Other peers receive only encrypted copies.";
+    private static string DescribeRecipients(IPeerDirectory directory, Audience audience)
+    {
+        if (directory.FindCircle(audience) is { } circle)
+        {
+            var names = circle.Members.Select(peer => directory.GetDisplayName(peer) ?? peer).Order();
+            return $"The members of the circle '{circle.Name}': {string.Join(", ", names)}.";
+        }
+
+        if (audience.IsPublic)
+        {
+            return "Every peer, including strangers.";
+        }
+
+        return "Only this peer. Other peers receive only encrypted copies.";
+    }
 
     private static Dto.KeptMemory ToApi(MemoryNote note) =>
         new(

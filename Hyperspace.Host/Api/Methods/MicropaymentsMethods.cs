@@ -42,9 +42,17 @@ internal sealed class MicropaymentsMethods(PeerActors actors, IPeerDirectory dir
                 async (Dto.MicropaymentsChannelGet request, CancellationToken ct) =>
                 {
                     var totals = await GetTotalsAsync(ct);
-                    return totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { } paying ? ApiResults.From(paying)
-                        : totals.Receiving.FirstOrDefault(c => c.ChannelId.Value == request.ChannelId) is { } receiving ? ApiResults.From(receiving)
-                        : throw CreateNotFoundError();
+                    if (totals.Paying.FirstOrDefault(c => c.ChannelId?.Value == request.ChannelId) is { } paying)
+                    {
+                        return ApiResults.From(paying);
+                    }
+
+                    if (totals.Receiving.FirstOrDefault(c => c.ChannelId.Value == request.ChannelId) is not { } receiving)
+                    {
+                        throw CreateNotFoundError();
+                    }
+
+                    return ApiResults.From(receiving);
                 }
             ),
             ApiMethod.Create(

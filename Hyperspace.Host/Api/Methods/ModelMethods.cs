@@ -47,15 +47,35 @@ internal sealed class ModelMethods(PeerActors actors, IPeerDirectory directory, 
         };
 
     // Results and errors show the URL, so it must not be able to carry a secret.
-    private static Uri? ParseBackend(string? text) =>
-        text is null ? null
-        : Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" } ? url
-        : throw JsonRpcException.BadParams("Invalid 'backend': expected an http or https URL without credentials or a query, such as http://127.0.0.1:11434.");
+    private static Uri? ParseBackend(string? text)
+    {
+        if (text is null)
+        {
+            return null;
+        }
 
-    private static ModelPrice? ParsePrice(Dto.ModelsSell r) =>
-        r.PriceIn is { } input ? new ModelPrice(ToMicro(input), ToMicro(r.PriceCached ?? input), ToMicro(r.PriceOut ?? input))
-        : (r.PriceOut ?? r.PriceCached) is null ? null
-        : throw JsonRpcException.BadParams("The input price is missing. Pass 'priceIn' too. It can be 0.");
+        if (Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" })
+        {
+            return url;
+        }
+
+        throw JsonRpcException.BadParams("Invalid 'backend': expected an http or https URL without credentials or a query, such as http://127.0.0.1:11434.");
+    }
+
+    private static ModelPrice? ParsePrice(Dto.ModelsSell r)
+    {
+        if (r.PriceIn is { } input)
+        {
+            return new ModelPrice(ToMicro(input), ToMicro(r.PriceCached ?? input), ToMicro(r.PriceOut ?? input));
+        }
+
+        if ((r.PriceOut ?? r.PriceCached) is not null)
+        {
+            throw JsonRpcException.BadParams("The input price is missing. Pass 'priceIn' too. It can be 0.");
+        }
+
+        return null;
+    }
 
     private static ulong ToMicro(decimal usdc) => usdc.ToAmount(Currency.Usdc).MicroUnits;
 

@@ -105,7 +105,8 @@ internal sealed class NodeMethods(
 
     private Dto.PeerInfo GetInfo()
     {
-        var (counters, state) = (pubSub.Counters, monitor.GetSnapshot());
+        var counters = pubSub.Counters;
+        var state = monitor.GetSnapshot();
         return new Dto.PeerInfo(
             identity.PeerId.ToString(),
             options.DisplayName,

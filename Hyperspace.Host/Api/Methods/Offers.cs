@@ -17,8 +17,18 @@ internal static class Offers
     }
 
     /// <summary>Returns the <c>access</c> field of a result, which states who can use the offer and how to publish it.</summary>
-    public static string DescribeAccess(this IPeerDirectory directory, Audience audience) =>
-        audience.IsPublic ? "Anyone on the network can use this offer."
-        : directory.FindCircle(audience) is { } circle ? $"Only members of circle '{circle.Name}' can use this offer. {HowToPublish}"
-        : $"Only this peer can use this offer. {HowToPublish}";
+    public static string DescribeAccess(this IPeerDirectory directory, Audience audience)
+    {
+        if (audience.IsPublic)
+        {
+            return "Anyone on the network can use this offer.";
+        }
+
+        if (directory.FindCircle(audience) is { } circle)
+        {
+            return $"Only members of circle '{circle.Name}' can use this offer. {HowToPublish}";
+        }
+
+        return $"Only this peer can use this offer. {HowToPublish}";
+    }
 }

@@ -73,13 +73,11 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
             select (Id: id, Item: matches[0])
         ).ToList();
         var known = Circles.SelectMany(circle => moderation.ListReviewable(circle.Id), (circle, record) => new Target(circle, record.Slot, record.Id)).ToList();
-        var (circles, isWaiting) = (
-            request
-                .Ids.Except(outside.Select(match => match.Id))
-                .SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant()))
-                .ToLookup(target => target.Circle),
-            false
-        );
+        var circles = request
+            .Ids.Except(outside.Select(match => match.Id))
+            .SelectMany(id => Resolve(known, id.Trim().ToLowerInvariant()))
+            .ToLookup(target => target.Circle);
+        var isWaiting = false;
 
         // An approval installs a skill on every follower's machine.
         if (request.Decision == "approve" && RequestScope.IsAgentShell)
@@ -111,15 +109,22 @@ internal sealed class ReviewMethods(CircleModeration moderation, IPeerDirectory 
         var records = known.Where(target => target.Id is not null).Select(target => target with { Slot = target.Id! });
         var matches = known.Union(records).Where(target => target.Slot.StartsWith(prefix, StringComparison.Ordinal)).ToList();
         matches = prefix.Length >= LessonIdLength && matches.FindAll(target => target.Slot == prefix) is { Count: > 0 } exact ? exact : matches;
-        return prefix.Length < MinPrefixLength || !prefix.All(char.IsAsciiHexDigit) || matches.DistinctBy(target => target.Slot).Count() > 1
-                ? throw JsonRpcException.BadParams($"The ID '{prefix}' is invalid or ambiguous, so nothing was changed. Pass the whole ID.")
-            : matches.Count > 0 ? matches
-            : throw JsonRpcException.FromRefusal(
-                new Refusal(
-                    ErrorCodes.NotFound,
-                    $"No record of this project's circle has the ID '{prefix}', so nothing was changed. For another circle, pass --circle."
-                )
-            );
+        if (prefix.Length < MinPrefixLength || !prefix.All(char.IsAsciiHexDigit) || matches.DistinctBy(target => target.Slot).Count() > 1)
+        {
+            throw JsonRpcException.BadParams($"The ID '{prefix}' is invalid or ambiguous, so nothing was changed. Pass the whole ID.");
+        }
+
+        if (matches.Count > 0)
+        {
+            return matches;
+        }
+
+        throw JsonRpcException.FromRefusal(
+            new Refusal(
+                ErrorCodes.NotFound,
+                $"No record of this project's circle has the ID '{prefix}', so nothing was changed. For another circle, pass --circle."
+            )
+        );
     }
 
     private sealed record Target(CircleInfo Circle, string Slot, string? Id);

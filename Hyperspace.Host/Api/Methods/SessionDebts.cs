@@ -31,13 +31,19 @@ internal sealed class SessionDebts(PeerActors actors, SessionView session, strin
         var left = (long)max.MicroUnits - (await ListAsync(CallPrefix)).Sum(transfer => (long)transfer.Order.AmountMicro);
         foreach (var costs in (await GetCostsAsync(session)).GroupBy(cost => cost.Seller, cost => cost.Micro))
         {
-            var (seller, id) = (costs.Key, CallPrefix + Hash(costs.Key));
+            var seller = costs.Key;
+            var id = CallPrefix + Hash(costs.Key);
             var debt = (await AskAsync<DebtList>(new TokenTransferCommands.GetDebts(seller))).Debts.FirstOrDefault(d =>
                 d.Owed.Currency == session.Budget.Max.Currency
             );
             var earlier = (await ListAsync(SessionPrefix)).FindAll(transfer => transfer.Order.Creditor == seller);
             var unpaid = costs.Sum() - earlier.Where(t => t.Status != TokenTransferStatus.Failed).Sum(t => (long)t.Order.AmountMicro);
-            var due = debt is null ? 0 : Math.Min(unpaid, (long)(debt.Problem is null ? debt.Payable : debt.Owed).MicroUnits);
+            var due = debt switch
+            {
+                null => 0,
+                { Problem: null } => Math.Min(unpaid, (long)debt.Payable.MicroUnits),
+                _ => Math.Min(unpaid, (long)debt.Owed.MicroUnits),
+            };
             if (due <= 0 || earlier.Exists(transfer => transfer.Order.Id == id))
             {
                 continue;

@@ -88,7 +88,8 @@ internal sealed class SkillMethods(
     // No agent reads a version that awaits review. A search token belongs to another peer, and a bound token to one audience.
     private async Task<SkillSnapshot> GetVisibleAsync()
     {
-        var (all, caller) = (await skills.ListAsync(actors.Scope), ApiCaller.Current);
+        var all = await skills.ListAsync(actors.Scope);
+        var caller = ApiCaller.Current;
         var visible = all.Versions.Where(skill =>
             skill.IsPending
                 ? IsOwn(skill) || (caller.MayCall("lessons.pending") && !RequestScope.IsAgentShell)
@@ -177,10 +178,12 @@ internal sealed class SkillMethods(
         }
 
         // A local skill has not passed the check for credentials.
-        var text =
-            file.IsBinary ? null
-            : skill.Folder is null ? file.ReadText()
-            : Redactor.Apply(file.ReadText(), Audience.Private);
+        var text = file.IsBinary ? null : file.ReadText();
+        if (text is not null && skill.Folder is not null)
+        {
+            text = Redactor.Apply(text, Audience.Private);
+        }
+
         return new(ToApi(skill, all), paths, text, directory.In(actors.Scope).IsTrusted(skill.Author, skill.Audience));
     }
 
@@ -299,20 +302,15 @@ internal sealed class SkillMethods(
         var rivals =
             from other in all.Versions
             where other.Key == skill.Key && other.Version != skill.Version && skill.IsCurrent && other.IsCurrent
-            select other.Audience != skill.Audience || (other.Folder ?? skill.Folder) is not null ? $"Name clash with {Describe(other)}."
-            : other.IsPending ? $"{Describe(other)} awaits review. Read it with 'hyperspace skills show {other.Version[..12]}'."
-            : skill.Replaces(other.Version) ? $"Replaces {Describe(other)} when an admin approves it."
-            : other.Replaces(skill.Version) ? $"{Describe(other)} is a proposed update."
-            : $"Concurrent with {Describe(other)}. To resolve this, add a merged version with --replace.";
+            select DescribeRival(skill, other);
         var status = skill switch
         {
             { Folder: not null } => "local",
             { Record: null, Audience.IsPublic: true } => "pinned",
             { Record: null } when !all.Versions.Any(other => other.Replaces(skill.Version)) => "withdrawn",
             { IsCurrent: false } => "replaced",
-            _ => skill.IsPending ? "pending"
-            : IsWithheld(skill) ? "withheld"
-            : "current",
+            { IsPending: true } => "pending",
+            _ => IsWithheld(skill) ? "withheld" : "current",
         };
         return new(
             skill.Id,
@@ -329,5 +327,30 @@ internal sealed class SkillMethods(
             [.. rivals, .. all.Problems[skill.Version]],
             LessonStatsMethod.SumSkill(outcomes.Find(OutcomeKind.Skill, skill.Version).Where(h => Evidence.Counts(h, [skill.Audience])).SelectMany(h => h.Days))
         );
+    }
+
+    private string DescribeRival(Skill skill, Skill other)
+    {
+        if (other.Audience != skill.Audience || (other.Folder ?? skill.Folder) is not null)
+        {
+            return $"Name clash with {Describe(other)}.";
+        }
+
+        if (other.IsPending)
+        {
+            return $"{Describe(other)} awaits review. Read it with 'hyperspace skills show {other.Version[..12]}'.";
+        }
+
+        if (skill.Replaces(other.Version))
+        {
+            return $"Replaces {Describe(other)} when an admin approves it.";
+        }
+
+        if (other.Replaces(skill.Version))
+        {
+            return $"{Describe(other)} is a proposed update.";
+        }
+
+        return $"Concurrent with {Describe(other)}. To resolve this, add a merged version with --replace.";
     }
 }

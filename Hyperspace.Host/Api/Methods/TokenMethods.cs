@@ -33,9 +33,8 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         }
 
         var project = directory.GetRequestScope();
-        var audience = request.Audience is null
-            ? (project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 } ? project.Audience : null)
-            : directory.ResolveAudience(request.Audience);
+        Audience? bound = project is { Kind: ScopeKind.Bound, Audience.Owner.Length: > 0 } ? project.Audience : null;
+        var audience = request.Audience is null ? bound : directory.ResolveAudience(request.Audience);
         if (audience is { IsPublic: true })
         {
             throw JsonRpcException.BadParams("A token cannot be bound to the public. Pass a circle's name, or 'private'.");
@@ -55,16 +54,21 @@ internal sealed class TokenMethods(ScopedTokens tokens, IPeerDirectory directory
         return new($"{server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses.First()}/#code={code}", ToApi(link).ExpiresAt!.Value);
     }
 
-    private Dto.TokenInfo ToApi(Reply<ScopedToken> reply) =>
-        reply.Value is { } token
-            ? new(
-                token.Name,
-                ApiResults.FormatEnum(token.Scope),
-                token.Audience is { } audience ? directory.GetAudienceName(audience) ?? audience.Value : null,
-                token.Scope == TokenScope.Models ? token.Limit.ToDecimal() : null,
-                token.Spent.ToDecimal(),
-                token.Reserved.ToDecimal(),
-                token.ExpiresAt
-            )
-            : throw JsonRpcException.FromRefusal(reply.Refusal!);
+    private Dto.TokenInfo ToApi(Reply<ScopedToken> reply)
+    {
+        if (reply.Value is not { } token)
+        {
+            throw JsonRpcException.FromRefusal(reply.Refusal!);
+        }
+
+        return new(
+            token.Name,
+            ApiResults.FormatEnum(token.Scope),
+            token.Audience is { } audience ? directory.GetAudienceName(audience) ?? audience.Value : null,
+            token.Scope == TokenScope.Models ? token.Limit.ToDecimal() : null,
+            token.Spent.ToDecimal(),
+            token.Reserved.ToDecimal(),
+            token.ExpiresAt
+        );
+    }
 }

@@ -53,14 +53,28 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         var first = ranked.FirstOrDefault(tool => tool.Id == call.ToolId);
         var limit = call.MaxPrice ?? new ToolPrice(first?.Definition.Price ?? Amount.Zero(Currency.Usdc));
         var others = ranked.Where(tool => ToolPrice.From(tool.Definition).IsWithin(limit) && CanReplace(tool, first, call)).ToList();
-        var (tried, started, timeout) = (new List<string>(), time.GetTimestamp(), call.Timeout);
+        return await TryInOrderAsync(call, query, new Candidates(ranked, others, limit), onProgress, ct);
+    }
+
+    private async Task<Dto.ToolResult> TryInOrderAsync(
+        ToolCommands.Invoke call,
+        string query,
+        Candidates candidates,
+        Action<ToolProgress>? onProgress,
+        CancellationToken ct
+    )
+    {
+        var (ranked, others, limit) = candidates;
+        var tried = new List<string>();
+        var started = time.GetTimestamp();
+        var timeout = call.Timeout;
         Task<InvocationResult>? last = null;
         while (true)
         {
             var attempt = calls.InvokeAsync(call, onProgress, ct);
             await ((Task)attempt).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var error = attempt.Exception?.InnerException as JsonRpcException;
-            if (error is { StableCode: ErrorCodes.Conflict, Details: { } details } && (string?)StrictJson.ParseNode(details)!["operation"] is { } holder)
+            if (FindKeyHolder(error) is { } holder)
             {
                 // Either a tool that was just tried may have run, or this is a retry and an alternative has the result.
                 if (tried.Contains(holder) || holder == call.ToolId.Value)
@@ -73,7 +87,8 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
             }
 
             tried.Add(call.ToolId.Value);
-            var (result, isUnavailable) = (attempt.IsCompletedSuccessfully ? await attempt : null, UnavailableCodes.Contains(error?.StableCode));
+            var result = attempt.IsCompletedSuccessfully ? await attempt : null;
+            var isUnavailable = UnavailableCodes.Contains(error?.StableCode);
 
             // An answer is no success until the caller judges it.
             if (isUnavailable || (result is { IsLost: false } && ApiResults.From(result, call.Params).Score is not > 0))
@@ -88,10 +103,9 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
                 return await ToResultAsync(attempt);
             }
 
-            // A read-only tool that ran keeps its key. The next key is derived from it, so that a retry arrives at the same one.
-            var prefix = ToolCommands.IsCallersKey(call.IdempotencyKey) ? "fallback-" : ToolCommands.GeneratedKeyPrefix;
-            var key = isHarmless ? prefix + Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(call.IdempotencyKey!))) : call.IdempotencyKey;
-            (last, call) = (attempt, call with { ToolId = next.Id, MaxPrice = limit, Timeout = left, IdempotencyKey = key });
+            var key = isHarmless ? DeriveKey(call.IdempotencyKey!) : call.IdempotencyKey;
+            last = attempt;
+            call = call with { ToolId = next.Id, MaxPrice = limit, Timeout = left, IdempotencyKey = key };
         }
 
         bool IsUntried(DiscoveredTool tool) => !tried.Contains(tool.Id.Value);
@@ -99,28 +113,47 @@ internal sealed class ToolFallback(PeerActors actors, IPeerDirectory directory, 
         async Task<Dto.ToolResult> ToResultAsync(Task<InvocationResult> final) => ApiResults.From(await final, call.Params) with { Tried = tried };
     }
 
+    /// <summary>Returns the tool that already holds the idempotency key, or null if the error is no such conflict.</summary>
+    private static string? FindKeyHolder(JsonRpcException? error) =>
+        error is { StableCode: ErrorCodes.Conflict, Details: { } details } ? (string?)StrictJson.ParseNode(details)!["operation"] : null;
+
+    // A read-only tool that ran keeps its key. The next key is derived from it, so that a retry arrives at the same one.
+    private static string DeriveKey(string key)
+    {
+        var prefix = ToolCommands.IsCallersKey(key) ? "fallback-" : ToolCommands.GeneratedKeyPrefix;
+        return prefix + Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(key)));
+    }
+
     private bool CanReplace(DiscoveredTool other, DiscoveredTool? first, ToolCommands.Invoke call)
     {
-        var (named, definition) = (call.ToolId.Value.Split('/'), other.Definition);
+        var named = call.ToolId.Value.Split('/');
+        var definition = other.Definition;
         var isAsTrusted = GetTrust(other.PeerId) >= GetTrust(named[0]) && (other.IsTrusted || other.Reputation >= first?.Reputation);
-
-        // A query cannot show that two writing tools do the same job: "close an issue" and "delete an issue" match "issue" equally well.
-        var isSameJob =
-            definition.Name == named[^1]
-            || (
-                first is not null
-                && other.Score >= MinScore
-                && (IsReadOnly(other) || (definition.Description.Length > 0 && definition.Description == first.Definition.Description))
-            );
         using var parameters = StrictJson.Parse(call.Params);
         return isAsTrusted
             && directory.In(actors.Scope).Circles.All(circle => circle.Members.Contains(other.PeerId) || !circle.Members.Contains(named[0]))
-            && isSameJob
+            && IsSameJob(other, first, named[^1])
             && (first is null || IsReadOnly(first) == IsReadOnly(other))
             && !definition.Streams
             && JsonSchema.TryCompile(definition.InputSchema, out var schema, out _)
             && schema.Validate(parameters.RootElement).Count == 0;
     }
+
+    private static bool IsSameJob(DiscoveredTool other, DiscoveredTool? first, string name)
+    {
+        var definition = other.Definition;
+        if (definition.Name == name)
+        {
+            return true;
+        }
+
+        // A query cannot show that two writing tools do the same job: "close an issue" and "delete an issue" match "issue" equally well.
+        return first is not null
+            && other.Score >= MinScore
+            && (IsReadOnly(other) || (definition.Description.Length > 0 && definition.Description == first.Definition.Description));
+    }
+
+    private sealed record Candidates(IReadOnlyList<DiscoveredTool> Ranked, List<DiscoveredTool> Alternatives, ToolPrice MaxPrice);
 
     private int GetTrust(string peerId) => Array.IndexOf(LeastTrustedFirst, directory.In(actors.Scope).GetRelation(peerId));
 

@@ -113,78 +113,12 @@ internal static class ToolMethods
                 }
             ),
             ApiMethod.Create(
-                async (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) =>
-                {
-                    var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs ?? 600_000);
-                    var invoke = new ToolCommands.Invoke(new ToolId(request.ToolId), request.Params.ToText() ?? "{}", new SessionId(request.SessionId), timeout)
-                    {
-                        IdleTimeout = request.TimeoutMs is null ? ApiLimits.CallIdleTimeout : null,
-                        Scope = actors.Scope,
-                        IdempotencyKey = request.IdempotencyKey,
-                        Traceparent = TraceContext.Current,
-                        // Naming a folder grants access to its files, which only the owner may do.
-                        Folder = ApiCaller.Current.IsOwner ? ValidateFolder(request.Folder) : null,
-                        MaxPrice = request.MaxPrice is { } maxPrice
-                            ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
-                            : null,
-                    };
-                    var onProgress = ToolProgressObserver.Find(request.ProgressId, client);
-                    return request.Fallback is { } query
-                        ? await new ToolFallback(actors, directory, calls, system.GetClock()).InvokeAsync(invoke, query, onProgress, ct)
-                        : ApiResults.From(await calls.InvokeAsync(invoke, onProgress, ct), invoke.Params);
-                }
+                (Dto.ToolInvoke request, INotificationSink? client, CancellationToken ct) => InvokeAsync(request, client, actors, system, directory, calls, ct)
             ),
             ApiMethod.Create(
                 (Dto.ToolStream request, INotificationSink? client, CancellationToken ct) => ToolStreams.ServeAsync(request, client, actors, system, ct)
             ),
-            ApiMethod.Create(
-                async (Dto.BridgeRegisterMcpServer request, CancellationToken ct) =>
-                {
-                    var isCommand = request.Url.StartsWith("stdio:", StringComparison.OrdinalIgnoreCase);
-                    var command = new ToolCommands.RegisterMcpServer(
-                        request.Url,
-                        request.Args ?? [],
-                        request.Env ?? None,
-                        request.Tools,
-                        (request.Price ?? 0).ToAmount(request.Currency),
-                        request.Capabilities ?? []
-                    )
-                    {
-                        Headers = request.Headers ?? None,
-                        IsPriceOmitted = request.Price is null,
-                        IsStateless = request.Stateless,
-                        Name = request.Name,
-                        WorkingDirectory = request.Cwd ?? (isCommand ? RequestScope.LocalFolder : null),
-                        Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox)
-                        {
-                            AllowHosts = request.AllowHosts ?? [],
-                        },
-                        Audience = Offers.ResolveAudience(directory, request.Audience),
-                        StartTimeout =
-                            request.StartTimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms)
-                            : isCommand ? StdioStartTimeout
-                            : HttpStartTimeout,
-                    };
-                    var registered = await actors.AskAsync<ActorKeys.Tools, McpServerRegistered>(
-                        command,
-                        command.StartTimeout + TimeoutMargin + TimeoutMargin,
-                        ct
-                    );
-                    return new Dto.BridgedTools(
-                        registered.ToolIds,
-                        registered.Skipped,
-                        registered.Withdrawn,
-                        directory.GetAudienceName(registered.Audience),
-                        directory.DescribeAccess(registered.Audience),
-                        registered.Available,
-                        registered.Available is null
-                            ? null
-                            : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
-                                + "run. You can also pass \"tools\":[\"*\"] to offer all of them.",
-                        CreateWarning(isCommand && !request.NoSandbox ? SandboxStatus.UnavailableReason : null, registered)
-                    );
-                }
-            ),
+            ApiMethod.Create((Dto.BridgeRegisterMcpServer request, CancellationToken ct) => RegisterMcpServerAsync(request, actors, directory, ct)),
             ApiMethod.Create(
                 async (Dto.BridgeStoreMcpLogin request, CancellationToken ct) =>
                 {
@@ -193,6 +127,83 @@ internal static class ToolMethods
                 }
             ),
         ];
+
+    private static async Task<Dto.ToolResult> InvokeAsync(
+        Dto.ToolInvoke request,
+        INotificationSink? client,
+        PeerActors actors,
+        ActorSystem system,
+        IPeerDirectory directory,
+        InterruptedCalls calls,
+        CancellationToken ct
+    )
+    {
+        var timeout = TimeSpan.FromMilliseconds(request.TimeoutMs ?? 600_000);
+        var invoke = new ToolCommands.Invoke(new ToolId(request.ToolId), request.Params.ToText() ?? "{}", new SessionId(request.SessionId), timeout)
+        {
+            IdleTimeout = request.TimeoutMs is null ? ApiLimits.CallIdleTimeout : null,
+            Scope = actors.Scope,
+            IdempotencyKey = request.IdempotencyKey,
+            Traceparent = TraceContext.Current,
+            // Naming a folder grants access to its files, which only the owner may do.
+            Folder = ApiCaller.Current.IsOwner ? ValidateFolder(request.Folder) : null,
+            MaxPrice = request.MaxPrice is { } maxPrice
+                ? new ToolPrice(maxPrice.ToAmount((await actors.GetSessionAsync(request.SessionId, ct)).Budget.Max.Currency))
+                : null,
+        };
+        var onProgress = ToolProgressObserver.Find(request.ProgressId, client);
+        return request.Fallback is { } query
+            ? await new ToolFallback(actors, directory, calls, system.GetClock()).InvokeAsync(invoke, query, onProgress, ct)
+            : ApiResults.From(await calls.InvokeAsync(invoke, onProgress, ct), invoke.Params);
+    }
+
+    private static async Task<Dto.BridgedTools> RegisterMcpServerAsync(
+        Dto.BridgeRegisterMcpServer request,
+        PeerActors actors,
+        IPeerDirectory directory,
+        CancellationToken ct
+    )
+    {
+        var isCommand = request.Url.StartsWith("stdio:", StringComparison.OrdinalIgnoreCase);
+        var command = ToCommand(request, directory, isCommand);
+        var registered = await actors.AskAsync<ActorKeys.Tools, McpServerRegistered>(command, command.StartTimeout + TimeoutMargin + TimeoutMargin, ct);
+        return new Dto.BridgedTools(
+            registered.ToolIds,
+            registered.Skipped,
+            registered.Withdrawn,
+            directory.GetAudienceName(registered.Audience),
+            directory.DescribeAccess(registered.Audience),
+            registered.Available,
+            registered.Available is null
+                ? null
+                : "No tools were offered. Call this method again, and set \"tools\" to the names of the tools that other peers may "
+                    + "run. You can also pass \"tools\":[\"*\"] to offer all of them.",
+            CreateWarning(isCommand && !request.NoSandbox ? SandboxStatus.UnavailableReason : null, registered)
+        );
+    }
+
+    private static ToolCommands.RegisterMcpServer ToCommand(Dto.BridgeRegisterMcpServer request, IPeerDirectory directory, bool isCommand)
+    {
+        var defaultTimeout = isCommand ? StdioStartTimeout : HttpStartTimeout;
+        return new ToolCommands.RegisterMcpServer(
+            request.Url,
+            request.Args ?? [],
+            request.Env ?? None,
+            request.Tools,
+            (request.Price ?? 0).ToAmount(request.Currency),
+            request.Capabilities ?? []
+        )
+        {
+            Headers = request.Headers ?? None,
+            IsPriceOmitted = request.Price is null,
+            IsStateless = request.Stateless,
+            Name = request.Name,
+            WorkingDirectory = request.Cwd ?? (isCommand ? RequestScope.LocalFolder : null),
+            Sandbox = new SandboxSettings(request.AllowRead ?? [], request.AllowWrite ?? [], request.NoSandbox) { AllowHosts = request.AllowHosts ?? [] },
+            Audience = Offers.ResolveAudience(directory, request.Audience),
+            StartTimeout = request.StartTimeoutMs is { } ms ? TimeSpan.FromMilliseconds(ms) : defaultTimeout,
+        };
+    }
 
     private static string? CreateWarning(string? sandboxProblem, McpServerRegistered registered)
     {
@@ -224,8 +235,18 @@ internal static class ToolMethods
         new(tool.ToolId, directory.GetAudienceName(tool.Audience), directory.DescribeAccess(tool.Audience));
 
     // Clients send their working folder with every call. Tools that read files check whether this peer can access it.
-    private static string? ValidateFolder(string? folder) =>
-        folder is null ? null
-        : Path.IsPathFullyQualified(folder) ? Path.TrimEndingDirectorySeparator(folder)
-        : throw JsonRpcException.BadParams($"'folder' must be an absolute path, but was '{folder}'.");
+    private static string? ValidateFolder(string? folder)
+    {
+        if (folder is null)
+        {
+            return null;
+        }
+
+        if (!Path.IsPathFullyQualified(folder))
+        {
+            throw JsonRpcException.BadParams($"'folder' must be an absolute path, but was '{folder}'.");
+        }
+
+        return Path.TrimEndingDirectorySeparator(folder);
+    }
 }

@@ -19,8 +19,18 @@ internal static class ToolProgressObserver
 
     /// <summary>Returns the callback for a call's progress reports, or null if the caller did not request them.</summary>
     /// <exception cref="JsonRpcException">The caller requested notifications on a connection that cannot carry them.</exception>
-    public static Action<ToolProgress>? Find(string? progressId, INotificationSink? client) =>
-        progressId is null ? InProcess.Value
-        : client is null ? throw JsonRpcException.BadParams("'progressId' requires the WebSocket (/ws) or an NDJSON response. The tool was not called.")
-        : progress => client.TryNotify(new Dto.InvocationProgress(progressId, progress.Progress, progress.Total, progress.Message));
+    public static Action<ToolProgress>? Find(string? progressId, INotificationSink? client)
+    {
+        if (progressId is null)
+        {
+            return InProcess.Value;
+        }
+
+        if (client is null)
+        {
+            throw JsonRpcException.BadParams("'progressId' requires the WebSocket (/ws) or an NDJSON response. The tool was not called.");
+        }
+
+        return progress => client.TryNotify(new Dto.InvocationProgress(progressId, progress.Progress, progress.Total, progress.Message));
+    }
 }

@@ -34,11 +34,27 @@ internal static class ToolResultReward
         }
 
         using var parametersJson = ParseOrNull(parameters);
-        return GetDeclaredScore(result) is { } declaredScore ? declaredScore
-            : result.ValueKind == JsonValueKind.Array ? (result.GetArrayLength() == 0 ? 0 : 1)
-            : !result.EnumerateObject().Any() ? (string.IsNullOrWhiteSpace(content) || content.Trim() == "{}" ? Neutral : 1)
-            : new EmptyResultDetector(parametersJson).IsEmpty(result) ? 0
-            : 1;
+        if (GetDeclaredScore(result) is { } declaredScore)
+        {
+            return declaredScore;
+        }
+
+        if (result.ValueKind == JsonValueKind.Array)
+        {
+            return result.GetArrayLength() == 0 ? 0 : 1;
+        }
+
+        if (!result.EnumerateObject().Any())
+        {
+            return string.IsNullOrWhiteSpace(content) || content.Trim() == "{}" ? Neutral : 1;
+        }
+
+        if (new EmptyResultDetector(parametersJson).IsEmpty(result))
+        {
+            return 0;
+        }
+
+        return 1;
     }
 
     // With duplicate property names the last one wins, as in most JSON parsers.

@@ -72,7 +72,8 @@ internal sealed class ApiMember
 
     public ApiMember(Type record, ParameterInfo parameter)
     {
-        (_record, _parameter) = (record, parameter);
+        _record = record;
+        _parameter = parameter;
         var property = record.GetProperty(parameter.Name!)!;
         Type = Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType;
         Name = property.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name ?? JsonNamingPolicy.CamelCase.ConvertName(parameter.Name!);

@@ -65,10 +65,9 @@ internal static class ApiSchemas
         }
 
         Add("minLength", member.MinLength == 0 ? null : member.MinLength);
+        var maxCountKeyword = schema["type"]?.ToString() == "array" ? "maxItems" : "maxProperties";
         Add(
-            member.Type == typeof(string) ? "maxLength"
-                : schema["type"]?.ToString() == "array" ? "maxItems"
-                : "maxProperties",
+            member.Type == typeof(string) ? "maxLength" : maxCountKeyword,
             member.Type == typeof(JsonElement) || member.Type == typeof(byte[]) ? null : member.MaxLength
         );
         Add("pattern", member.Pattern?.Pattern);
