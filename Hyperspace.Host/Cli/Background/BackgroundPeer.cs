@@ -69,20 +69,9 @@ internal static partial class BackgroundPeer
 
         // The service uses only saved settings. If it fails, the direct start below reports the reason.
         var isAsSetUp = UserService.IsSetUp(dataDirectory) && !new Settings(dataDirectory, options, isAutomatic).HasUnsavedValues;
-        if (isAsSetUp && WalletPassword.Inherited is null && UserService.For(dataDirectory).Start is [_, ..] service)
+        if (isAsSetUp && await TryStartServiceAsync(dataDirectory, cancellationToken))
         {
-            for (
-                var i = 0;
-                DataDirectoryLock.IsHeld(dataDirectory) || (i++ < MaxServiceAttempts && await UserService.RunAsync(service, cancellationToken) is null);
-
-            )
-            {
-                await Task.Delay(RetryInterval, RealTime.Clock, cancellationToken);
-                if (await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
-                {
-                    return true;
-                }
-            }
+            return true;
         }
 
         // A killed peer leaves a stale URL file. The new peer rewrites the file when it is ready.
@@ -122,6 +111,26 @@ internal static partial class BackgroundPeer
         }
 
         return true;
+    }
+
+    private static async Task<bool> TryStartServiceAsync(string dataDirectory, CancellationToken cancellationToken)
+    {
+        if (WalletPassword.Inherited is not null || UserService.For(dataDirectory).Start is not [_, ..] service)
+        {
+            return false;
+        }
+
+        var attempts = 0;
+        while (DataDirectoryLock.IsHeld(dataDirectory) || (attempts++ < MaxServiceAttempts && await UserService.RunAsync(service, cancellationToken) is null))
+        {
+            await Task.Delay(RetryInterval, RealTime.Clock, cancellationToken);
+            if (await ApiClient.FindReadyPeerAsync(dataDirectory, cancellationToken) is not null)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Waits until a peer is ready, and starts one if necessary.</summary>
@@ -199,12 +208,21 @@ internal static partial class BackgroundPeer
         int Find(IPAddress address, int first) =>
             Enumerable.Range(0, 100).Select(i => first + (2 * i)).FirstOrDefault(port => (isFree ?? PortFindings.IsFree)(address, port));
         return settings.Read(setting =>
-            settings[PeerSettings.Cluster].Text.Length > 0 ? null
-            : setting == PeerSettings.ApiPort ? $"{Find(IPAddress.Loopback, PeerOptions.DefaultApiPort)}"
-            : setting == PeerSettings.Listen && Find(IPAddress.Any, PeerOptions.DefaultPort) is not PeerOptions.DefaultPort and var port
+        {
+            if (settings[PeerSettings.Cluster].Text.Length > 0)
+            {
+                return null;
+            }
+
+            if (setting == PeerSettings.ApiPort)
+            {
+                return $"{Find(IPAddress.Loopback, PeerOptions.DefaultApiPort)}";
+            }
+
+            return setting == PeerSettings.Listen && Find(IPAddress.Any, PeerOptions.DefaultPort) is not PeerOptions.DefaultPort and var port
                 ? PeerOptions.GetWildcardListen(port)
-            : null
-        );
+                : null;
+        });
     }
 
     /// <summary>
@@ -259,7 +277,8 @@ internal static partial class BackgroundPeer
             _ = SetHandleInformation(handle, (int)HandleInheritability.Inheritable, 0);
         }
 
-        (start.RedirectStandardInput, start.StandardInputEncoding) = (true, new UTF8Encoding(false));
+        start.RedirectStandardInput = true;
+        start.StandardInputEncoding = new UTF8Encoding(false);
         start.Environment[BackgroundVariable] = WalletPassword.Inherited is null ? "1" : PasswordOnStdin;
         start.Environment["HYPERSPACE_DATA"] = dataDirectory;
         return start;

@@ -60,9 +60,17 @@ internal sealed record UserService(
             .ToDictionary(name => name, name => Environment.GetEnvironmentVariable(name)!);
         variables[BackgroundPeer.BackgroundVariable] = "1";
         var log = Path.Combine(data, BackgroundFiles.LogFileName);
-        return OperatingSystem.IsWindows() ? LogonTask(command)
-            : OperatingSystem.IsMacOS() ? Launchd(command, variables, log)
-            : Systemd(command, variables, log);
+        if (OperatingSystem.IsWindows())
+        {
+            return LogonTask(command);
+        }
+
+        if (OperatingSystem.IsMacOS())
+        {
+            return Launchd(command, variables, log);
+        }
+
+        return Systemd(command, variables, log);
     }
 
     /// <summary>Runs an action. Returns null if it succeeded, and otherwise its error output.</summary>
@@ -176,7 +184,8 @@ internal sealed record UserService(
     internal static UserService LogonTask(string[] command)
     {
         static string[] Control(params string[] arguments) => ["schtasks.exe", .. arguments, "/TN", $"{Name}-{Environment.UserName}"];
-        var (file, user) = (Path.Combine(Path.GetDirectoryName(SetupFile)!, "task.xml"), $@"{Environment.UserDomainName}\{Environment.UserName}");
+        var file = Path.Combine(Path.GetDirectoryName(SetupFile)!, "task.xml");
+        var user = $@"{Environment.UserDomainName}\{Environment.UserName}";
         var task = $"""
             <?xml version="1.0" encoding="UTF-16"?>
             <Task version="1.2" xmlns="http://schemas.microsoft.com/windows/2004/02/mit/task">

@@ -26,7 +26,8 @@ internal static class BackupCommands
         };
         return new Command("backup", "Back up the peer's keys, settings and databases to one file. The peer can keep running.") { file }.Runs(async cli =>
         {
-            var (data, target) = (cli.Data, cli.Get(file)!);
+            var data = cli.Data;
+            var target = cli.Get(file)!;
             if (target == Pipe)
             {
                 await using var output = Console.OpenStandardOutput();
@@ -72,7 +73,8 @@ internal static class BackupCommands
         var file = new Argument<string>("FILE") { Description = "The archive to restore. Use - to read from standard input." };
         return new Command("restore", "Restore a peer's data directory from a backup.") { file }.Runs(async cli =>
         {
-            var (data, source) = (cli.Data, cli.Get(file)!);
+            var data = cli.Data;
+            var source = cli.Get(file)!;
             try
             {
                 await using var archive = source == Pipe ? await BufferStandardInputAsync(cli.Token) : File.OpenRead(source);

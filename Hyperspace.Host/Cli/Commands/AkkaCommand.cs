@@ -29,7 +29,8 @@ internal static class AkkaCommand
         var file = new Argument<string>("FILE") { Description = "The PKCS #12 key file to create. The file must not exist yet." };
         return new Command("allow", "Grant an Akka.NET actor system access to this peer, and create a key for that system.") { name, file }.Runs(async cli =>
         {
-            var (client, target) = (cli.Get(name)!, cli.Get(file)!);
+            var client = cli.Get(name)!;
+            var target = cli.Get(file)!;
             if (Path.Exists(target))
             {
                 throw new CommandException($"{target} already exists and will not be overwritten. Specify another file.");

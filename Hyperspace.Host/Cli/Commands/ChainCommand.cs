@@ -27,7 +27,8 @@ internal static class ChainCommand
         using var peer = new WalletPeer(cli.Parsed);
         var (file, _) = await peer.EditChainsAsync(cli.Token);
         var (id, entry) = selection.Select(cli.Parsed, file);
-        var (chain, address) = (file.Validate().Single(c => c.ChainId == id), EvmAddress.Checksummed(EscrowDeployment.Address.Span));
+        var chain = file.Validate().Single(c => c.ChainId == id);
+        var address = EvmAddress.Checksummed(EscrowDeployment.Address.Span);
         if (chain.Escrow is { } other && !other.Span.SequenceEqual(EscrowDeployment.Address.Span))
         {
             throw new CommandException(
@@ -79,12 +80,20 @@ internal static class ChainCommand
         var plan = await EscrowDeployment.PlanAsync(chain, peer.Address, cancellationToken);
 
         // A stopped peer may hold signed transactions whose nonces the node has not seen, so this command never signs one itself.
-        return plan.Refusal is { } refusal ? throw new CommandException(refusal.Message, refusal.Code)
-            : plan.Exists || peer.IsRunning ? plan
-            : throw new CommandException(
-                $"Chain {chain.Name} does not have the escrow yet, and only a running peer can deploy it. No transaction was sent. "
-                    + "Run 'hyperspace start --detach', then repeat this command."
-            );
+        if (plan.Refusal is { } refusal)
+        {
+            throw new CommandException(refusal.Message, refusal.Code);
+        }
+
+        if (plan.Exists || peer.IsRunning)
+        {
+            return plan;
+        }
+
+        throw new CommandException(
+            $"Chain {chain.Name} does not have the escrow yet, and only a running peer can deploy it. No transaction was sent. "
+                + "Run 'hyperspace start --detach', then repeat this command."
+        );
     }
 
     private static async Task<string?> DeployAsync(CommandContext cli, ulong chainId)

@@ -54,10 +54,12 @@ internal sealed class ChainSelection(bool prefersConfigured)
             ({ } given, false) => given,
             _ => throw CommandException.Usage("--testnet cannot be combined with --chain. Pass only one of them."),
         };
-        var (id, entry) =
-            KnownChains.Find(name) is { } known ? (known.ChainId, file.GetOrAdd(known))
-            : file.Validate().FirstOrDefault(chain => chain.Name == name) is { } custom ? (custom.ChainId, file.Find(custom.ChainId)!)
-            : throw CommandException.Usage($"--chain: '{name}' is neither a built-in chain nor listed in {file.Path}. Add the chain to that file.");
+        var (id, entry) = KnownChains.Find(name) switch
+        {
+            { } known => (known.ChainId, file.GetOrAdd(known)),
+            null when file.Validate().FirstOrDefault(chain => chain.Name == name) is { } custom => (custom.ChainId, file.Find(custom.ChainId)!),
+            null => throw CommandException.Usage($"--chain: '{name}' is neither a built-in chain nor listed in {file.Path}. Add the chain to that file."),
+        };
         if (GetUrl(parsed, RpcUrl) is { } rpcUrl)
         {
             entry["rpcUrl"] = rpcUrl;

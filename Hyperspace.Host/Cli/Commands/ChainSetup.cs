@@ -23,10 +23,23 @@ internal sealed record ConfiguredChain(ChainOptions Chain, ChainStatus Status, W
     public bool IsTestnet => KnownChains.Find(Chain.ChainId)?.IsTestnet == true;
 
     /// <summary>The name by which wallets and exchanges list the chain.</summary>
-    public string Title =>
-        Chain.ChainId == KnownChains.Base.ChainId ? "Base"
-        : Chain.ChainId == KnownChains.BaseSepolia.ChainId ? "Base Sepolia"
-        : Chain.Name;
+    public string Title
+    {
+        get
+        {
+            if (Chain.ChainId == KnownChains.Base.ChainId)
+            {
+                return "Base";
+            }
+
+            if (Chain.ChainId == KnownChains.BaseSepolia.ChainId)
+            {
+                return "Base Sepolia";
+            }
+
+            return Chain.Name;
+        }
+    }
 
     /// <summary>
     /// The facilitator's name for use in messages. The host is shown only for a built-in facilitator, because a custom URL may contain a secret.

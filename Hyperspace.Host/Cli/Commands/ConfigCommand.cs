@@ -54,10 +54,12 @@ internal static class ConfigCommand
         ConfigurationFile.Update(data, file => file.Set(setting, value?.Text));
         var settings = new Settings(data);
         var saved = settings.File.Get(setting).Text;
-        var shared =
-            setting == PeerSettings.Chains ? ClusterSettings.Read(options)[setting.Name]
-            : setting.ReadShared is null ? null
-            : saved;
+        var shared = setting.ReadShared is null ? null : saved;
+        if (setting == PeerSettings.Chains)
+        {
+            shared = ClusterSettings.Read(options)[setting.Name];
+        }
+
         if (shared is not null && await UpdateClusterAsync(data, new() { [setting.Name] = shared }, cancellationToken) is not null)
         {
             Print.Notices("Saved for the cluster. Restart the leader to apply the change to all processes.");

@@ -82,7 +82,8 @@ internal static class ImportCommand
                 ImportPreview.PrintSummary(previews, found);
             }
 
-            var (added, removed) = (instructions.Sum(project => project.Added.Count), instructions.Sum(project => project.Removed.Count));
+            var added = instructions.Sum(project => project.Added.Count);
+            var removed = instructions.Sum(project => project.Removed.Count);
             var hasChanges = previews.Count + added + removed > 0;
             var isConfirmed = hasChanges && (cli.Get(yes) || (!cli.IsJson && Confirm(previews)));
             if (isConfirmed)
@@ -113,7 +114,9 @@ internal static class ImportCommand
     private static FoundRuns FindRuns(IEnumerable<FileInfo> files, ImportLog imported, int limit, CancellationToken cancellationToken)
     {
         var runs = new Dictionary<string, TranscriptRun>(StringComparer.Ordinal);
-        var (read, skipped, alreadyImported) = (0, 0, 0);
+        var read = 0;
+        var skipped = 0;
+        var alreadyImported = 0;
         foreach (var file in files)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -135,7 +138,8 @@ internal static class ImportCommand
                 continue;
             }
 
-            (read, skipped) = (read + 1, skipped + transcript.SkippedLines);
+            read = read + 1;
+            skipped = skipped + transcript.SkippedLines;
             foreach (var run in transcript.Runs)
             {
                 if (imported.Contains(run.Id))

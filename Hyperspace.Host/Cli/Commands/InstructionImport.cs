@@ -141,12 +141,16 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
     {
         // The tag is part of a lesson's ID, so two projects can have the same rule.
         var tag = TaskTypes.Normalize($"instructions {GitRepository.Find(files.Key)?.Name}");
-        var (wanted, sources, known, skipped) = (new Dictionary<string, LessonsAdd>(), new HashSet<string>(), new List<Lesson>(), 0);
+        var wanted = new Dictionary<string, LessonsAdd>();
+        var sources = new HashSet<string>();
+        var known = new List<Lesson>();
+        var skipped = 0;
         foreach (var file in files.OrderBy(file => file.IsPersonal))
         {
             try
             {
-                var (parsed, source) = (new MarkdownLessons(file.ReadText(), file.Location), PlaybookRules.Sanitize(file.Source));
+                var parsed = new MarkdownLessons(file.ReadText(), file.Location);
+                var source = PlaybookRules.Sanitize(file.Source);
                 var texts = parsed.Lessons.Select(text => Redactor.Apply(text, Audience.Private)).Where(PlaybookRules.IsValidText).ToList();
                 texts.ForEach(text =>
                     wanted.TryAdd(GetKey(text), new(text, tag, Audience: getAudience(file), Folder: Path.Combine(file.Root, file.Location), Source: source))
@@ -165,7 +169,8 @@ internal sealed record InstructionImport(string Root, string Circle, IReadOnlyLi
             known.AddRange(page.Lessons);
         }
 
-        var (self, stored) = ((await client.CallAsync(new NodeInfo(), cancellationToken)).PeerId, known.ToLookup(lesson => GetKey(lesson.Text)));
+        var self = (await client.CallAsync(new NodeInfo(), cancellationToken)).PeerId;
+        var stored = known.ToLookup(lesson => GetKey(lesson.Text));
         var added = wanted
             .Values.Where(add => !stored[GetKey(add.Text)].Any(old => add.Audience == Private || old.Audience != Private || old.ReplacedBy is not null))
             .ToList();

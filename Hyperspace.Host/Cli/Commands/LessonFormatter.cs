@@ -62,10 +62,14 @@ internal static class LessonFormatter
     }
 
     /// <summary>Formats the records that await review.</summary>
-    public static string FormatPending(PendingPage page) =>
-        page.Total == 0
-            ? "Nothing awaits review."
-            : string.Join(
+    public static string FormatPending(PendingPage page)
+    {
+        if (page.Total == 0)
+        {
+            return "Nothing awaits review.";
+        }
+
+        return string.Join(
                 '\n',
                 page.Records.Select(r =>
                     FormatItem(
@@ -75,8 +79,9 @@ internal static class LessonFormatter
                     )
                 )
             )
-                + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'."
-                + (page.Records.Any(r => r.Origin == OutsideText.Stranger) ? " Remove held text with 'lessons delete' or 'notes delete'." : "");
+            + $"\n\nShowing {page.Records.Count} of {page.Total}. To decide, run 'hyperspace lessons approve ID' or 'hyperspace lessons takedown ID'."
+            + (page.Records.Any(r => r.Origin == OutsideText.Stranger) ? " Remove held text with 'lessons delete' or 'notes delete'." : "");
+    }
 
     /// <summary>Formats the lessons, runs and notes that match a query.</summary>
     public static string FormatMatches(IReadOnlyList<RecalledItem> items) =>
@@ -113,9 +118,12 @@ internal static class LessonFormatter
             string.Join(
                 " and ",
                 audiences.Select(a =>
-                    a == "private" ? "this peer only"
-                    : a == "public" ? "the public"
-                    : $"the circle '{a}'"
+                    a switch
+                    {
+                        "private" => "this peer only",
+                        "public" => "the public",
+                        _ => $"the circle '{a}'",
+                    }
                 )
             )
         );
@@ -123,6 +131,7 @@ internal static class LessonFormatter
     /// <summary>Formats all fields of a lesson, followed by one line for each peer that used the lesson.</summary>
     public static string FormatDetails(Lesson lesson)
     {
+        var toolNote = lesson.ToolChanged ? " (changed since)" : "";
         (string Name, string? Value)[] fields =
         [
             ("id", lesson.Id),
@@ -139,7 +148,7 @@ internal static class LessonFormatter
             ("status", DescribeStatus(lesson) ?? lesson.Status),
             .. lesson.Tests.Select(test => ("tested", (string?)$"{DescribeTest(test)} ({NameAuthor(test.PeerId, test.Name)})")),
             ("source", lesson.Generated ? "generated from runs" : lesson.Source),
-            ("tools", lesson.Tools.Count == 0 ? null : string.Join(", ", lesson.Tools) + (lesson.ToolChanged ? " (changed since)" : "")),
+            ("tools", lesson.Tools.Count == 0 ? null : string.Join(", ", lesson.Tools) + toolNote),
         ];
         var ratings = lesson.Ratings.Select(rating => Print.EscapeLine($"  {rating.Name ?? rating.PeerId}: {DescribeCounts(rating.Helpful, rating.Wrong)}"));
         return string.Join(
@@ -207,15 +216,10 @@ internal static class LessonFormatter
 
     private static string FormatMatch(RecalledItem item)
     {
+        var project = item.Project is null ? null : $"project {item.Project}";
         var origin = item.Lesson is { } lesson
             ? DescribeWithAudience(lesson)
-            :
-            [
-                $"{item.Kind} by {NameAuthor(item.Author, item.AuthorName)}",
-                FormatDate(item.CreatedAt),
-                OutsideText.GetLabel(item.Origin),
-                item.Project is null ? null : $"project {item.Project}",
-            ];
+            : [$"{item.Kind} by {NameAuthor(item.Author, item.AuthorName)}", FormatDate(item.CreatedAt), OutsideText.GetLabel(item.Origin), project];
         return FormatItem(
             item.ShortId,
             item.Text,
@@ -237,12 +241,30 @@ internal static class LessonFormatter
             _ => $"helped {helpful}x, wrong {wrong}x",
         };
 
-    private static string? DescribeStatus(Lesson lesson) =>
-        lesson.ReplacedBy is { } replacement ? $"replaced by {Shorten(replacement)}"
-        : lesson.Status == "pending" ? "awaiting review"
-        : lesson.WithheldReason is { } reason ? $"withheld because {reason}"
-        : lesson.Status == "demoted" ? "demoted by ratings"
-        : null;
+    private static string? DescribeStatus(Lesson lesson)
+    {
+        if (lesson.ReplacedBy is { } replacement)
+        {
+            return $"replaced by {Shorten(replacement)}";
+        }
+
+        if (lesson.Status == "pending")
+        {
+            return "awaiting review";
+        }
+
+        if (lesson.WithheldReason is { } reason)
+        {
+            return $"withheld because {reason}";
+        }
+
+        if (lesson.Status == "demoted")
+        {
+            return "demoted by ratings";
+        }
+
+        return null;
+    }
 
     // All peer IDs share a prefix, so the end identifies the peer.
     private static string NameAuthor(string peerId, string? name) => name ?? $"peer …{peerId[^Math.Min(peerId.Length, ShortPeerIdLength)..]}";

@@ -28,7 +28,8 @@ internal static class NotesImportCommand
     /// <summary>Reads all notes, oldest first, so that an invalid line is found before anything is stored.</summary>
     private static async Task<List<(int Line, ExportedNote Note)>> ReadAsync(string path, CancellationToken cancellationToken)
     {
-        var (notes, number) = (new List<(int Line, ExportedNote Note)>(), 0);
+        var notes = new List<(int Line, ExportedNote Note)>();
+        var number = 0;
         try
         {
             using var reader = path == "-" ? new StreamReader(Console.OpenStandardInput()) : new StreamReader(path);
@@ -63,7 +64,9 @@ internal static class NotesImportCommand
     {
         // Notes get new IDs. This maps the exported ID of a replacement to the new ID of the note that it replaces.
         var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
-        var (imported, existing, expired) = (0, 0, 0);
+        var imported = 0;
+        var existing = 0;
+        var expired = 0;
         var madePrivate = new HashSet<string>();
         foreach (var (line, note) in notes)
         {

@@ -73,12 +73,24 @@ internal static class ServeCommand
         }
 
         var result = run.Output is null ? null : Values.JsonOrText(run.Text);
-        var error =
-            result is null || Encoding.UTF8.GetByteCount(result.ToJsonString(JsonText.Plain)) > ChildProgram.MaxOutputBytes
-                ? ErrorText.Format(ErrorCodes.TooLarge, "The program's output exceeds about 4 MB. Request less data, or have the worker return a link.")
-            : run.ExitCode != 0 ? $"The program exited with code {run.ExitCode}."
-            : !Utf8.IsValid(run.Output) ? "The program's output is not valid UTF-8. The program must print UTF-8 text, and encode binary data as base64."
-            : null;
-        return (result, error);
+        if (result is null || Encoding.UTF8.GetByteCount(result.ToJsonString(JsonText.Plain)) > ChildProgram.MaxOutputBytes)
+        {
+            return (
+                result,
+                ErrorText.Format(ErrorCodes.TooLarge, "The program's output exceeds about 4 MB. Request less data, or have the worker return a link.")
+            );
+        }
+
+        if (run.ExitCode != 0)
+        {
+            return (result, $"The program exited with code {run.ExitCode}.");
+        }
+
+        if (!Utf8.IsValid(run.Output))
+        {
+            return (result, "The program's output is not valid UTF-8. The program must print UTF-8 text, and encode binary data as base64.");
+        }
+
+        return (result, null);
     }
 }

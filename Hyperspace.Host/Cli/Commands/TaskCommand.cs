@@ -131,10 +131,11 @@ internal static class TaskCommand
         }
 
         var error = task.Error is null ? "" : $". {CliErrorTranslator.FormatError(parsed, task.Error)}";
+        var results = task.SharedResults ? "with results" : "without results";
         Print.Notices([
             $"{ShortIds.ForTask(task.TaskId)}: {task.Status}, {task.Spent} of {task.Budget} USDC spent{error}",
             .. task.Status == "failed" ? GetAdvice(task, error) : [],
-            task.SharedWith is null or "private" ? null : $"The run was recorded for '{task.SharedWith}', {(task.SharedResults ? "with" : "without")} results.",
+            task.SharedWith is null or "private" ? null : $"The run was recorded for '{task.SharedWith}', {results}.",
         ]);
     }
 

@@ -42,10 +42,19 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
             .With(r => r.Name, r => r.Stateless, r => r.NoSandbox, r => r.Price, r => r.Audience)
             .Runs(
                 (cli, r) =>
-                    cli.Get(from) is { } source
-                        ? new ToolsImportCommand(cli, r).ImportAllAsync(source, cli.Get(server), Values.Pairs(cli.Get(input)!, input.Name))
-                    : cli.Get(input) is [_, ..] ? throw CommandException.Usage("--input requires --from.")
-                    : new ToolsImportCommand(cli, r).ImportOneAsync(cli.Get(server))
+                {
+                    if (cli.Get(from) is { } source)
+                    {
+                        return new ToolsImportCommand(cli, r).ImportAllAsync(source, cli.Get(server), Values.Pairs(cli.Get(input)!, input.Name));
+                    }
+
+                    if (cli.Get(input) is [_, ..])
+                    {
+                        throw CommandException.Usage("--input requires --from.");
+                    }
+
+                    return new ToolsImportCommand(cli, r).ImportOneAsync(cli.Get(server));
+                }
             );
     }
 
@@ -87,7 +96,8 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
             }
         }
 
-        var (imported, failed) = (servers.Count(outcome => outcome.Result is not null), servers.Count(outcome => outcome.Error is not null));
+        var imported = servers.Count(outcome => outcome.Result is not null);
+        var failed = servers.Count(outcome => outcome.Error is not null);
         cli.ExitCode = failed == 0 ? 0 : 1;
         var summary = $"Servers: {imported} imported, {failed} failed, {servers.Count - imported - failed} skipped. {note}";
         await cli.ReportAsync(new { servers, note }, summary.TrimEnd());
@@ -124,20 +134,7 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
             return new(server.Name, Error: "Containers cannot be started from the sandbox. Import this server by its name, with --no-sandbox.");
         }
 
-        // The command line takes precedence over a client's configuration.
-        var request = given with
-        {
-            Url = configured.Url,
-            Args = configured.Args,
-            Cwd = configured.Cwd,
-            Name = given.Name ?? configured.Name,
-            Tools = given.Tools ?? configured.Tools,
-            Audience = given.Audience ?? PeerDirectoryExtensions.PrivateName,
-            AllowRead = [.. given.NoSandbox ? [] : configured.AllowRead ?? [], .. given.AllowRead ?? []],
-            AllowWrite = [.. given.NoSandbox ? [] : configured.AllowWrite ?? [], .. given.AllowWrite ?? []],
-            Env = Merge(given.Env, configured.Env),
-            Headers = Merge(given.Headers, configured.Headers),
-        };
+        var request = MergeWithOptions(configured);
         try
         {
             await OfferOptions.ConfirmAsync(cli, request);
@@ -156,6 +153,22 @@ internal sealed class ToolsImportCommand(CommandContext cli, BridgeRegisterMcpSe
             return new(server.Name, Error: CliErrorTranslator.Translate(cli.Parsed, e.Message));
         }
     }
+
+    // The command line takes precedence over a client's configuration.
+    private BridgeRegisterMcpServer MergeWithOptions(BridgeRegisterMcpServer configured) =>
+        given with
+        {
+            Url = configured.Url,
+            Args = configured.Args,
+            Cwd = configured.Cwd,
+            Name = given.Name ?? configured.Name,
+            Tools = given.Tools ?? configured.Tools,
+            Audience = given.Audience ?? PeerDirectoryExtensions.PrivateName,
+            AllowRead = [.. given.NoSandbox ? [] : configured.AllowRead ?? [], .. given.AllowRead ?? []],
+            AllowWrite = [.. given.NoSandbox ? [] : configured.AllowWrite ?? [], .. given.AllowWrite ?? []],
+            Env = Merge(given.Env, configured.Env),
+            Headers = Merge(given.Headers, configured.Headers),
+        };
 
     private static IReadOnlyDictionary<string, string>? Merge(IReadOnlyDictionary<string, string>? first, IReadOnlyDictionary<string, string>? second) =>
         first is null || second is null ? first ?? second : first.UnionBy(second, pair => pair.Key).ToDictionary();

@@ -115,7 +115,8 @@ internal static class ToolsLoginCommand
     private static async Task ServeRedirectAsync(HttpContext context, string? state, TaskCompletionSource<AuthorizationResult?> redirected)
     {
         var query = context.Request.Query;
-        var (isExpected, error) = (state is not null && query["state"] == state, (string?)query["error"]);
+        var isExpected = state is not null && query["state"] == state;
+        var error = (string?)query["error"];
         context.Response.StatusCode = isExpected ? StatusCodes.Status200OK : StatusCodes.Status400BadRequest;
         context.Response.ContentType = "text/plain";
         await context.Response.WriteAsync(isExpected ? "You can close this page and return to the terminal." : "This link belongs to another login.");

@@ -24,7 +24,8 @@ internal static class WalletFundCommand
                 var json = cli.IsJson;
                 using var peer = new WalletPeer(cli.Parsed);
                 var configured = await setup.ApplyAsync(cli, peer, null);
-                var (address, status) = (EvmAddress.Checksummed(peer.Address.Span), configured.Status);
+                var address = EvmAddress.Checksummed(peer.Address.Span);
+                var status = configured.Status;
                 Console.Out.WriteLine(json ? ToJson("configured", address, configured, status) : FormatInstructions(address, configured));
                 if (!status.HasTokens && !cli.Get(noWait))
                 {
@@ -43,11 +44,10 @@ internal static class WalletFundCommand
                 if (status.HasTokens && !(json && cli.Get(noWait)))
                 {
                     var balance = Invariant($"{WalletReport.ToTokens(status.TokenMicro)} {configured.Chain.Token.Currency}");
-                    Console.Out.WriteLine(
-                        json ? ToJson("funded", address, configured, status)
-                        : configured.Status.HasTokens ? $"The wallet already holds {balance}, and paid calls use it automatically."
-                        : $"Received {balance}. Paid calls now use it automatically."
-                    );
+                    var message = configured.Status.HasTokens
+                        ? $"The wallet already holds {balance}, and paid calls use it automatically."
+                        : $"Received {balance}. Paid calls now use it automatically.";
+                    Console.Out.WriteLine(json ? ToJson("funded", address, configured, status) : message);
                 }
             });
     }
@@ -79,7 +79,9 @@ internal static class WalletFundCommand
 
     private static string FormatInstructions(string address, ConfiguredChain configured)
     {
-        var (currency, title, limits) = (configured.Chain.Token.Currency, configured.Title, configured.Before);
+        var currency = configured.Chain.Token.Currency;
+        var title = configured.Title;
+        var limits = configured.Before;
         string[] lines =
         [
             $"Send {currency} on {title} to this address:",

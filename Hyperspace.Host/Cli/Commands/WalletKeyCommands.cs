@@ -69,7 +69,8 @@ internal static class WalletKeyCommands
         return new Command("export", "Save the wallet key as a password-protected keystore, which other wallets can import.") { file, passwordFile }.Runs(
             async cli =>
             {
-                var (data, path) = (cli.Data, cli.Get(file)!.FullName);
+                var data = cli.Data;
+                var path = cli.Get(file)!.FullName;
                 if (Path.Exists(path))
                 {
                     throw new CommandException($"{path} already exists. Specify a new file.");

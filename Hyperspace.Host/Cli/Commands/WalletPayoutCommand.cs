@@ -68,7 +68,9 @@ internal static class WalletPayoutCommand
             configured.Warnings
         );
 
-        var (currency, title, wallet) = (configured.Chain.Token.Currency, configured.Title, EvmAddress.Checksummed(peer.Address.Span));
+        var currency = configured.Chain.Token.Currency;
+        var title = configured.Title;
+        var wallet = EvmAddress.Checksummed(peer.Address.Span);
         string[] lines =
         [
             $"Earnings on {title} now go to {address}{(isWallet ? ", this peer's wallet" : "")}.",
@@ -99,10 +101,20 @@ internal static class WalletPayoutCommand
         await cli.ReportAsync(chains, lines.DefaultIfEmpty("No chain is configured, so buyers pay on credit. Run 'hyperspace wallet payout ADDRESS'."));
     }
 
-    private static string FormatDelay(TimeSpan delay) =>
-        delay.TotalDays >= 2 ? $"{delay.Days} days"
-        : delay.TotalHours >= 2 ? $"{(int)delay.TotalHours} hours"
-        : $"{(int)delay.TotalMinutes} minutes";
+    private static string FormatDelay(TimeSpan delay)
+    {
+        if (delay.TotalDays >= 2)
+        {
+            return $"{delay.Days} days";
+        }
+
+        if (delay.TotalHours >= 2)
+        {
+            return $"{(int)delay.TotalHours} hours";
+        }
+
+        return $"{(int)delay.TotalMinutes} minutes";
+    }
 
     private sealed record Destination(string Chain, ulong ChainId, string Payout, long WithdrawDelaySeconds, bool Facilitator, IReadOnlyList<string> Warnings);
 }

@@ -24,7 +24,9 @@ internal static class McpInstallCommand
             Description = $"The MCP client to configure: {ClientNames}. If omitted, prints a generic configuration entry that works with any client.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var (budget, pin, yes) = (McpCommand.CreateBudgetOption(), McpCommand.CreatePinOption(), CreateYesOption());
+        var budget = McpCommand.CreateBudgetOption();
+        var pin = McpCommand.CreatePinOption();
+        var yes = CreateYesOption();
         var noHooks = new Option<bool>("--no-hooks") { Description = "Omit the hooks and the skill that add lessons to a coding agent's context." };
         var hooks = new Option<bool>("--hooks") { Description = "Add the hooks and the skill after an earlier install with --no-hooks." };
         return new Command("install", "Add Hyperspace to an MCP client's configuration. Shows the change first, and keeps the settings of an earlier install.")

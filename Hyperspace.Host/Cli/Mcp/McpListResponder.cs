@@ -118,7 +118,9 @@ internal sealed class McpListResponder(McpForwarder peer, Func<string, JsonObjec
         };
         if (McpForwarder.GetRequestRevision(request) is not null)
         {
-            (result["ttlMs"], result["cacheScope"], result["resultType"]) = (0, "private", "complete");
+            result["ttlMs"] = 0;
+            result["cacheScope"] = "private";
+            result["resultType"] = "complete";
         }
 
         return result;

@@ -78,7 +78,8 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
             return;
         }
 
-        var (method, id) = ((message["method"] as JsonValue)?.ToString(), message["id"]);
+        var method = (message["method"] as JsonValue)?.ToString();
+        var id = message["id"];
         switch (method)
         {
             case "initialize":
@@ -118,6 +119,11 @@ internal sealed class McpStdioProxy(TextReader input, Stream output, McpForwarde
                 return;
         }
 
+        await ForwardAsync(message, method, id, lists, stopping);
+    }
+
+    private async Task ForwardAsync(JsonObject message, string method, JsonNode? id, McpListResponder lists, CancellationToken stopping)
+    {
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var key = id?.ToJsonString() ?? "";
         _inFlight[key] = cancel;

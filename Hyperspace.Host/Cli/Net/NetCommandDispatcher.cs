@@ -82,7 +82,8 @@ internal sealed class NetCommandDispatcher : IDisposable
 
     private async Task<NetReply> PingAsync(NetRequest request, CancellationToken cancellationToken)
     {
-        var (peer, count) = (RequirePeerId(request), RequireInRange(request.Count, "count", 1, 1, MaxCount));
+        var peer = RequirePeerId(request);
+        var count = RequireInRange(request.Count, "count", 1, 1, MaxCount);
         var rtts = new List<double>();
         while (rtts.Count < count)
         {

@@ -141,10 +141,13 @@ internal sealed class NetGossipCommands(GossipSubService pubSub, NetOutput outpu
     {
         var data = message.Data.Span;
         var evt = new MessageEvent(message.Topic, message.Author.ToString(), $"{message.SequenceNumber}", data.Length);
-        output.Write(
-            data.Length > MaxInlineBytes ? evt with { Sha256 = Convert.ToHexStringLower(SHA256.HashData(data)) }
-            : Utf8.IsValid(data) ? evt with { Data = Encoding.UTF8.GetString(data) }
-            : evt with { DataBase64 = message.Data }
-        );
+        if (data.Length > MaxInlineBytes)
+        {
+            output.Write(evt with { Sha256 = Convert.ToHexStringLower(SHA256.HashData(data)) });
+        }
+        else
+        {
+            output.Write(Utf8.IsValid(data) ? evt with { Data = Encoding.UTF8.GetString(data) } : evt with { DataBase64 = message.Data });
+        }
     }
 }

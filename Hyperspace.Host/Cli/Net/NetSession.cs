@@ -184,9 +184,12 @@ internal sealed class NetSession(NetPeer peer, NetOutput output)
     private async Task ExecuteAsync(NetRequest request)
     {
         // A publish command ends after its last message, so it has no default timeout.
-        using var timeout = request is { Cmd: "publish", TimeoutMs: null }
-            ? new CancellationTokenSource()
-            : new CancellationTokenSource(request.TimeoutMs is { } ms ? TimeSpan.FromMilliseconds(Math.Max(ms, 1)) : DefaultTimeout, RealTime.Clock);
+        using var timeout = request switch
+        {
+            { TimeoutMs: { } ms } => new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(ms, 1)), RealTime.Clock),
+            { Cmd: "publish" } => new CancellationTokenSource(),
+            _ => new CancellationTokenSource(DefaultTimeout, RealTime.Clock),
+        };
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _stop.Token);
         NetReply reply;
         try

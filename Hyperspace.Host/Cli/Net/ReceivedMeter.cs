@@ -50,7 +50,9 @@ internal sealed class ReceivedMeter
             var reply = new ReceivedReply(_count, _bytes, _latencies.Percentile(0.5), _latencies.Percentile(0.99), _latencies.MaxMilliseconds);
             if (reset)
             {
-                (_count, _bytes, _latencies) = (0, 0, new LatencyHistogram());
+                _count = 0;
+                _bytes = 0;
+                _latencies = new LatencyHistogram();
             }
 
             return reply;

@@ -40,7 +40,8 @@ internal sealed class ConfigurationFile
     private ConfigurationFile(string directory)
     {
         // A concurrent writer creates the file before the keys and the lock's content. Read in the opposite order.
-        (_directory, _hasKeys) = (directory, IdentityStore.Exists(directory));
+        _directory = directory;
+        _hasKeys = IdentityStore.Exists(directory);
         var wasWritten = _hasKeys && new FileInfo(GetPath(HostFiles.ConfigurationLock)) is { Exists: true, Length: > 0 };
         var text = ReadText(Name);
         if (text is null && wasWritten)
@@ -128,10 +129,11 @@ internal sealed class ConfigurationFile
     }
 
     /// <summary>Returns the saved value, or null if there is none.</summary>
-    public SettingValue? Find(Setting setting) =>
-        (IsExplicit(setting) ? setting.Name : setting.Variable) is var key && _editor.Get(key) is { } value
-            ? setting.CreateValue(Format(value, key), $"{FilePath}: {key}")
-            : null;
+    public SettingValue? Find(Setting setting)
+    {
+        var key = IsExplicit(setting) ? setting.Name : setting.Variable;
+        return _editor.Get(key) is { } value ? setting.CreateValue(Format(value, key), $"{FilePath}: {key}") : null;
+    }
 
     /// <summary>Returns the saved value or the default. The owner of a directory with keys but no network mode has never agreed to join the network.</summary>
     public SettingValue Get(Setting setting) =>

@@ -37,8 +37,11 @@ internal sealed class NetworkNotice(string dataDirectory)
     /// </summary>
     /// <param name="options">The options of this start.</param>
     /// <param name="isSelected">Whether the mode comes from a setting instead of the default.</param>
-    public IReadOnlyList<string> GetStartNotice(PeerOptions options, bool isSelected) =>
-        (options.JoinsNetwork ? !WasShown(options.Network) : !options.IsLoopbackOnly && !isSelected) ? Describe(options.Network) : [];
+    public IReadOnlyList<string> GetStartNotice(PeerOptions options, bool isSelected)
+    {
+        var isDue = options.JoinsNetwork ? !WasShown(options.Network) : !options.IsLoopbackOnly && !isSelected;
+        return isDue ? Describe(options.Network) : [];
+    }
 
     /// <summary>Records that the user has seen the notice for a mode.</summary>
     public void MarkShown(NetworkMode mode) => PrivateFiles.Write(_noticeFile, Encoding.ASCII.GetBytes($"{mode}\n"));

@@ -12,15 +12,17 @@ internal static class SettingOptions
     {
         foreach (var setting in settings)
         {
-            Option option =
-                setting.Type.IsFlag ? new Option<bool>(setting.Option)
-                : setting.Type.IsList ? new Option<string[]>(setting.Option)
-                : new Option<string>(setting.Option);
-            var initial = setting.Help.Contains("(default: ", StringComparison.Ordinal)
-                ? ""
-                : $" (default: {(setting.Default is "" ? "none" : setting.Default)})";
+            Option option = setting.Type switch
+            {
+                { IsFlag: true } => new Option<bool>(setting.Option),
+                { IsList: true } => new Option<string[]>(setting.Option),
+                _ => new Option<string>(setting.Option),
+            };
+            var defaultText = setting.Default is "" ? "none" : setting.Default;
+            var initial = setting.Help.Contains("(default: ", StringComparison.Ordinal) ? "" : $" (default: {defaultText})";
             option.Description = $"{setting.Help}{initial}. [env: {setting.Variable}{(setting.Type.IsList ? ", comma-separated" : "")}]";
-            (option.Hidden, option.Recursive) = (isHidden, true);
+            option.Hidden = isHidden;
+            option.Recursive = true;
             option.CompletionSources.Add(_ => setting.Type.Choices);
             command.Add(option);
         }

@@ -31,14 +31,14 @@ internal sealed class Settings
         Func<string, string?>? environment = null
     )
     {
-        (_directory, _isAutomatic, File) = (dataDirectory, isAutomatic, ConfigurationFile.Read(dataDirectory));
+        _directory = dataDirectory;
+        _isAutomatic = isAutomatic;
+        File = ConfigurationFile.Read(dataDirectory);
         environment ??= Environment.GetEnvironmentVariable;
         foreach (var setting in PeerSettings.All)
         {
-            var value =
-                options?.GetValueOrDefault(setting) is { } option ? setting.CreateValue(option, setting.Option)
-                : environment(setting.Variable) is { Length: > 0 } variable ? setting.CreateValue(variable, setting.Variable)
-                : null;
+            var value = options?.GetValueOrDefault(setting) is { } option ? setting.CreateValue(option, setting.Option) : null;
+            value ??= environment(setting.Variable) is { Length: > 0 } variable ? setting.CreateValue(variable, setting.Variable) : null;
             if (value is null)
             {
                 continue;
@@ -107,7 +107,8 @@ internal sealed class Settings
     /// <exception cref="CommandException">A value is invalid.</exception>
     public DatabaseOptions? ReadDatabase()
     {
-        var (cluster, listen) = (this[PeerSettings.Cluster], this[PeerSettings.ClusterListen]);
+        var cluster = this[PeerSettings.Cluster];
+        var listen = this[PeerSettings.ClusterListen];
         return (SettingTypes.PostgresUrl.Parse(this[PeerSettings.Database]), SettingTypes.ClusterName.Parse(cluster)) switch
         {
             (_, "") when listen.Text.Length > 0 => throw listen.Error("this setting requires a cluster. Specify a cluster name with --cluster."),

@@ -80,7 +80,8 @@ internal sealed partial class ClaudeCodeTranscriptParser(RunCollector runs)
 
     private void ReadResult(JsonElement line, JsonElement result, DateTimeOffset? at)
     {
-        var (id, details) = (result.FindString("tool_use_id") ?? "", line.FindMember("toolUseResult") ?? default);
+        var id = result.FindString("tool_use_id") ?? "";
+        var details = line.FindMember("toolUseResult") ?? default;
         var isError = result.IsTrue("is_error");
 
         // A subagent's report is wrapped in instructions for the model, but the details have the report alone.

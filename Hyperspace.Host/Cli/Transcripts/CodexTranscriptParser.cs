@@ -87,7 +87,8 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
     /// <summary>Records a call's status. Also records the call itself, because a call made by a script or a review has no response item.</summary>
     private void ReadStatus(JsonElement item, string tool, JsonElement input, string? output, DateTimeOffset? at)
     {
-        var (id, status) = (GetCallId(item), item.FindString("status"));
+        var id = GetCallId(item);
+        var status = item.FindString("status");
         AddCall(id, tool, input, at);
         _statuses[id] = status == "completed";
         if (status == "declined" || (status != "completed" && tool != "exec_command" && Denial().IsMatch(output ?? "")))
@@ -149,14 +150,21 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
         text = text[header.Length..];
         if (!header.Success && TranscriptReader.ParseOrString(text) is var json && json.FindMember("metadata")?.FindMember("exit_code") is { } code)
         {
-            (text, exitCode) = (json.FindString("output") ?? "", code.GetRawText());
+            text = json.FindString("output") ?? "";
+            exitCode = code.GetRawText();
         }
 
-        id = exitCode is null ? id : _runningCommands.GetValueOrDefault(id, id);
-        bool? ok =
-            exitCode is not null ? exitCode == "0"
-            : _statuses.TryGetValue(id, out var status) ? status
-            : null;
+        bool? ok = null;
+        if (exitCode is not null)
+        {
+            id = _runningCommands.GetValueOrDefault(id, id);
+            ok = exitCode == "0";
+        }
+        else if (_statuses.TryGetValue(id, out var status))
+        {
+            ok = status;
+        }
+
         if (header.Groups["session"].Success)
         {
             _runningCommands[header.Groups["session"].Value] = _runningCommands.GetValueOrDefault(id, id);
@@ -172,12 +180,30 @@ internal sealed partial class CodexTranscriptParser(RunCollector runs)
     }
 
     /// <summary>Infers the status of a call that has no exit code and no status event. Returns null for an MCP tool, whose errors look like results.</summary>
-    private static bool? InferStatus(string tool, string text, JsonElement? output) =>
-        output?.FindMember("success") is { } success ? success.ValueKind == JsonValueKind.True
-        : tool == "apply_patch" ? text.StartsWith("Success", StringComparison.Ordinal)
-        : AgentTools.IsShell(tool) || Failure().IsMatch(text) ? false
-        : AgentTools.IsBuiltIn(tool) ? true
-        : null;
+    private static bool? InferStatus(string tool, string text, JsonElement? output)
+    {
+        if (output?.FindMember("success") is { } success)
+        {
+            return success.ValueKind == JsonValueKind.True;
+        }
+
+        if (tool == "apply_patch")
+        {
+            return text.StartsWith("Success", StringComparison.Ordinal);
+        }
+
+        if (AgentTools.IsShell(tool) || Failure().IsMatch(text))
+        {
+            return false;
+        }
+
+        if (AgentTools.IsBuiltIn(tool))
+        {
+            return true;
+        }
+
+        return null;
+    }
 
     private static string GetCallId(JsonElement item) => item.FindString("call_id") ?? item.FindString("id") ?? "";
 

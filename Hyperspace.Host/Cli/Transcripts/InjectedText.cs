@@ -22,10 +22,8 @@ internal static partial class InjectedText
             var end = name == Reminder ? text.IndexOf(closing, tag.Index, StringComparison.Ordinal) : text.LastIndexOf(closing, StringComparison.Ordinal);
             var isUsersTag = end < tag.Index && !tag.Groups["known"].Success;
             written.Append(text, at, tag.Index - at + (isUsersTag ? tag.Length : 0));
-            at =
-                isUsersTag ? tag.Index + tag.Length
-                : end < tag.Index ? text.Length
-                : end + closing.Length;
+            var elementEnd = end < tag.Index ? text.Length : end + closing.Length;
+            at = isUsersTag ? tag.Index + tag.Length : elementEnd;
         }
 
         return written.Append(text, at, text.Length - at).ToString().Trim();

@@ -65,8 +65,10 @@ internal sealed partial class RunCollector
     {
         if (_current?.Calls.FindLast(call => call.Id == id) is { } call)
         {
-            (call.Output, call.Ok) = (output[..Math.Min(output.Length, MaxOutputLength)], ok);
-            call.Duration = at - call.At is { } elapsed && elapsed > TimeSpan.Zero ? (elapsed < MaxCallDuration ? elapsed : MaxCallDuration) : TimeSpan.Zero;
+            call.Output = output[..Math.Min(output.Length, MaxOutputLength)];
+            call.Ok = ok;
+            var elapsed = (at - call.At) ?? TimeSpan.Zero;
+            call.Duration = TimeSpan.FromTicks(Math.Clamp(elapsed.Ticks, 0, MaxCallDuration.Ticks));
         }
     }
 
@@ -84,7 +86,8 @@ internal sealed partial class RunCollector
     {
         if (_current is { } run && text.Length > 0)
         {
-            (run.Reply, run.IsAnswered) = (text, true);
+            run.Reply = text;
+            run.IsAnswered = true;
         }
     }
 

@@ -38,11 +38,13 @@ internal static class TranscriptFolders
     /// <exception cref="CommandException">The path does not exist.</exception>
     public static IEnumerable<FileInfo> Find(string? from, IEnumerable<string> defaults)
     {
-        var files =
-            from is null ? defaults.SelectMany(folder => FindFiles(folder, ".jsonl", ".jsonl" + Compressed))
-            : File.Exists(from) ? (InstructionFile.IsMarkdown(from) ? [] : [new FileInfo(from)])
-            : Directory.Exists(from) ? FindFiles(from, ".json", ".jsonl", ".jsonl" + Compressed)
-            : throw CommandException.Usage($"File or folder not found: {from}");
+        var files = from switch
+        {
+            null => defaults.SelectMany(folder => FindFiles(folder, ".jsonl", ".jsonl" + Compressed)),
+            _ when File.Exists(from) => InstructionFile.IsMarkdown(from) ? [] : [new FileInfo(from)],
+            _ when Directory.Exists(from) => FindFiles(from, ".json", ".jsonl", ".jsonl" + Compressed),
+            _ => throw CommandException.Usage($"File or folder not found: {from}"),
+        };
         return files.OrderByDescending(file => file.LastWriteTimeUtc);
     }
 

@@ -18,8 +18,11 @@ internal static class TranscriptReader
     /// <summary>Parses a transcript into runs.</summary>
     public static Transcript Read(Stream file)
     {
-        var (runs, traces, skipped) = (new RunCollector(), new OtlpTraceParser(), 0);
-        var (claudeCode, codex) = (new ClaudeCodeTranscriptParser(runs), new CodexTranscriptParser(runs));
+        var runs = new RunCollector();
+        var traces = new OtlpTraceParser();
+        var skipped = 0;
+        var claudeCode = new ClaudeCodeTranscriptParser(runs);
+        var codex = new CodexTranscriptParser(runs);
         foreach (var line in ReadLines(file).Where(line => !line.Span.Trim(" \t\r"u8).IsEmpty))
         {
             if (Parse(line) is not { } json)
@@ -60,7 +63,8 @@ internal static class TranscriptReader
     /// <summary>Returns each line, truncated to the maximum length. A line is valid only until the next line is read.</summary>
     private static IEnumerable<ReadOnlyMemory<byte>> ReadLines(Stream file)
     {
-        var (chunk, line) = (new byte[ChunkBytes], new ArrayBufferWriter<byte>());
+        var chunk = new byte[ChunkBytes];
+        var line = new ArrayBufferWriter<byte>();
         while (file.Read(chunk) is > 0 and var count)
         {
             for (var start = 0; start < count; )

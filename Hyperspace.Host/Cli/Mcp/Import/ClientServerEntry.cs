@@ -138,9 +138,17 @@ internal sealed class ClientServerEntry(JsonObject entry, ClientVariables variab
     private string Expand(string text)
     {
         var expanded = expands ? variables.Expand(text, _serverVariables, _missing) : text;
-        return expanded.Contains('\0', StringComparison.Ordinal) ? throw new CommandException("A setting contains a NUL character. Remove it.")
-            : expanded.StartsWith("~/", StringComparison.Ordinal) ? variables.Home + expanded[1..]
-            : expanded;
+        if (expanded.Contains('\0', StringComparison.Ordinal))
+        {
+            throw new CommandException("A setting contains a NUL character. Remove it.");
+        }
+
+        if (expanded.StartsWith("~/", StringComparison.Ordinal))
+        {
+            return variables.Home + expanded[1..];
+        }
+
+        return expanded;
     }
 
     private JsonNode? Take(params string[] names)

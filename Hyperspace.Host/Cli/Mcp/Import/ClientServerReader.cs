@@ -84,9 +84,12 @@ internal sealed class ClientServerReader(ClientVariables variables, Uri ownApi)
         var shared = ServerLists.Select(list => Find(root, list)).OfType<JsonObject>().FirstOrDefault() ?? [];
         foreach (var (name, node) in (Find(project, "mcpServers") as JsonObject ?? []).Concat(shared))
         {
-            yield return node is not JsonObject entry ? new ConfiguredServer(name) { Error = "The entry is not an object." }
-            : disabled.Contains(name) ? new ConfiguredServer(name) { SkipReason = "It is disabled in the configuration." }
-            : new ClientServerEntry(entry, own, expands).Convert(name, ownApi);
+            yield return node switch
+            {
+                JsonObject when disabled.Contains(name) => new ConfiguredServer(name) { SkipReason = "It is disabled in the configuration." },
+                JsonObject entry => new ClientServerEntry(entry, own, expands).Convert(name, ownApi),
+                _ => new ConfiguredServer(name) { Error = "The entry is not an object." },
+            };
         }
     }
 

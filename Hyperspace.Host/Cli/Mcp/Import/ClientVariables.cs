@@ -18,7 +18,9 @@ internal sealed partial record ClientVariables(string Home, string Workspace, Fu
         Reference()
             .Replace(text, match =>
             {
-                var (kind, name, fallback) = (match.Groups["kind"].Value, match.Groups["name"].Value, match.Groups["fallback"]);
+                var kind = match.Groups["kind"].Value;
+                var name = match.Groups["name"].Value;
+                var fallback = match.Groups["fallback"];
                 var value = (kind, name) switch
                 {
                     ("input", _) => Inputs.GetValueOrDefault(name),
