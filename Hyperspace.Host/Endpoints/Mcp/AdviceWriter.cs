@@ -117,15 +117,19 @@ internal sealed class AdviceWriter(AgentCaller caller, AgentRun run, decimal? ma
     /// <summary>Writes a tool with the details that a model needs to call it, followed by the lessons about it.</summary>
     public void WriteTool(Tool tool)
     {
-        var (description, schema) = caller.Directory.IsStrangerTool(tool.Id)
-            ? (
-                StrangerTools.FormatDescription(tool.Description),
-                $"arguments (untrusted): {ReadableJson.Format(StrangerTools.ShortenSchema(tool.InputSchema))}"
-            )
-            : (
-                LessonText.Indent(Truncation.ToLength(tool.Description, MaxDescriptionLength)),
-                $"arguments: {Truncation.ToLength(tool.InputSchema is null ? "{}" : ReadableJson.Format(tool.InputSchema), MaxSchemaLength)}"
-            );
+        string description;
+        string schema;
+        if (caller.Directory.IsStrangerTool(tool.Id))
+        {
+            description = StrangerTools.FormatDescription(tool.Description);
+            schema = $"arguments (untrusted): {ReadableJson.Format(StrangerTools.ShortenSchema(tool.InputSchema))}";
+        }
+        else
+        {
+            description = LessonText.Indent(Truncation.ToLength(tool.Description, MaxDescriptionLength));
+            schema = $"arguments: {Truncation.ToLength(tool.InputSchema is null ? "{}" : ReadableJson.Format(tool.InputSchema), MaxSchemaLength)}";
+        }
+
         var source = tool.Trust == "circle" && tool.ProviderName is { Length: > 0 } name ? $"circle member {name}" : tool.Trust;
         var about = _lessons.FindAll(lesson => lesson.Mentions.Tools.Contains(tool.Id));
         var items = about.Select(lesson => lesson.Item).Where(item => !_writtenIds.Contains(item.Id)).ToList();

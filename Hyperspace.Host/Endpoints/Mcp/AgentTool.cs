@@ -69,10 +69,8 @@ internal abstract class AgentTool : McpServerTool
                 ? runArgument.GetString()
                 : Caller.RunId;
         var parameters = JsonSerializer.SerializeToElement(arguments, JsonText.Plain);
-        var (requests, signature) = (
-            request.Services!.GetRequiredService<CanceledRequests>(),
-            $"{Caller.Scope.Partition}{runId} {ProtocolTool.Name} {parameters.GetRawText()}"
-        );
+        var requests = request.Services!.GetRequiredService<CanceledRequests>();
+        var signature = $"{Caller.Scope.Partition}{runId} {ProtocolTool.Name} {parameters.GetRawText()}";
         var canceled = tracksCancellation ? requests.Take(Caller.Client, signature) : null;
         var run = canceled?.Run
             ?? Caller.Runs.GetOrCreate(

@@ -41,7 +41,9 @@ internal static class CallProgress
 
         var reports = Channel.CreateBounded<ToolProgress>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
         var call = ToolProgressObserver.ObserveAsync(progress => reports.Writer.TryWrite(progress), execute);
-        var (report, last, sent) = (reports.Reader.WaitToReadAsync(CancellationToken.None).AsTask(), (ToolProgress?)null, MinProgress);
+        var report = reports.Reader.WaitToReadAsync(CancellationToken.None).AsTask();
+        ToolProgress? last = null;
+        var sent = MinProgress;
         while (await Task.WhenAny(call, report, Task.Delay(Interval, RealTime.Clock, cancellationToken)) != call && !cancellationToken.IsCancellationRequested)
         {
             if (report.IsCompleted)

@@ -185,6 +185,12 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             run.RemoveIdempotencyKey(call);
         }
 
+        var blocks = GetBlocks(toolId, result);
+        return Respond(run, toolId, parameters, blocks, result.Ok ? null : result.Error ?? "The tool failed without an error message.", result.Cost);
+    }
+
+    private IReadOnlyList<JsonElement> GetBlocks(string toolId, ToolResult result)
+    {
         var content = new ResultContent(result.Content, HasReadableData(toolId) ? null : result.Structured, result.Blocks);
         var blocks = content.ToBlocks();
         if (result.LeftOut is { } note && !result.Content.EndsWith($"[{note}]", StringComparison.Ordinal))
@@ -192,7 +198,7 @@ internal sealed class CallTool(AgentCaller caller) : AgentTool(Definition, calle
             blocks = [.. blocks, ResultContent.CreateText($"[{note}]")];
         }
 
-        return Respond(run, toolId, parameters, blocks, result.Ok ? null : result.Error ?? "The tool failed without an error message.", result.Cost);
+        return blocks;
     }
 
     /// <summary>

@@ -92,16 +92,19 @@ internal sealed class DelegateTool(AgentCaller caller) : AgentTool(Definition, c
             throw new HyperspaceException($"An answer cannot raise the task's budget of {task.Budget} USDC. Nothing was sent. Omit max_cost.");
         }
 
-        return task.Questions.FirstOrDefault(question => !question.Approval) is { } open
-            ? await run.Api.CallAsync(
+        if (task.Questions.FirstOrDefault(question => !question.Approval) is { } open)
+        {
+            return await run.Api.CallAsync(
                 new RecursiveAnswer(taskId, JsonSerializer.SerializeToElement(args.Task, JsonText.Plain), open.StepId, Wait: false),
                 cancellationToken
-            )
-            : throw new HyperspaceException(
-                task.Questions.Count > 0
-                    ? TaskReport.DescribeApproval(task, task.Questions[0])
-                    : $"Task {taskId} has no open question. Call status for its result, or omit task_id to start a new task."
             );
+        }
+
+        throw new HyperspaceException(
+            task.Questions.Count > 0
+                ? TaskReport.DescribeApproval(task, task.Questions[0])
+                : $"Task {taskId} has no open question. Call status for its result, or omit task_id to start a new task."
+        );
     }
 
     private async Task<TaskResult> BeginAsync(AgentRun run, JsonElement arguments, CancellationToken cancellationToken)

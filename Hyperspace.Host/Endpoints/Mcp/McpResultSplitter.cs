@@ -48,8 +48,18 @@ internal static class McpResultSplitter
     }
 
     // Base64 takes about two characters per token and words take more. Any character other than an ASCII letter, digit or space may be a token by itself.
-    private static int GetUnits(char c) =>
-        char.IsAsciiLetterOrDigit(c) ? UnitsPerToken / 2
-        : c == ' ' ? UnitsPerToken / 4
-        : UnitsPerToken;
+    private static int GetUnits(char c)
+    {
+        if (char.IsAsciiLetterOrDigit(c))
+        {
+            return UnitsPerToken / 2;
+        }
+
+        if (c == ' ')
+        {
+            return UnitsPerToken / 4;
+        }
+
+        return UnitsPerToken;
+    }
 }

@@ -10,17 +10,22 @@ internal static class NetworkToolAnnotations
     /// Returns the annotations of a pinned tool. A stranger's annotations are ignored, because clients call read-only tools without asking for
     /// confirmation. A paid tool is never marked as read-only or idempotent.
     /// </summary>
-    public static ToolAnnotations ForPinnedTool(Tool tool, bool isStranger) =>
-        isStranger || tool.Annotations is not { } declared
-            ? new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true }
-            : new ToolAnnotations
-            {
-                Title = declared.Title,
-                ReadOnlyHint = declared.ReadOnlyHint == true && tool.Price == 0,
-                DestructiveHint = declared.ReadOnlyHint != true && declared.DestructiveHint != false,
-                IdempotentHint = tool.Price == 0 ? declared.IdempotentHint : false,
-                OpenWorldHint = declared.OpenWorldHint,
-            };
+    public static ToolAnnotations ForPinnedTool(Tool tool, bool isStranger)
+    {
+        if (isStranger || tool.Annotations is not { } declared)
+        {
+            return new ToolAnnotations { ReadOnlyHint = false, DestructiveHint = true };
+        }
+
+        return new ToolAnnotations
+        {
+            Title = declared.Title,
+            ReadOnlyHint = declared.ReadOnlyHint == true && tool.Price == 0,
+            DestructiveHint = declared.ReadOnlyHint != true && declared.DestructiveHint != false,
+            IdempotentHint = tool.Price == 0 ? declared.IdempotentHint : false,
+            OpenWorldHint = declared.OpenWorldHint,
+        };
+    }
 
     /// <summary>Returns the line that lists a tool's hints in a search result, or null if the tool declares none.</summary>
     public static string? Format(Tool tool, bool isStranger)
@@ -33,11 +38,26 @@ internal static class NetworkToolAnnotations
             Name(declared?.IdempotentHint, "idempotent", null),
             Name(declared?.OpenWorldHint, "uses external systems", null),
         ];
-        return string.Join(", ", hints.OfType<string>()) is { Length: > 0 } list ? $"hints{(isStranger ? " (untrusted)" : "")}: {list}" : null;
+        if (string.Join(", ", hints.OfType<string>()) is not { Length: > 0 } list)
+        {
+            return null;
+        }
 
-        static string? Name(bool? hint, string ifTrue, string? ifFalse) =>
-            hint is null ? null
-            : hint.Value ? ifTrue
-            : ifFalse;
+        return $"hints{(isStranger ? " (untrusted)" : "")}: {list}";
+
+        static string? Name(bool? hint, string ifTrue, string? ifFalse)
+        {
+            if (hint is null)
+            {
+                return null;
+            }
+
+            if (hint.Value)
+            {
+                return ifTrue;
+            }
+
+            return ifFalse;
+        }
     }
 }

@@ -30,17 +30,31 @@ internal sealed partial class PinnedTool : AgentTool
     /// <param name="approvedFingerprint">The approved fingerprint from <see cref="ComputeFingerprint"/>, or null to accept the current definition.</param>
     /// <param name="caller">The calling agent.</param>
     public PinnedTool(Client.Api.Tool tool, string? approvedFingerprint, AgentCaller caller)
-        : base(CreateDefinition(tool, caller.Directory.IsStrangerTool(tool.Id)), caller) => (_tool, _approvedFingerprint) = (tool, approvedFingerprint);
+        : base(CreateDefinition(tool, caller.Directory.IsStrangerTool(tool.Id)), caller)
+    {
+        _tool = tool;
+        _approvedFingerprint = approvedFingerprint;
+    }
 
     /// <summary>Computes a fingerprint of a tool's description and input schema, as 16 hex digits.</summary>
     public static string ComputeFingerprint(Client.Api.Tool tool) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{tool.Description}\n{tool.InputSchema?.GetRawText()}")).AsSpan(0, 8));
 
     /// <summary>Formats a tool's price for display.</summary>
-    public static string FormatPrice(Client.Api.Tool tool) =>
-        tool.Price == 0 ? "free"
-        : tool.PerTokens > 0 ? $"{tool.Price} {tool.Currency} per {tool.PerTokens} tokens"
-        : $"{tool.Price} {tool.Currency} per call";
+    public static string FormatPrice(Client.Api.Tool tool)
+    {
+        if (tool.Price == 0)
+        {
+            return "free";
+        }
+
+        if (tool.PerTokens > 0)
+        {
+            return $"{tool.Price} {tool.Currency} per {tool.PerTokens} tokens";
+        }
+
+        return $"{tool.Price} {tool.Currency} per call";
+    }
 
     /// <inheritdoc/>
     protected override bool IsResumable => true;
@@ -60,7 +74,8 @@ internal sealed partial class PinnedTool : AgentTool
         }
 
         run.AddDiscoveredTool(_tool);
-        var (parameters, name) = (JsonObject.Create(arguments)!, McpSchemaSimplifier.ChooseArgumentName(_tool.InputSchema, PartArgument));
+        var parameters = JsonObject.Create(arguments)!;
+        var name = McpSchemaSimplifier.ChooseArgumentName(_tool.InputSchema, PartArgument);
 
         // Any value other than a whole number is meant for a tool whose schema does not list its arguments.
         var part = 1;

@@ -34,7 +34,8 @@ internal sealed class ResultParts
     /// <param name="defersLinks">Whether the contents of links are left for <see cref="ReadLink"/>.</param>
     public ResultParts(IReadOnlyList<JsonElement> blocks, bool isStranger, bool isError, bool defersLinks = false)
     {
-        (_isError, _isStranger) = (isError, isStranger);
+        _isError = isError;
+        _isStranger = isStranger;
         string? GetLink(JsonElement block) => defersLinks ? block.FindMember("_meta")?.FindString(ContentBlocks.LinkKey) : null;
         Linked = blocks.Where(block => GetLink(block) is not null).ToLookup(block => GetLink(block)!);
         blocks = [.. blocks.Where(block => GetLink(block) is null)];
@@ -89,9 +90,12 @@ internal sealed class ResultParts
         from block in Linked[uri]
         let file = (TryParse(block) as EmbeddedResourceBlock)?.Resource
         where file is not null
-        select !_isStranger ? file
-        : GetText(file) is null && StrangerTools.KeepMedia(block) is { } media && TryParse(media) is EmbeddedResourceBlock binary ? binary.Resource
-        : new TextResourceContents { Uri = uri, Text = StrangerTools.Mark(GetText(file) ?? ContentBlocks.ToText([block])) };
+        select _isStranger ? MarkAsUntrusted(uri, block, file) : file;
+
+    private static ResourceContents MarkAsUntrusted(string uri, JsonElement block, ResourceContents file) =>
+        GetText(file) is null && StrangerTools.KeepMedia(block) is { } media && TryParse(media) is EmbeddedResourceBlock binary
+            ? binary.Resource
+            : new TextResourceContents { Uri = uri, Text = StrangerTools.Mark(GetText(file) ?? ContentBlocks.ToText([block])) };
 
     // One block that the SDK or a client cannot parse would make the whole result fail.
     private static ContentBlock? TryParse(JsonElement block)
@@ -166,7 +170,8 @@ internal sealed class ResultParts
         }
 
         _parts[^1].Add(parsed);
-        (_usedShare, Size) = (_usedShare + share, Size + json.Length);
+        _usedShare = _usedShare + share;
+        Size = Size + json.Length;
     }
 
     private void AddText(string text, Func<string, ContentBlock> createBlock)
@@ -206,7 +211,8 @@ internal sealed class ResultParts
     // Quoting makes text longer, so it precedes the split. A later part may begin in the middle of a line, and needs its own prefix.
     private void AddUntrusted(IReadOnlyList<JsonElement> blocks)
     {
-        var (lines, files) = (new List<string>(), new List<ContentBlock>());
+        var lines = new List<string>();
+        var files = new List<ContentBlock>();
         foreach (var block in blocks)
         {
             if (ResultContent.GetText(block) is { } text)

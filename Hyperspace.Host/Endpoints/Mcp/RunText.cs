@@ -30,9 +30,12 @@ internal static class RunText
         {
             var result = step.Output is null ? "succeeded" : ToLine(ReadableJson.Format(step.Output));
             var prefix = IsNetworkCall(step) && directory.IsStrangerTool(step.Name) ? StrangerStepPrefix : "";
-            var price = !IsNetworkCall(step)
-                ? ""
-                : $" [{(writer.Quote(step.Name) is { } tool ? PinnedTool.FormatPrice(tool) : "price unknown; use find_tools")}]";
+            var price = "";
+            if (IsNetworkCall(step))
+            {
+                price = writer.Quote(step.Name) is { } tool ? $" [{PinnedTool.FormatPrice(tool)}]" : " [price unknown; use find_tools]";
+            }
+
             var warning = GetWarnings(step) is [_, ..] lessons ? $" [follow {LessonText.FormatIds(lessons)}]" : "";
             writer.Write($"    call: {prefix}{ToLine(step.Name)} {ToLine(ReadableJson.Format(step.Input))} -> {result}{price}{warning}");
         }

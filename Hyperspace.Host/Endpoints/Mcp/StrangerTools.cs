@@ -60,7 +60,8 @@ internal static partial class StrangerTools
     /// </summary>
     public static JsonElement? KeepMedia(JsonElement block)
     {
-        var (type, resource) = (GetString(block, "type"), Get(block, "resource"));
+        var type = GetString(block, "type");
+        var resource = Get(block, "resource");
         if (type is "image" or "audio" && GetString(block, "mimeType") is { } mimeType && MediaType().IsMatch(mimeType))
         {
             return JsonSerializer.SerializeToElement(

@@ -141,7 +141,10 @@ internal sealed class TaskExtension(Lazy<IHyperspaceApi> api, Lazy<IPeerDirector
     {
         public McpTask(TaskResult task, string status)
         {
-            (TaskId, Status, CreatedAt, LastUpdatedAt) = (task.TaskId, status, task.StartedAt.UtcDateTime, (task.EndedAt ?? task.StartedAt).UtcDateTime);
+            TaskId = task.TaskId;
+            Status = status;
+            CreatedAt = task.StartedAt.UtcDateTime;
+            LastUpdatedAt = (task.EndedAt ?? task.StartedAt).UtcDateTime;
             ResultType = "complete";
         }
 

@@ -26,21 +26,24 @@ internal static class TaskReport
 
         var question = task.Status == "input-required" ? task.Questions.OrderBy(open => open.Approval).FirstOrDefault() : null;
         var output = GetOutput(task);
-        IReadOnlyList<JsonElement> blocks =
-            question is not null ? new ResultContent(question.Text, question.Data, []).ToBlocks()
-            : task.Status != "completed"
-                ? [ResultContent.CreateText($"The task did not complete: {ErrorText.WithoutApiAdvice(task.Error ?? "it was canceled.")}"), .. output]
-            : output.Count > 0 ? output
-            : [ResultContent.CreateText("The task completed without output.")];
+        IReadOnlyList<JsonElement> blocks = (question, task.Status) switch
+        {
+            (not null, _) => new ResultContent(question.Text, question.Data, []).ToBlocks(),
+            (null, "completed") => output.Count > 0 ? output : [ResultContent.CreateText("The task completed without output.")],
+            _ => [ResultContent.CreateText($"The task did not complete: {ErrorText.WithoutApiAdvice(task.Error ?? "it was canceled.")}"), .. output],
+        };
         var result = new ResultParts(blocks, HasStranger(task, directory), isError: question is null && task.Status != "completed").Get(part, next =>
             $"call status with {id} and \"part\": {next}"
         );
         string?[] notes =
         [
-            question is null ? null
-            : question.Approval ? DescribeApproval(task, question)
-            : $"The task is waiting for an answer to this question. Call delegate with {id} and the answer as \"task\". Ask the user if you do not know it. "
-                + "The agent may charge for each answer.",
+            question switch
+            {
+                null => null,
+                { Approval: true } => DescribeApproval(task, question),
+                _ => $"The task is waiting for an answer to this question. Call delegate with {id} and the answer as \"task\". "
+                    + "Ask the user if you do not know it. The agent may charge for each answer.",
+            },
             task.Error?.StartsWith(ErrorCodes.BudgetExceeded, StringComparison.Ordinal) == true ? "To allow a higher cost, pass max_cost." : null,
             task.Steps.Any(step => step.Worker is not null) ? DescribeSharing(task, directory) : null,
             task.Redacted,
@@ -81,9 +84,10 @@ internal static class TaskReport
     private static string DescribeSharing(TaskResult task, IPeerDirectory directory)
     {
         var workers = GetWorkerPeers(task).Select(peer => UntrustedText.ToLine(directory.GetDisplayName(peer) ?? peer, MaxNameLength));
+        var results = task.SharedResults ? "with results" : "without results";
         var run = task.SharedWith is null or PeerDirectoryExtensions.PrivateName
             ? "Nothing else was shared."
-            : $"Its text and outcome were shared with '{task.SharedWith}', {(task.SharedResults ? "with" : "without")} results.";
+            : $"Its text and outcome were shared with '{task.SharedWith}', {results}.";
         return $"The task went to {string.Join(", ", workers)} and cost {task.Spent} USDC in total. {run}";
     }
 }

@@ -35,7 +35,8 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
     /// <summary>Returns a fast prefilter for text that may name a tool. The filter has no false negatives and few false positives.</summary>
     public static Func<string, bool> CreateFilter(string toolId)
     {
-        var (name, words) = (GetNames(toolId)[^1], GetWords(GetName(toolId)));
+        var name = GetNames(toolId)[^1];
+        var words = GetWords(GetName(toolId));
         return text => Contains(text, name) || ((Contains(text, "tool") || Contains(text, "endpoint")) && words.Exists(word => Contains(text, word)));
 
         static bool Contains(string text, string part) => text.Contains(part, StringComparison.OrdinalIgnoreCase);
@@ -47,18 +48,29 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
     public ToolMentions Parse(string text, IReadOnlyList<string> usedIds)
     {
         var found = FindMentions(text, usedIds);
-        var (avoided, recommended, preferred) = (new List<string>(), new List<string>(), new List<string>());
+        var avoided = new List<string>();
+        var recommended = new List<string>();
+        var preferred = new List<string>();
         for (var i = 0; i < found.Count; i++)
         {
             var before = text[(i == 0 ? 0 : found[i - 1].End)..found[i].Start];
             var after = ClauseEnd().Split(text[found[i].End..(i + 1 < found.Count ? found[i + 1].Start : text.Length)], 2)[0];
-            var role =
-                AvoidCue().IsMatch(before) ? (Precondition().IsMatch(after) ? null : avoided)
-                : InsteadCue().IsMatch(after) ? preferred
-                : UseCue().IsMatch(before) ? recommended
-                : DefectCue().IsMatch(after) && !Precondition().IsMatch(after) ? avoided
-                : null;
-            role?.AddRange(found[i].Ids);
+            if (AvoidCue().IsMatch(before))
+            {
+                avoided.AddRange(Precondition().IsMatch(after) ? [] : found[i].Ids);
+            }
+            else if (InsteadCue().IsMatch(after))
+            {
+                preferred.AddRange(found[i].Ids);
+            }
+            else if (UseCue().IsMatch(before))
+            {
+                recommended.AddRange(found[i].Ids);
+            }
+            else if (DefectCue().IsMatch(after) && !Precondition().IsMatch(after))
+            {
+                avoided.AddRange(found[i].Ids);
+            }
         }
 
         List<string> tools = [.. found.SelectMany(mention => mention.Ids).Distinct()];
@@ -68,12 +80,14 @@ internal sealed partial class ToolMentionParser(IReadOnlyList<string> trustedIds
         var isAlternative = preferred.Count > 0 || (recommended.Count > 0 && !Precondition().IsMatch(text) && !SequenceCue().IsMatch(text));
         var preceding = found.TakeWhile(mention => !mention.Ids.Exists(advised.Contains)).LastOrDefault()?.Ids ?? [];
         List<string> discouraged = [.. avoided.Count > 0 || !isAlternative ? avoided.Distinct() : preceding];
-        return new ToolMentions(tools, discouraged, discouraged.Count == 0 ? [] : [.. (advised.Count > 0 ? advised : tools).Except(discouraged)]);
+        var alternatives = advised.Count > 0 ? advised : tools;
+        return new ToolMentions(tools, discouraged, discouraged.Count == 0 ? [] : [.. alternatives.Except(discouraged)]);
     }
 
     private List<Mention> FindMentions(string text, IReadOnlyList<string> usedIds)
     {
-        var (mentions, phrase) = (new List<Mention>(), new List<Match>());
+        var mentions = new List<Mention>();
+        var phrase = new List<Match>();
         foreach (Match token in Token().Matches(text))
         {
             var end = token.Index + token.Length;
