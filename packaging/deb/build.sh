@@ -17,6 +17,7 @@ ln -s ../lib/hyperspace/hyperspace "$root/usr/bin/hyperspace"
 put 644 "$here/hyperspace.service" usr/lib/systemd/system/hyperspace.service
 put 644 "$here/hyperspace.default" etc/default/hyperspace
 put 644 "$here/../../LICENSE" usr/share/doc/hyperspace/copyright
+ln -s ../../../lib/hyperspace/THIRD-PARTY-NOTICES.txt "$root/usr/share/doc/hyperspace/"
 completion=$here/../../Hyperspace.Host/Cli/Completion
 put 644 "$completion/hyperspace.bash" usr/share/bash-completion/completions/hyperspace
 put 644 "$completion/hyperspace.zsh" usr/share/zsh/vendor-completions/_hyperspace

@@ -41,6 +41,7 @@ internal static class DashboardFiles
             ".html" => "text/html; charset=utf-8",
             ".js" => "text/javascript; charset=utf-8",
             ".css" => "text/css; charset=utf-8",
+            ".md" => "text/markdown; charset=utf-8",
             ".svg" => "image/svg+xml",
             var other => throw new InvalidOperationException($"Unsupported dashboard file extension '{other}'."),
         };
