@@ -1,9 +1,13 @@
 // Compiles src into dist/esm and dist/cjs.
-import { execFileSync } from 'node:child_process'
-import { rmSync, writeFileSync } from 'node:fs'
+import { execFileSync, execSync } from 'node:child_process'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 const here = new URL('.', import.meta.url)
+// npm runs this script when it installs the package from a folder, but installs no development dependencies first.
+if (!existsSync(new URL('node_modules/typescript', here))) {
+  execSync('npm ci --include=dev --ignore-scripts --no-audit --no-fund', { cwd: here, stdio: 'inherit' })
+}
 rmSync(new URL('dist', here), { recursive: true, force: true })
 for (const [folder, module] of [['esm', 'esnext'], ['cjs', 'commonjs']]) {
   const tsc = fileURLToPath(new URL('node_modules/typescript/bin/tsc', here))
